@@ -1,7 +1,7 @@
 //! An index that is here already comes to follow by what differs: failback onto the old leader, and a follower whose history
 //! was gone.
 
-use super::api::{StartRequest, history_gone};
+use super::api::{StartRequest, ask_leader, history_gone};
 use super::ask::{Answer, Question, ask};
 use super::follower::metadata;
 use super::overrides;
@@ -66,6 +66,88 @@ pub(super) struct Leader<'a> {
     pub(super) index: &'a IndexMetadata,
 }
 
+/// Why an existing index cannot follow by a delta resync.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Obstacle {
+    /// It is a follower already, or shares no history with the leader index.
+    NameTaken,
+    /// It is closed, so its history cannot be compared.
+    Closed,
+}
+
+impl Obstacle {
+    /// The refusal. An index that may hold writes lost in a failover is never recommended for deletion.
+    pub(super) fn error(self, index: &str) -> Error {
+        Error::illegal_argument(match self {
+            Obstacle::NameTaken => format!("Cant use same index again for replication. Delete the index:{index}"),
+            Obstacle::Closed => format!(
+                "Cant use same index again for replication while it is closed. Open the index:{index}, then use _bulk_start or _start"
+            ),
+        })
+    }
+}
+
+/// What an auto-follow rule reports of an existing index: a resync drops writes, so only an operator starts one.
+pub(super) fn left_to_operator(leader_index: &str, index: &str) -> Error {
+    let call = if leader_index == index {
+        "POST /_plugins/_replication/_bulk_start".to_owned()
+    } else {
+        format!("PUT /_plugins/_replication/{index}/_start (_bulk_start needs equal names)")
+    };
+    Error::illegal_argument(format!(
+        "Index [{index}] exists and may hold writes that the leader lacks, so no rule replicates onto it. {call} resyncs it by delta and \
+         saves those writes to a file."
+    ))
+}
+
+/// What stands in the way of a start onto the existing index `name`. Changes nothing.
+///
+/// # Errors
+/// The leader index cannot be followed; a shard or its leader does not answer.
+pub(super) async fn examine(
+    services: &Services,
+    context: &Context,
+    alias: &str,
+    leader_index: &str,
+    name: &str,
+) -> Result<Option<Obstacle>> {
+    let state = services.cluster.state();
+    if state.replications.contains_key(name) {
+        return Ok(Some(Obstacle::NameTaken));
+    }
+    let request = StartRequest { follower_index: name.to_owned(), ..StartRequest::default() };
+    let (answer, index) = ask_leader(services, &request, alias, leader_index).await?;
+    obstacle(services, context, &state, state.index(name)?, &Leader { alias, cluster: &answer.cluster_uuid, index: &index }).await
+}
+
+async fn obstacle(
+    services: &Services,
+    context: &Context,
+    state: &ClusterState,
+    here: &IndexMetadata,
+    leader: &Leader<'_>,
+) -> Result<Option<Obstacle>> {
+    if state.replications.contains_key(&here.name) || here.number_of_shards() != leader.index.number_of_shards() {
+        return Ok(Some(Obstacle::NameTaken));
+    }
+    if here.state == IndexState::Close {
+        return Ok(Some(Obstacle::Closed));
+    }
+    for shard in 0..here.number_of_shards() {
+        let pair = ShardPair {
+            uuid: here.uuid.clone(),
+            shard,
+            leader_alias: leader.alias.to_owned(),
+            leader_index: leader.index.name.clone(),
+            leader_uuid: leader.index.uuid.clone(),
+        };
+        if !compare(services, context, state, &pair).await?.shares {
+            return Ok(Some(Obstacle::NameTaken));
+        }
+    }
+    Ok(None)
+}
+
 /// Makes an index that is here the follower of one whose history it shares. It answers searches throughout, and takes no writes
 /// from here on.
 ///
@@ -74,24 +156,12 @@ pub(super) struct Leader<'a> {
 pub(super) async fn start(services: &Services, context: &Context, request: &StartRequest, leader: &Leader<'_>) -> Result<()> {
     let state = services.cluster.state();
     let name = &request.follower_index;
-    let refused = || Error::illegal_argument(format!("Cant use same index again for replication. Delete the index:{name}"));
     let here = state.index(name)?;
-    let alike = here.state == IndexState::Open && here.number_of_shards() == leader.index.number_of_shards();
-    // A rule follows what is new; what is here already is a person's to give up.
-    if state.replications.contains_key(name) || request.rule.is_some() || !alike {
-        return Err(refused());
+    if let Some(obstacle) = obstacle(services, context, &state, here, leader).await? {
+        return Err(obstacle.error(name));
     }
-    let pair = |shard| ShardPair {
-        uuid: here.uuid.clone(),
-        shard,
-        leader_alias: leader.alias.to_owned(),
-        leader_index: leader.index.name.clone(),
-        leader_uuid: leader.index.uuid.clone(),
-    };
-    for shard in 0..here.number_of_shards() {
-        if !compare(services, context, &state, &pair(shard)).await?.shares {
-            return Err(refused());
-        }
+    if request.rule.is_some() {
+        return Err(left_to_operator(&leader.index.name, name));
     }
     overrides::check(&request.settings)?;
     // The store takes over the documents of both, so each field must mean the same in both.

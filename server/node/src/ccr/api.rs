@@ -92,7 +92,7 @@ pub async fn start(services: &Services, context: &Context, request: StartRequest
 }
 
 /// Asks the leader what the index is, and whether it can be followed.
-async fn ask_leader(
+pub(super) async fn ask_leader(
     services: &Services,
     request: &StartRequest,
     alias: &str,

@@ -3,6 +3,7 @@
 //! A task is known to the node that it runs on, which is in its name, so that any node can be asked for it. It does not outlive
 //! the process; what it has done for an index does. One runs at a time in a cluster.
 
+use super::again::{self, Obstacle};
 use super::api::{self, StartRequest};
 use super::ask::{Answer, FIGURES_LIMIT, Question, ask};
 use super::{names, settings, stats, status};
@@ -20,7 +21,7 @@ use tandem_proto::history as wire;
 
 /// How long the leader may take to tell its indices.
 const ASK_LIMIT: Duration = Duration::from_secs(10);
-/// How long it is looked whether leaders still have what paused followers lack …
+/// How long the histories of existing indices are compared with their leaders' before the task begins …
 const CHECK_LIMIT: Duration = Duration::from_secs(5);
 /// … for so many of them at once.
 const CHECKS: usize = 32;
@@ -95,7 +96,7 @@ pub async fn begin(services: &Services, context: &Context, verb: Verb, request: 
         return Err(Error::ResourceNotFound { reason: format!("No indices found matching pattern: [{asked}]{place}") });
     }
     let (mut todo, mut failed) = (Vec::new(), Vec::new());
-    for (name, why) in refusals(services, &state, verb, names).await {
+    for (name, why) in refusals(services, &state, verb, alias.as_deref(), names).await {
         match why {
             Some(why) => failed.push((name, why)),
             None => todo.push(name),
@@ -169,13 +170,20 @@ fn local_names(state: &ClusterState, asked: &str) -> Vec<String> {
 }
 
 /// Each index with why it cannot be done, as far as that is seen beforehand.
-async fn refusals(services: &Services, state: &ClusterState, verb: Verb, names: Vec<String>) -> Vec<(String, Option<String>)> {
+async fn refusals(
+    services: &Services,
+    state: &ClusterState,
+    verb: Verb,
+    alias: Option<&str>,
+    names: Vec<String>,
+) -> Vec<(String, Option<String>)> {
     let until = clock::now() + CHECK_LIMIT;
     let mut found = Vec::new();
     for names in names.chunks(CHECKS) {
-        let each = names.iter().map(async |name| match refusal(state, verb, name) {
-            None if verb == Verb::Resume => (name.clone(), no_way_on(services, state, name, until).await),
-            known => (name.clone(), known),
+        let each = names.iter().map(async |name| match (refusal(state, verb, name), alias) {
+            (None, _) if verb == Verb::Resume => (name.clone(), no_way_on(services, state, name, until).await),
+            (None, Some(alias)) if state.indices.contains_key(name) => (name.clone(), no_resync(services, alias, name, until).await),
+            (known, _) => (name.clone(), known),
         });
         found.extend(futures::future::join_all(each).await);
     }
@@ -194,14 +202,28 @@ async fn no_way_on(services: &Services, state: &ClusterState, index: &str, until
     }
 }
 
+/// Why an existing index cannot follow by a delta resync. What is not known in time is left to the task.
+async fn no_resync(services: &Services, alias: &str, index: &str, until: Instant) -> Option<String> {
+    let left = until.saturating_duration_since(clock::now());
+    let context = Context::with_timeout(Subject::Node, Verb::Start.action(), left);
+    match clock::timeout(left, Box::pin(again::examine(services, &context, alias, index, index))).await? {
+        Ok(Some(Obstacle::NameTaken)) => Some(name_taken(index)),
+        Ok(obstacle) => Some(obstacle?.error(index).to_string()),
+        Err(error) => (!error.is_retryable()).then(|| error.to_string()),
+    }
+}
+
+/// The plugin spells this with an apostrophe in bulk requests only.
+fn name_taken(index: &str) -> String {
+    format!("Can't use same index again for replication. Delete the index:{index}")
+}
+
 /// Why an index cannot be done, as far as the cluster state tells. Pure.
 fn refusal(state: &ClusterState, verb: Verb, index: &str) -> Option<String> {
     let entry = state.replications.get(index);
     match (verb, entry.map(|entry| entry.state)) {
-        (Verb::Start, _) => {
-            let taken = entry.is_some() || state.indices.contains_key(index);
-            taken.then(|| format!("Can't use same index again for replication. Delete the index:{index}"))
-        }
+        (Verb::Start, None | Some(ReplicationState::Failed)) => None,
+        (Verb::Start, Some(_)) => Some(name_taken(index)),
         (_, None) => Some(format!("No replication in progress for index:{index}")),
         (Verb::Pause, Some(ReplicationState::Paused)) => Some(format!("Index {index} is already paused")),
         (Verb::Resume, Some(ReplicationState::Running | ReplicationState::Failed)) => {

@@ -82,10 +82,10 @@ impl RuleProgress {
         self.rules.lock().remove(key);
     }
 
-    /// Forgets what became of leader indices that are no longer there.
-    pub fn keep(&self, key: &str, is_there: impl Fn(&str) -> bool) {
+    /// Keeps only the attempts that still matter, judged with the name of their leader index.
+    pub fn keep(&self, key: &str, matters: impl Fn(&str, &Attempt) -> bool) {
         if let Some(figures) = self.rules.lock().get_mut(key) {
-            figures.attempts.retain(|leader, _| is_there(leader));
+            figures.attempts.retain(|leader, attempt| matters(leader, attempt));
         }
     }
 

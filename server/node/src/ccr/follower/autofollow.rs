@@ -4,6 +4,7 @@
 //! asked in vain. What is to be started is worked out anew each time from both clusters' states, so a task that begins on
 //! another node needs nothing from the one before.
 
+use super::super::again;
 use super::super::api::{self, StartRequest};
 use super::super::settings;
 use super::templates;
@@ -41,6 +42,10 @@ const RETRY_MAX: Duration = Duration::from_secs(30);
 const RETRY_SPREAD: Duration = Duration::from_millis(250);
 /// What may pass is tried again after this.
 const RETRY_START: Duration = Duration::from_secs(5);
+/// How long the histories of existing indices are compared with their leaders' in one round …
+const EXAMINE_LIMIT: Duration = Duration::from_secs(5);
+/// … for so many of them at once.
+const EXAMINED_AT_ONCE: usize = 32;
 
 /// Starts the loop.
 pub fn start(services: &Services, tasks: &Tasks) {
@@ -70,6 +75,9 @@ fn reconcile(services: &Services, state: &ClusterState, running: &mut BTreeMap<S
         keep
     });
     for (key, rule) in wanted {
+        // A failure ends when an operator has started the index.
+        let rules = &services.replication.rules;
+        rules.keep(key, |leader, attempt| attempt.failure.is_none() || !is_followed(state, rule, leader, &attempt.follower_index));
         if running.contains_key(key) {
             continue;
         }
@@ -130,10 +138,10 @@ impl RuleTask {
             match self.ask(&known).await {
                 Ok(answer) => {
                     progress.looked(&self.key, None);
-                    progress.keep(&self.key, |leader| answer.indices.iter().any(|index| index.name == leader));
+                    progress.keep(&self.key, |leader, _| answer.indices.iter().any(|index| index.name == leader));
                     backoff.reset();
                     self.take_templates(&answer).await;
-                    self.follow_new(&answer).await;
+                    tokio::join!(self.report_taken(&answer), self.follow_new(&answer));
                     known = answer.known;
                 }
                 Err(error) => {
@@ -184,10 +192,7 @@ impl RuleTask {
         loop {
             let state = self.services.cluster.state();
             let attempts = self.services.replication.rules.of(&self.key).attempts;
-            let (start, taken) = candidates(&self.rule, there, &state, &attempts, clock::wall_millis());
-            for (leader_index, follower_index) in taken {
-                self.record_taken(&leader_index, follower_index, &attempts);
-            }
+            let (start, _) = candidates(&self.rule, there, &state, &attempts, clock::wall_millis());
             if start.is_empty() {
                 return;
             }
@@ -227,17 +232,34 @@ impl RuleTask {
         self.services.replication.rules.record(&self.key, leader_index, attempt);
     }
 
-    /// A name that is taken is told of once, so that nobody waits for an index that never comes.
-    fn record_taken(&self, leader_index: &str, follower_index: String, attempts: &BTreeMap<String, Attempt>) {
-        if attempts.contains_key(leader_index) {
-            return;
+    /// Reports each name that is taken once, so that nobody waits for an index that never comes.
+    async fn report_taken(&self, there: &wire::WatchIndicesResponse) {
+        let attempts = self.services.replication.rules.of(&self.key).attempts;
+        let (_, mut taken) = candidates(&self.rule, there, &self.services.cluster.state(), &attempts, clock::wall_millis());
+        taken.retain(|(leader, _)| !attempts.contains_key(leader));
+        let context = Context::with_timeout(Subject::Node, ACTION, EXAMINE_LIMIT);
+        for batch in taken.chunks(EXAMINED_AT_ONCE) {
+            futures::future::join_all(batch.iter().map(|(leader, follower)| self.report_one(&context, leader, follower))).await;
         }
-        let reason = format!("Cant use same index again for replication. Delete the index:{follower_index}");
-        tracing::warn!(rule = self.key, leader_index, follower_index, "the name of a follower is taken");
-        let failure = Some(Error::illegal_argument(reason));
-        let attempt = Attempt { follower_index, at_millis: clock::wall_millis(), failure, retry_millis: 0 };
+    }
+
+    async fn report_one(&self, context: &Context, leader_index: &str, follower_index: &str) {
+        let examined = Box::pin(again::examine(&self.services, context, &self.rule.leader_alias, leader_index, follower_index));
+        let error = match clock::timeout(context.remaining(), examined).await {
+            Some(Ok(Some(obstacle))) => obstacle.error(follower_index),
+            // Also when the histories could not be compared: this advice loses nothing.
+            _ => again::left_to_operator(leader_index, follower_index),
+        };
+        tracing::warn!(rule = self.key, leader_index, follower_index, %error, "the name of a follower is taken");
+        let attempt =
+            Attempt { follower_index: follower_index.to_owned(), at_millis: clock::wall_millis(), failure: Some(error), retry_millis: 0 };
         self.services.replication.rules.record(&self.key, leader_index, attempt);
     }
+}
+
+/// Whether `follower` replicates this index of the rule's leader cluster.
+fn is_followed(state: &ClusterState, rule: &FollowRule, leader: &str, follower: &str) -> bool {
+    state.replications.get(follower).is_some_and(|entry| entry.leader_alias == rule.leader_alias && entry.leader_index == leader)
 }
 
 fn millis(time: Duration) -> i64 {
@@ -271,10 +293,7 @@ fn candidates(
     let visible = |index: &&wire::WatchedIndex| index.is_open && !index.is_hidden && !index.name.starts_with('.');
     for index in there.indices.iter().filter(visible).filter(|index| !came_from_here(index)) {
         let Some(follower) = rule.follower_of(&index.name) else { continue };
-        if let Some(entry) = state.replications.get(&follower)
-            && entry.leader_alias == rule.leader_alias
-            && entry.leader_index == index.name
-        {
+        if is_followed(state, rule, &index.name, &follower) {
             continue;
         }
         let pair = (index.name.clone(), follower);
