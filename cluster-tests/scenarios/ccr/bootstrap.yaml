@@ -44,3 +44,10 @@ scenarios:
       - {do: PUT /_cluster/settings, on: follower, body: {persistent: {indices.recovery.max_bytes_per_sec: null}}, status: 200}
       - {do: PUT /_plugins/_replication/slow-follower/_start?wait_for_restore=true, on: follower, body: {leader_alias: upstream, leader_index: slow-leader}, status: 200}
       - {do: GET /slow-follower/_doc/1, on: follower, within_seconds: 10, status: 200}
+
+  - name: the task of the index is listed during the bootstrap, and cancelling it pauses the index afterwards
+    steps:
+      - {do: 'GET /_tasks?actions=cluster:indices/*&group_by=none', on: follower, within_seconds: 3, status: 200, length: {tasks: 1}, match: {tasks.0.action: 'cluster:indices/admin/replication[c]'}}
+      - {do: 'POST /_tasks/_cancel?actions=cluster:indices/admin/replication*', on: follower, status: 200}
+      - {do: PUT /_cluster/settings, on: follower, body: {persistent: {indices.recovery.max_bytes_per_sec: null}}, status: 200}
+      - {do: GET /_plugins/_replication/slow-follower/_status, on: follower, within_seconds: 60, status: 200, match: {status: PAUSED, reason: 'AutoPaused: Index replication task was cancelled by user'}}

@@ -16,7 +16,7 @@ scenarios:
   - name: a deleted leader pauses the follower, which keeps its documents
     steps:
       - {do: DELETE /event-leader, status: 200}
-      - {do: GET /_plugins/_replication/event-follower/_status, on: follower, within_seconds: 10, status: 200, match: {status: PAUSED, reason: 'AutoPaused:  + [[event-follower][0] - IndexNotFoundException - "no such index [event-leader]"], '}}
+      - {do: GET /_plugins/_replication/event-follower/_status, on: follower, within_seconds: 10, status: 200, match: {status: PAUSED, reason: 'AutoPaused:  + [[event-follower][0] - org.opensearch.index.IndexNotFoundException - "no such index [event-leader]"], '}}
       - {do: GET /event-follower/_doc/1, on: follower, status: 200}
       - {do: POST /_plugins/_replication/event-follower/_resume, on: follower, body: {}, status: 404, error: {type: index_not_found_exception, reason: 'no such index [event-leader]'}}
       - {do: PUT /event-follower/_doc/2, on: follower, body: {}, status: 403, error: {type: cluster_block_exception}}
@@ -53,7 +53,7 @@ scenarios:
   - name: a closed leader pauses the follower, which is resumed when the leader is open again
     steps:
       - {do: POST /event-leader/_close, status: 200}
-      - {do: GET /_plugins/_replication/event-follower/_status, on: follower, within_seconds: 10, status: 200, match: {status: PAUSED, reason: 'AutoPaused:  + [[event-follower][0] - IndexClosedException - "closed"], '}}
+      - {do: GET /_plugins/_replication/event-follower/_status, on: follower, within_seconds: 10, status: 200, match: {status: PAUSED, reason: 'AutoPaused:  + [[event-follower][0] - org.opensearch.indices.IndexClosedException - "closed"], '}}
       - {do: POST /_plugins/_replication/event-follower/_resume, on: follower, body: {}, status: 400, error: {type: index_closed_exception, reason: closed}}
       - {do: PUT /_plugins/_replication/event-second/_start, on: follower, body: {leader_alias: upstream, leader_index: event-leader}, status: 400, error: {type: index_closed_exception, reason: closed}}
       - {do: POST /event-leader/_open, status: 200}
@@ -72,7 +72,7 @@ scenarios:
     steps:
       - {do: PUT /_cluster/settings, on: follower, body: {persistent: {cluster.remote.upstream.seeds: null}}, status: 200}
       - {do: PUT /event-leader/_doc/2, body: {a: 2}, status: 201}
-      - {do: GET /_plugins/_replication/event-follower/_status, on: follower, within_seconds: 45, status: 200, match: {status: PAUSED, reason: 'AutoPaused:  + [[event-follower][0] - NoSuchRemoteClusterException - "no such remote cluster: [upstream]"], '}}
+      - {do: GET /_plugins/_replication/event-follower/_status, on: follower, within_seconds: 45, status: 200, match: {status: PAUSED, reason: 'AutoPaused:  + [[event-follower][0] - org.opensearch.transport.NoSuchRemoteClusterException - "no such remote cluster: [upstream]"], '}}
       - {do: POST /_plugins/_replication/event-follower/_resume, on: follower, body: {}, status: 404, error: {type: no_such_remote_cluster_exception, reason: 'no such remote cluster: [upstream]'}}
       - {do: POST /_plugins/_replication/event-follower/_stop, on: follower, body: {}, status: 200}
       - {do: PUT /event-follower/_doc/mine, on: follower, body: {a: 2}, status: 201}

@@ -337,3 +337,27 @@ fn a_leader_whose_machines_are_gone_does_not_hold_up_a_stop() {
     assert!(asked.elapsed() < Duration::from_secs(10), "it took {:?}", asked.elapsed());
     follower.must(201, "PUT", "/s/_doc/mine", Some(&json!({"n": 1})));
 }
+
+/// A follower of the index `i` whose leader was killed, and the failure that its status shows.
+fn interrupted(name: &str) -> (TestNode, TestNode, Value) {
+    let (mut leader, follower) = (TestNode::start(NODE, &format!("{name}-leader")), TestNode::start(NODE, &format!("{name}-follower")));
+    leader.must(201, "PUT", "/i/_doc/1", Some(&json!({"n": 1})));
+    follow(&leader, &follower, "i", "i");
+    level(&follower, "i", 0);
+    leader.kill();
+    let mut failure = Value::Null;
+    eventually(Duration::from_secs(20), "the failure is shown", || {
+        failure = replication_status(&follower, "i")["tandem"]["last_failure"].take();
+        failure.is_object()
+    });
+    (leader, follower, failure)
+}
+
+#[test]
+fn the_tasks_of_a_follower_stay_listed_while_its_leader_is_unreachable() {
+    let (_leader, follower, _) = interrupted("listed");
+    let tasks = follower.must(200, "GET", "/_cat/tasks?actions=cluster:indices/*&h=action&s=action&format=json", None);
+    assert_eq!(tasks, json!([{"action": "cluster:indices/admin/replication[c]"}, {"action": "cluster:indices/shards/replication[c]"}]));
+    follower.must(200, "POST", "/_tasks/_cancel?actions=cluster:indices/admin/*", None);
+    eventually(Duration::from_secs(10), "the index is paused", || replication_status(&follower, "i")["status"] == "PAUSED");
+}

@@ -185,9 +185,12 @@ impl TaskManager {
         }
     }
 
-    /// The running requests that the filter takes, in the order of their numbers.
+    /// The running requests that the filter takes, in the order of their numbers. The tasks of follower indices come last: behind those
+    /// of their shards, whichever began first.
     pub fn list(&self, filter: &TaskFilter) -> Vec<TaskInfo> {
-        self.chosen(filter).iter().map(|task| task.info()).collect()
+        let mut tasks: Vec<TaskInfo> = self.chosen(filter).iter().map(|task| task.info()).collect();
+        tasks.sort_by_key(|task| task.action.starts_with(PersistentTask::Index("").action()));
+        tasks
     }
 
     fn chosen(&self, filter: &TaskFilter) -> Vec<Arc<Running>> {

@@ -1,26 +1,38 @@
-//! The follower side: one task for each follower shard whose primary is active here.
+//! The follower side: one task for each follower shard whose primary is active here, and one in the cluster for each index.
 //!
 //! Who should run is derived from the cluster state and from the active shards; the loop compares that with what runs, starts
 //! what is missing and cancels what should not be. A task belongs to an epoch of its replication: pause, resume and stop
 //! raise it, so that nothing of an older one goes on.
 
+mod auto_pause;
 pub mod autofollow;
 mod delta;
+mod index_task;
 pub(super) mod metadata;
 mod shard_task;
 mod templates;
 
 use crate::action::Services;
-use crate::indices::{Role, ShardKey};
+use crate::indices::Role;
+use futures::FutureExt as _;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tandem_cluster::ClusterState;
-use tandem_cluster::state::ReplicationState;
-use tandem_common::Tasks;
+use tandem_cluster::state::{ReplicationEntry, ReplicationState};
 use tandem_common::tasks::CancellationToken;
+use tandem_common::{IndexUuid, Tasks};
 
-/// A task that runs, by shard and epoch.
-type Running = BTreeMap<(ShardKey, u64), CancellationToken>;
+/// What a task is for.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct TaskKey {
+    index: IndexUuid,
+    /// `None` for the index as a whole.
+    shard: Option<u32>,
+    epoch: u64,
+}
+
+type Running = BTreeMap<TaskKey, CancellationToken>;
 
 /// Starts the loop.
 pub fn start(services: &Services, tasks: &Tasks) {
@@ -44,7 +56,7 @@ pub fn start(services: &Services, tasks: &Tasks) {
 
 fn reconcile(services: &Services, state: &ClusterState, running: &mut Running) {
     let wanted = wanted(services, state);
-    services.replication.following.store(wanted.len(), Ordering::Relaxed);
+    services.replication.following.store(wanted.keys().filter(|task| task.shard.is_some()).count(), Ordering::Relaxed);
     running.retain(|task, cancelled| {
         let keep = wanted.contains_key(task);
         if !keep {
@@ -52,35 +64,47 @@ fn reconcile(services: &Services, state: &ClusterState, running: &mut Running) {
         }
         keep
     });
-    for (task, name) in wanted {
+    for (task, (name, entry)) in wanted {
         if running.contains_key(&task) {
             continue;
         }
         let cancelled = services.tasks.cancellation().child_token();
-        let job = shard_task::ShardTask::new(services.clone(), name, task.0.1, task.1);
+        let job = match task.shard {
+            Some(shard) => shard_task::ShardTask::new(services.clone(), name.to_owned(), shard, task.epoch).run().boxed(),
+            None => index_task::begin(services.clone(), name.to_owned(), entry).boxed(),
+        };
         let token = cancelled.clone();
         running.insert(task, cancelled);
-        services.tasks.spawn("follow-shard", async move {
+        services.tasks.spawn("follower-task", async move {
             tokio::select! {
                 biased;
                 () = token.cancelled() => {}
-                () = job.run() => {}
+                () = job => {}
             }
         });
     }
 }
 
-/// The tasks that should run here: (shard, epoch) with the name of the follower index.
-fn wanted(services: &Services, state: &ClusterState) -> BTreeMap<(ShardKey, u64), String> {
+/// The tasks that should run here, each with the name of its follower index and its replication.
+fn wanted<'a>(services: &Services, state: &'a ClusterState) -> BTreeMap<TaskKey, (&'a str, &'a ReplicationEntry)> {
     let mut wanted = BTreeMap::new();
     for (name, entry) in state.replications.iter().filter(|(_, entry)| entry.state == ReplicationState::Running) {
         let Some(index) = state.indices.get(name).filter(|index| entry.follows(index)) else { continue };
+        let mut want = |shard| wanted.insert(TaskKey { index: index.uuid.clone(), shard, epoch: entry.epoch }, (name.as_str(), &**entry));
+        if index_task::executor(state, entry) == Some(&services.cluster.local_node().id) {
+            want(None);
+        }
         for shard in 0..index.number_of_shards() {
-            let key = (index.uuid.clone(), shard);
-            if services.indices.active(&key).is_some_and(|(_, role, _)| role == Role::Follower) {
-                wanted.insert((key, entry.epoch), name.clone());
+            if services.indices.active(&(index.uuid.clone(), shard)).is_some_and(|(_, role, _)| role == Role::Follower) {
+                want(Some(shard));
             }
         }
     }
     wanted
+}
+
+/// The replication of an index, as long as it runs under this epoch.
+fn running_entry(services: &Services, index: &str, epoch: u64) -> Option<Arc<ReplicationEntry>> {
+    let state = services.cluster.state();
+    state.replications.get(index).filter(|entry| entry.epoch == epoch && entry.state == ReplicationState::Running).cloned()
 }

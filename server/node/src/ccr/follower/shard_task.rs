@@ -8,6 +8,7 @@
 use super::super::leader;
 use super::super::settings;
 use super::super::status::{lease_of, shard_ref};
+use super::auto_pause::{self, Cause};
 use super::{delta, metadata};
 use crate::action::task_manager::TaskGuard;
 use crate::action::{Services, resolve};
@@ -17,20 +18,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 use tandem_cluster::Command;
-use tandem_cluster::command::{AbandonReplication, PauseReplication, ReplaceMapping};
-use tandem_cluster::state::{LeaderVersions, PersistentTask, REPLICATION_BLOCK, ReplicationEntry, ReplicationState, ShardDelta};
+use tandem_cluster::command::ReplaceMapping;
+use tandem_cluster::state::{LeaderVersions, PersistentTask, REPLICATION_BLOCK, ReplicationEntry, ShardDelta};
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::planted::{self, Bug};
-use tandem_common::{Action, Backoff, Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo, Subject};
+use tandem_common::{Action, Backoff, Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo};
 use tandem_engine::shard::{IndexShard, LoggedOperation};
 use tandem_proto::history as wire;
 
 pub(super) const ACTION: Action = Action("indices:data/write/plugins/replication/changes");
 /// What the running task is called.
 const TASK: Action = Action("cluster:indices/shards/replication[c]");
-/// What is listed beside it for the index as a whole, on the node that keeps its metadata in step.
-const INDEX_TASK: Action = Action("cluster:indices/admin/replication[c]");
 /// The most bytes asked for at once …
 const BATCH_BYTES: u32 = 8 << 20;
 /// … and the least, when the connection is slow.
@@ -74,15 +73,6 @@ struct Pulled {
     leader: LeaderVersions,
 }
 
-/// Why following ends for now.
-#[derive(Clone, Copy)]
-enum End<'e> {
-    /// Somebody cancelled the task of the index.
-    Cancelled,
-    /// Trying again cannot help.
-    Failed(&'e Error),
-}
-
 /// Where a pull begins, and what both logs must agree on before it.
 #[derive(Clone, Copy)]
 struct Place {
@@ -97,27 +87,26 @@ impl ShardTask {
 
     /// Runs until it is cancelled or has paused the index.
     pub(super) async fn run(self) {
-        let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
+        loop {
+            let listed = self.list();
+            tokio::select! {
+                biased;
+                // Whoever cancels the task of a shard has it begin anew.
+                _ = listed.cancelled() => {}
+                () = self.follow_with_retries() => return,
+            }
+        }
+    }
+
+    async fn follow_with_retries(&self) {
+        let mut backoff = backoff();
         loop {
             let began = clock::now();
-            let listed = self.list(TASK);
-            let index = self.keeps_metadata().then(|| self.list(INDEX_TASK));
-            let outcome = tokio::select! {
-                biased;
-                () = cancelled(index.as_ref()) => {
-                    self.settle(End::Cancelled).await;
-                    return;
-                }
-                // Whoever cancels the task of a shard has it begin anew.
-                _ = listed.cancelled() => continue,
-                outcome = self.follow(&mut backoff) => outcome,
-            };
-            drop((listed, index));
-            let Err(error) = outcome else { return };
+            let Err(error) = self.follow(&mut backoff).await else { return };
             self.note_failure(&error);
             let Err(error) = self.follow_fork(error).await else { continue };
             if is_fatal(&error) {
-                self.settle(End::Failed(&error)).await;
+                auto_pause::commit(&self.services, &self.index, self.epoch, Cause::Failed(self.number, &error)).await;
                 return;
             }
             if clock::now().saturating_duration_since(began) > RETRY_MAX {
@@ -152,40 +141,16 @@ impl ShardTask {
         }
     }
 
-    /// Lists the task among those that run, for the shard or for the whole index.
-    fn list(&self, action: Action) -> TaskGuard {
-        let context = Context::background(action);
-        let index = &self.index;
-        let task = if action == INDEX_TASK { PersistentTask::Index(index) } else { PersistentTask::Shard(index, self.number) };
-        let listed = self.services.task_manager.begin_for_cluster(&context, task);
-        let state = self.services.cluster.state();
-        let number = self.number;
-        self.services.task_manager.describe(context.task, || match state.replications.get(index).map(|entry| &**entry) {
-            Some(ReplicationEntry { leader_alias, leader_index, leader_uuid, .. }) if action == INDEX_TASK => {
-                format!("replication:{leader_alias}:[{leader_index}/{leader_uuid}] -> {index}")
-            }
-            Some(entry) => format!("replication:{}:[{}][{number}] -> [{index}][{number}]", entry.leader_alias, entry.leader_index),
-            None => String::new(),
-        });
-        listed
-    }
-
-    /// Has the cluster agree on the end of following. Until it does, or the replication is no longer the one that this task is for,
-    /// it is tried again: an index that stands still must not seem to follow.
-    async fn settle(&self, end: End<'_>) {
-        let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
-        loop {
-            let outcome = match end {
-                End::Cancelled => self.pause("AutoPaused: Index replication task was cancelled by user".into()).await,
-                End::Failed(error) => self.give_up(error).await,
-            };
-            let Err(refused) = outcome else { return };
-            tracing::info!(index = self.index, %refused, "the end of a replication was not agreed on");
-            if self.entry().is_none() {
-                return;
-            }
-            clock::sleep(backoff.step()).await;
+    /// Lists the task among those that run.
+    fn list(&self) -> TaskGuard {
+        let context = Context::background(TASK);
+        let (index, number) = (&self.index, self.number);
+        let listed = self.services.task_manager.begin_for_cluster(&context, PersistentTask::Shard(index, number));
+        if let Some((entry, _)) = self.entry() {
+            let description = || format!("replication:{}:[{}][{number}] -> [{index}][{number}]", entry.leader_alias, entry.leader_index);
+            self.services.task_manager.describe(context.task, description);
         }
+        listed
     }
 
     /// Follows until something goes wrong; returns without an error when the replication no longer is what this task is for.
@@ -228,10 +193,9 @@ impl ShardTask {
 
     /// The replication, as long as it is the one that this task is for.
     fn entry(&self) -> Option<(Arc<ReplicationEntry>, IndexUuid)> {
-        let state = self.services.cluster.state();
-        let entry = state.replications.get(&self.index)?;
-        let current = entry.epoch == self.epoch && entry.state == ReplicationState::Running;
-        current.then(|| (Arc::clone(entry), entry.follower_uuid.clone()))
+        let entry = super::running_entry(&self.services, &self.index, self.epoch)?;
+        let uuid = entry.follower_uuid.clone();
+        Some((entry, uuid))
     }
 
     /// An error when more than being a follower keeps documents out of the index. A full disk is waited for.
@@ -373,56 +337,11 @@ impl ShardTask {
             progress.note_failure(error);
         }
     }
-
-    /// What cannot pass: the index goes with its leader if that is wanted, else it is paused.
-    async fn give_up(&self, error: &Error) -> Result<()> {
-        // What was wanted before the leader went must be known here.
-        let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
-        let state = self.services.cluster.read_index(&context).await.unwrap_or_else(|_| self.services.cluster.state());
-        let with_leader = state.setting(settings::DELETE_WITH_LEADER) == Some("true");
-        if with_leader && matches!(error, Error::IndexNotFound { .. }) {
-            match self.leader_is_gone(&state).await {
-                Ok(true) => return self.abandon().await,
-                Ok(false) => {}
-                Err(error) => tracing::warn!(index = self.index, %error, "whether the leader index is gone is not known; it is kept"),
-            }
-        }
-        tracing::error!(index = self.index, shard = self.number, %error, "replication is paused");
-        // The words that people know from the plugin.
-        self.pause(format!("AutoPaused:  + [[{}][{}] - {} - \"{error}\"], ", self.index, self.number, class_name(error))).await
-    }
-
-    /// Whether the very cluster that had the leader index says that it is no longer there.
-    async fn leader_is_gone(&self, state: &ClusterState) -> Result<bool> {
-        let Some((entry, _)) = self.entry() else { return Ok(false) };
-        let remote = self.services.remotes.get(state, &entry.leader_alias)?;
-        // The node that is asked may not have heard yet of a deletion that another one told of.
-        let request = wire::WatchIndicesRequest { current: true, ..wire::WatchIndicesRequest::default() };
-        let there = remote.watch_indices(request, CALL_LIMIT).await?;
-        let same_cluster = there.cluster_uuid == entry.leader_cluster;
-        Ok(same_cluster && !there.indices.iter().any(|index| index.uuid == entry.leader_uuid.as_str()))
-    }
-
-    async fn abandon(&self) -> Result<()> {
-        tracing::warn!(index = self.index, "the leader index was deleted, and its follower goes with it");
-        let abandon = AbandonReplication { follower_index: self.index.clone(), epoch: self.epoch };
-        self.services.cluster.submit(&Context::background(ACTION), Command::AbandonReplication(abandon)).await.map(drop)
-    }
-
-    /// Holds the index still, for a reason that its status shows.
-    async fn pause(&self, reason: String) -> Result<()> {
-        let pause =
-            PauseReplication { follower_index: self.index.clone(), state: ReplicationState::Paused, reason, epoch: Some(self.epoch) };
-        self.services.cluster.submit(&Context::background(ACTION), Command::PauseReplication(pause)).await.map(drop)
-    }
 }
 
-/// Resolves when somebody cancels a task that is listed.
-async fn cancelled(task: Option<&TaskGuard>) {
-    match task {
-        Some(task) => drop(task.cancelled().await),
-        None => std::future::pending().await,
-    }
+/// The waits between the retries of a follower.
+pub(super) fn backoff() -> Backoff {
+    Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD)
 }
 
 /// How many bytes a shard may ask for at once when so many of this node follow. Pure.
@@ -473,16 +392,6 @@ fn is_fatal(error: &Error) -> bool {
         && (error.status() < 500 || matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. }))
 }
 
-/// The class behind an error, as it stands in reasons of automatic pauses.
-fn class_name(error: &Error) -> String {
-    error.type_name().split('_').map(capitalized).collect()
-}
-
-fn capitalized(word: &str) -> String {
-    let mut letters = word.chars();
-    letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -524,6 +433,5 @@ mod tests {
         assert!(is_fatal(&Error::HistoryMismatch { seq_no: 1, detail: String::new() }));
         assert!(!is_fatal(&Error::unreachable("")));
         assert!(!is_fatal(&Error::Timeout { reason: String::new() }));
-        assert_eq!(class_name(&Error::IndexNotFound { index: "l".into() }), "IndexNotFoundException");
     }
 }

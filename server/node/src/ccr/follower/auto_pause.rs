@@ -1,0 +1,118 @@
+//! A follower that cannot go on is paused with the reason, or deleted with its leader index where that is configured.
+
+use super::super::settings;
+use super::shard_task::{ACTION, CALL_LIMIT, backoff};
+use crate::action::Services;
+use tandem_cluster::Command;
+use tandem_cluster::command::{AbandonReplication, PauseReplication};
+use tandem_cluster::state::{ReplicationEntry, ReplicationState};
+use tandem_common::env::clock;
+use tandem_common::{Context, Error, Result, Subject};
+use tandem_proto::history as wire;
+
+/// Why replication ends for now.
+#[derive(Clone, Copy)]
+pub(super) enum Cause<'e> {
+    /// Somebody cancelled the task of the index.
+    Cancelled,
+    /// This shard met an error that no retry can help.
+    Failed(u32, &'e Error),
+}
+
+/// Commits the end of a replication. Retries until that succeeds or the epoch is over: an index that has stopped must not seem to sync.
+pub(super) async fn commit(services: &Services, index: &str, epoch: u64, cause: Cause<'_>) {
+    let mut backoff = backoff();
+    while let Some(entry) = super::running_entry(services, index, epoch) {
+        let command = command(services, index, &entry, cause).await;
+        let Err(refused) = services.cluster.submit(&Context::background(ACTION), command).await else { return };
+        tracing::info!(index, %refused, "the end of a replication was not committed");
+        clock::sleep(backoff.step()).await;
+    }
+}
+
+async fn command(services: &Services, index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
+    let follower_index = index.to_owned();
+    if matches!(cause, Cause::Failed(_, Error::IndexNotFound { .. })) {
+        match goes_with_leader(services, entry).await {
+            Ok(true) => {
+                tracing::warn!(index, "the leader index was deleted, and its follower goes with it");
+                return Command::AbandonReplication(AbandonReplication { follower_index, epoch: entry.epoch });
+            }
+            Ok(false) => {}
+            Err(error) => tracing::warn!(index, %error, "whether the leader index is gone is not known; it is kept"),
+        }
+    }
+    // The words that people know from the plugin.
+    let reason = match cause {
+        Cause::Cancelled => "AutoPaused: Index replication task was cancelled by user".to_owned(),
+        Cause::Failed(shard, error) => {
+            tracing::error!(index, shard, %error, "replication is paused");
+            format!("AutoPaused:  + [[{index}][{shard}] - {} - \"{error}\"], ", class_name(error))
+        }
+    };
+    Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, epoch: Some(entry.epoch) })
+}
+
+/// Whether followers are deleted with their leaders, and the very cluster that had the leader index says that it is gone.
+async fn goes_with_leader(services: &Services, entry: &ReplicationEntry) -> Result<bool> {
+    // What was configured before the leader went must be known here.
+    let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
+    let state = services.cluster.read_index(&context).await.unwrap_or_else(|_| services.cluster.state());
+    if state.setting(settings::DELETE_WITH_LEADER) != Some("true") {
+        return Ok(false);
+    }
+    let remote = services.remotes.get(&state, &entry.leader_alias)?;
+    // The node that is asked may not have heard yet of a deletion that another one told of.
+    let request = wire::WatchIndicesRequest { current: true, ..wire::WatchIndicesRequest::default() };
+    let there = remote.watch_indices(request, CALL_LIMIT).await?;
+    let same_cluster = there.cluster_uuid == entry.leader_cluster;
+    Ok(same_cluster && !there.indices.iter().any(|index| index.uuid == entry.leader_uuid.as_str()))
+}
+
+/// The full name of the Java class that OpenSearch has for an error of replication; one that it has no class for gets no package.
+fn class_name(error: &Error) -> String {
+    let name: String = error.type_name().split('_').map(capitalized).collect();
+    let prefix = match name.trim_end_matches("Exception") {
+        "IllegalArgument" | "IllegalState" | "NumberFormat" | "UnsupportedOperation" => "java.lang.",
+        "ResourceNotFound" | "ResourceAlreadyExists" => "org.opensearch.",
+        "Status" | "Parse" | "" => "org.opensearch.OpenSearch",
+        "ActionRequestValidation" => "org.opensearch.action.",
+        "ClusterBlock" => "org.opensearch.cluster.block.",
+        "Validation" => "org.opensearch.common.",
+        "Settings" => "org.opensearch.common.settings.",
+        "IndexNotFound" => "org.opensearch.index.",
+        "MissingHistoryOperations" | "VersionConflictEngine" => "org.opensearch.index.engine.",
+        "MapperParsing" | "StrictDynamicMapping" => "org.opensearch.index.mapper.",
+        "RetentionLeaseNotFound" | "RetentionLeaseAlreadyExists" | "RetentionLeaseInvalidRetainingSeqNo" => "org.opensearch.index.seqno.",
+        "ShardNotFound" => "org.opensearch.index.shard.",
+        "IndexClosed" | "InvalidAliasName" | "InvalidIndexName" => "org.opensearch.indices.",
+        "NoSuchRemoteCluster" => "org.opensearch.transport.",
+        _ => "",
+    };
+    format!("{prefix}{name}")
+}
+
+fn capitalized(word: &str) -> String {
+    let mut letters = word.chars();
+    letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_class_is_named_with_its_package() {
+        for (error, class) in [
+            (Error::Forbidden { reason: String::new() }, "org.opensearch.OpenSearchStatusException"),
+            (Error::illegal_argument(""), "java.lang.IllegalArgumentException"),
+            (
+                Error::RetentionLeaseNotFound { id: String::new(), ended: None },
+                "org.opensearch.index.seqno.RetentionLeaseNotFoundException",
+            ),
+            (Error::HistoryMismatch { seq_no: 1, detail: String::new() }, "HistoryMismatchException"),
+        ] {
+            assert_eq!(class_name(&error), class);
+        }
+    }
+}

@@ -1,0 +1,32 @@
+//! The task that `_tasks` lists for a follower index as a whole, from its bootstrap on. Cancelling it pauses the replication.
+
+use super::auto_pause::{self, Cause};
+use crate::action::Services;
+use tandem_cluster::ClusterState;
+use tandem_cluster::state::{PersistentTask, ReplicationEntry};
+use tandem_common::{Action, Context, NodeId};
+
+const TASK: Action = Action("cluster:indices/admin/replication[c]");
+
+/// The node that runs the task: that of the first primary or, while that is unassigned, the first of the cluster. Pure.
+pub(super) fn executor<'a>(state: &'a ClusterState, entry: &ReplicationEntry) -> Option<&'a NodeId> {
+    state.primary(&entry.follower_uuid, 0).and_then(|copy| copy.node.as_ref()).or_else(|| state.nodes.keys().next())
+}
+
+/// Lists the task at once; it stays listed for as long as the returned future lives.
+pub(super) fn begin(services: Services, index: String, entry: &ReplicationEntry) -> impl Future<Output = ()> + use<> {
+    let context = Context::background(TASK);
+    let listed = services.task_manager.begin_for_cluster(&context, PersistentTask::Index(&index));
+    let ReplicationEntry { leader_alias, leader_index, leader_uuid, .. } = entry;
+    services.task_manager.describe(context.task, || format!("replication:{leader_alias}:[{leader_index}/{leader_uuid}] -> {index}"));
+    let epoch = entry.epoch;
+    async move {
+        listed.cancelled().await;
+        // A bootstrap cannot be paused, so the pause follows it.
+        let mut states = services.cluster.watch();
+        let bootstrapped = states.wait_for(|state| state.indices.get(&index).is_some_and(|index| index.was_whole())).await.is_ok();
+        if bootstrapped {
+            auto_pause::commit(&services, &index, epoch, Cause::Cancelled).await;
+        }
+    }
+}
