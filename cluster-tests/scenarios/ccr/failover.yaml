@@ -60,3 +60,11 @@ scenarios:
     steps:
       - {do: GET /_prometheus/metrics, on: follower, within_seconds: 10, status: 200, raw: ['tandem_replication_follower_indices\{state="syncing"\} 2', 'tandem_replication_lag_operations\{index="over-a",leader_alias="[a-z]+"\} 0', 'tandem_replication_lag_seconds\{index="over-a",leader_alias="[a-z]+"\} 0']}
       - {do: GET /_prometheus/metrics, within_seconds: 10, status: 200, raw: ['tandem_replication_leader_leases\{index="over-a"\} 2']}
+
+  - name: one status shows every follower and no other index
+    steps:
+      - {do: PUT /over-plain, on: follower, status: 200}
+      - {do: POST /_plugins/_replication/over-b/_pause, on: follower, status: 200}
+      - {do: GET /_plugins/_replication/_status, on: follower, within_seconds: 10, status: 200, keys: {indices: [over-a, over-b]}, match: {indices.over-a.status: SYNCING, indices.over-a.tandem.lag.operations: 0, indices.over-b.status: PAUSED}}
+      - {do: 'GET /_plugins/_replication/_status?verbose=true', on: follower, within_seconds: 10, status: 200, length: {indices.over-a.shard_replication_details: 2}}
+      - {do: GET /_plugins/_replication/_status, status: 200, match: {'': {indices: {}}}}

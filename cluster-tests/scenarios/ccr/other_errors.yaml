@@ -65,7 +65,7 @@ scenarios:
     steps:
       - {do: 'POST /_plugins/_replication/idle-follower/_stop?source=%7B%7D&source_content_type=application/json&cluster_manager_timeout=10s', on: follower, status: 400, error: {type: illegal_argument_exception, reason: 'No replication in progress for index:idle-follower'}}
       - {do: POST /_plugins/_replication/idle-follower/_stop, on: follower, send_text: '{"a"', status: 400, error: {type: unexpected_end_of_input_exception}}
-      - {do: GET /_plugins/_replication/_status, on: follower, status: 400, match: {error: 'no handler found for uri [/_plugins/_replication/_status] and method [GET]'}}
+      - {do: GET /_plugins/_replication/_nothing, on: follower, status: 400, match: {error: 'no handler found for uri [/_plugins/_replication/_nothing] and method [GET]'}}
 
   - name: settings of replication have bounds
     steps:

@@ -361,3 +361,13 @@ fn the_tasks_of_a_follower_stay_listed_while_its_leader_is_unreachable() {
     follower.must(200, "POST", "/_tasks/_cancel?actions=cluster:indices/admin/*", None);
     eventually(Duration::from_secs(10), "the index is paused", || replication_status(&follower, "i")["status"] == "PAUSED");
 }
+
+#[test]
+fn a_failure_has_a_time_and_ends_when_an_idle_leader_is_back() {
+    let began = tandem_common::env::clock::wall_millis();
+    let (mut leader, follower, failure) = interrupted("ended");
+    leader.restart();
+    // Well below the 30 s of a long poll.
+    eventually(Duration::from_secs(20), "the failure has ended", || replication_status(&follower, "i")["tandem"]["last_failure"].is_null());
+    assert!(failure["at_millis"].as_i64() >= Some(began), "{failure}");
+}

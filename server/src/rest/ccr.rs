@@ -13,6 +13,7 @@ use tandem_common::{Action, Error, Result, Settings, json as text};
 use tandem_node::ccr::api::{
     self, BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StartRequest, StatusDetails, SyncingDetails,
 };
+use tandem_node::ccr::status::of_all_followers;
 use tandem_node::indices::recovery::progress::{rate, time_left};
 
 const CHANGE: &[&[&str]] = &[&["cluster_manager_timeout"]];
@@ -60,6 +61,13 @@ pub(super) fn routes() -> Vec<Route> {
             action("indices:admin/plugins/replication/index/resume"),
             CHANGE,
             resume,
+        ),
+        Route::new(
+            &[Method::GET],
+            "/_plugins/_replication/_status",
+            action("indices:admin/plugins/replication/index/status_check"),
+            &[&["verbose"]],
+            status_of_all,
         ),
         Route::new(
             &[Method::GET],
@@ -166,6 +174,13 @@ async fn status(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&status_json(&status, verbose))
 }
 
+async fn status_of_all(app: App, call: Call) -> Result<Answer> {
+    let verbose = call.params.bool("verbose", false)?;
+    let found = of_all_followers(&app.services, &call.context).await?;
+    let indices: Map<String, Value> = found.into_iter().map(|(name, status)| (name, status_json(&status, verbose))).collect();
+    Answer::ok(&json!({"indices": indices}))
+}
+
 /// These parsers have a name of their own for a body that ends too soon.
 pub(super) fn unread(error: Error) -> Result<Answer> {
     match error {
@@ -244,7 +259,7 @@ pub(super) fn status_json(status: &ReplicationStatus, verbose: bool) -> Value {
     if !details.deltas.is_empty() {
         own["delta"] = deltas_json(&details.deltas);
         if let Some(failure) = failure_of(details) {
-            own["last_failure"] = errors::item(failure);
+            own["last_failure"] = failure;
         }
     }
     if own != json!({}) {
@@ -290,18 +305,28 @@ fn tandem_json(lag: Lag, leaders: &[&LeaderContact]) -> Value {
     if let Some(oldest) = leaders.iter().filter_map(|leader| leader.answered_millis).min() {
         body["last_answer_millis"] = oldest.into();
     }
-    if let Some(failure) = leaders.iter().find_map(|leader| leader.failure.as_ref()) {
-        body["last_failure"] = errors::item(failure);
+    if let Some(failure) = last_failure(leaders.iter().filter_map(|leader| Some((leader.failure.as_ref()?, leader.failed_millis)))) {
+        body["last_failure"] = failure;
     }
     body
 }
 
 /// What interrupted a shard that does not follow yet.
-fn failure_of(details: &StatusDetails) -> Option<&Error> {
-    details.shards.iter().find_map(|shard| match shard {
-        ShardStatus::Bootstrapping { failure, .. } => failure.as_ref(),
+fn failure_of(details: &StatusDetails) -> Option<Value> {
+    last_failure(details.shards.iter().filter_map(|shard| match shard {
+        ShardStatus::Bootstrapping { failure, failed_millis, .. } => Some((failure.as_ref()?, *failed_millis)),
         ShardStatus::Syncing { .. } => None,
-    })
+    }))
+}
+
+/// The most recent of the failures of shards, with its time.
+fn last_failure<'a>(failures: impl Iterator<Item = (&'a Error, Option<i64>)>) -> Option<Value> {
+    let (error, at_millis) = failures.max_by_key(|(_, at_millis)| *at_millis)?;
+    let mut shown = errors::item(error);
+    if let Some(at_millis) = at_millis {
+        shown["at_millis"] = at_millis.into();
+    }
+    Some(shown)
 }
 
 /// The shards that come, or came, to the leader's state by what differs.
@@ -371,6 +396,7 @@ mod tests {
             shard_id: "[f][1]".into(),
             details: BootstrapDetails::default(),
             failure: Some(Error::illegal_argument("no")),
+            failed_millis: Some(7),
         };
         let mut details = StatusDetails { shards: vec![shard], ..StatusDetails::default() };
         details.deltas = [(0, ShardDelta::Done(Box::new(outcome))), (1, ShardDelta::Wanted { id: 7 })].into();
@@ -379,7 +405,7 @@ mod tests {
         assert_eq!(own["delta"]["shards"][0]["documents"]["dropped"], 2);
         assert_eq!(own["delta"]["shards"][0]["saved"], "/d/x.ndjson");
         assert_eq!(own["delta"]["shards"][1], json!({"shard": 1, "state": "running"}));
-        assert_eq!(own["last_failure"], json!({"type": "illegal_argument_exception", "reason": "no"}));
+        assert_eq!(own["last_failure"], json!({"type": "illegal_argument_exception", "reason": "no", "at_millis": 7}));
         details.deltas.remove(&1);
         let own = status_json(&ReplicationStatus { status: "PAUSED", details: Some(details) }, false)["tandem"].clone();
         assert_eq!(own["delta"]["state"], "done");

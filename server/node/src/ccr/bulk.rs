@@ -339,9 +339,7 @@ pub async fn status_of(services: &Services, context: &Context, asked: &str) -> R
     }
     let mut found = local_names(&services.cluster.state(), asked);
     found.sort_by_key(|name| (trailing_number(name).unwrap_or(u64::MAX), name.clone()));
-    let statuses = found.iter().map(|name| status::status(services, context, name));
-    let statuses = futures::future::join_all(statuses).await;
-    found.into_iter().zip(statuses).map(|(name, status)| Ok((name, status?))).collect()
+    status::of_each(services, context, found).await
 }
 
 fn trailing_number(name: &str) -> Option<u64> {

@@ -196,7 +196,7 @@ fn followers(services: &Services, state: &ClusterState) -> Vec<(String, Follower
                 write_millis: known.write_millis,
                 bytes_behind: if behind { known.bytes_behind } else { 0 },
                 seconds_behind: known.seconds_behind().max(still),
-                unheard: u64::from(progress.failure().is_some_and(|error| error.is_silence())),
+                unheard: u64::from(progress.failure().is_some_and(|(error, _)| error.is_silence())),
             };
             found.push((name.clone(), figures));
         }

@@ -14,6 +14,8 @@ use tandem_proto::history as wire;
 
 /// How long the leader may take to tell its checkpoint; after that the last one heard of is shown.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
+/// Of how many indices the status is gathered at once.
+const INDICES_AT_ONCE: usize = 256;
 const NOT_IN_PROGRESS: &str = "REPLICATION NOT IN PROGRESS";
 
 /// How the replication of an index stands.
@@ -102,6 +104,8 @@ pub enum ShardStatus {
         details: BootstrapDetails,
         /// What interrupted it last.
         failure: Option<Error>,
+        /// When, in milliseconds since 1970; nodes of earlier releases do not say.
+        failed_millis: Option<i64>,
     },
 }
 
@@ -114,6 +118,8 @@ pub struct LeaderContact {
     pub answered_millis: Option<i64>,
     /// What interrupted following last, if it has not gone on since.
     pub failure: Option<Error>,
+    /// When that was, in milliseconds since 1970; nodes of earlier releases do not say.
+    pub failed_millis: Option<i64>,
 }
 
 /// How far a follower is behind, as far as it knows.
@@ -160,6 +166,25 @@ pub async fn status(services: &Services, context: &Context, index: &str) -> Resu
     };
     summarize(&mut details);
     Ok(ReplicationStatus { status, details: Some(details) })
+}
+
+/// The status of every follower by name, hidden and failed ones included.
+///
+/// # Errors
+/// As [`status`].
+#[tandem_common::boxed]
+pub async fn of_all_followers(services: &Services, context: &Context) -> Result<Vec<(String, ReplicationStatus)>> {
+    let names = services.cluster.state().replications.keys().cloned().collect();
+    of_each(services, context, names).await
+}
+
+/// The status of each of these indices, in their order.
+pub(super) async fn of_each(services: &Services, context: &Context, names: Vec<String>) -> Result<Vec<(String, ReplicationStatus)>> {
+    let mut statuses = Vec::with_capacity(names.len());
+    for batch in names.chunks(INDICES_AT_ONCE) {
+        statuses.extend(futures::future::try_join_all(batch.iter().map(|name| status(services, context, name))).await?);
+    }
+    Ok(names.into_iter().zip(statuses).collect())
 }
 
 /// Sums over the shards; percentages are averaged, the start is the earliest, the time the longest.
@@ -246,7 +271,8 @@ pub(super) async fn shard_status(services: &Services, name: &str, number: u32) -
             0 => Lag { seconds: known.seconds_behind(), ..Lag::default() },
             _ => Lag { operations, bytes, seconds: known.seconds_behind() },
         };
-        let leader = LeaderContact { is_reachable: answer.is_some(), answered_millis: known.answered_millis, failure: progress.failure() };
+        let (failure, failed_millis) = progress.failure().unzip();
+        let leader = LeaderContact { is_reachable: answer.is_some(), answered_millis: known.answered_millis, failure, failed_millis };
         let details = SyncingDetails { leader_checkpoint, follower_checkpoint, seq_no: stats.local_checkpoint + 1 };
         return Some(ShardStatus::Syncing { shard_id, details, lag, leader });
     }
@@ -265,8 +291,8 @@ pub(super) async fn shard_status(services: &Services, name: &str, number: u32) -
         start_time: numbers.start_time,
         running_time: if numbers.start_time == 0 { 0 } else { (end - numbers.start_time).max(0) },
     };
-    let failure = services.indices.follow_progress(&key).filter(|_| waits).and_then(|progress| progress.failure());
-    Some(ShardStatus::Bootstrapping { shard_id, details, failure })
+    let (failure, failed_millis) = services.indices.follow_progress(&key).filter(|_| waits).and_then(|progress| progress.failure()).unzip();
+    Some(ShardStatus::Bootstrapping { shard_id, details, failure, failed_millis })
 }
 
 /// Up to where a shard shares its leader's history.

@@ -13,8 +13,8 @@ pub struct FollowProgress {
     inner: Mutex<Progress>,
     /// Beyond this nothing is written for now.
     held: watch::Sender<Option<SeqNo>>,
-    /// What went wrong last; `None` once the leader answers again.
-    failure: Mutex<Option<Error>>,
+    /// What went wrong last and when; `None` once the leader answers again.
+    failure: Mutex<Option<(Error, i64)>>,
 }
 
 /// Its numbers.
@@ -124,11 +124,11 @@ impl FollowProgress {
         let heard = inner.answered.map_or(now, |answered| stood.map_or(answered, |stood| stood.max(answered)));
         inner.silent_since.get_or_insert(heard);
         drop(inner);
-        *self.failure.lock() = Some(error.clone());
+        *self.failure.lock() = Some((error.clone(), clock::wall_millis()));
     }
 
-    /// What went wrong last, unless the leader has answered since.
-    pub fn failure(&self) -> Option<Error> {
+    /// What went wrong last and when, in milliseconds since 1970, unless the leader has answered since.
+    pub fn failure(&self) -> Option<(Error, i64)> {
         self.failure.lock().clone()
     }
 

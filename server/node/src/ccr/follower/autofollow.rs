@@ -147,6 +147,8 @@ impl RuleTask {
                 Err(error) => {
                     tracing::warn!(rule = self.key, %error, "the leader did not tell its indices");
                     progress.looked(&self.key, Some(error));
+                    // The failure ends with the next answer, which an unchanged leader would hold back.
+                    known.clear();
                     clock::sleep(backoff.step()).await;
                 }
             }
