@@ -85,3 +85,10 @@ scenarios:
       - {do: 'GET /_plugins/_replication/_bulk_status?pattern=a&verbose=true', on: follower, status: 400, error: {type: illegal_argument_exception, like: 'unrecognized parameter: \[verbose\]'}}
       - {do: POST /bulk-2/_close, status: 200}
       - {do: POST /_plugins/_replication/_bulk_start, on: follower, body: {leader_alias: upstream, pattern: bulk-2}, status: 404, error: {type: resource_not_found_exception, reason: 'No indices found matching pattern: [bulk-2] on leader cluster'}}
+
+  - name: a pause right after the start waits for a short bootstrap
+    steps:
+      - {do: PUT /_plugins/_replication/bulk-1/_start, on: follower, body: {leader_alias: upstream, leader_index: bulk-1}, status: 200}
+      - {do: POST /_plugins/_replication/bulk-1/_pause, on: follower, status: 200}
+      - {do: POST /_plugins/_replication/bulk-1/_resume, on: follower, body: {}, status: 200}
+      - {do: GET /_plugins/_replication/bulk-1/_status, on: follower, within_seconds: 10, status: 200, match: {status: SYNCING}}

@@ -36,6 +36,8 @@ const RELEASE_ATTEMPTS: usize = 3;
 const RELEASE_PAUSE: Duration = Duration::from_millis(50);
 /// How long a start or resume waits for the shards.
 const START_LIMIT: Duration = Duration::from_secs(30);
+/// How long a pause waits for a bootstrap to complete.
+const BOOTSTRAP_WAIT: Duration = Duration::from_secs(5);
 /// Whoever waits for a primary that has moved looks again after this, or when the cluster knows more.
 const MOVED_WAIT: Duration = Duration::from_millis(50);
 
@@ -310,15 +312,16 @@ async fn release_leases(services: &Services, state: &ClusterState, entry: &Repli
 /// Pauses; `reason` is shown in the status. Works without the leader.
 ///
 /// # Errors
-/// Nothing in progress; already paused; failed; the copy is still being made.
+/// Nothing in progress; already paused; failed; the bootstrap does not complete within [`BOOTSTRAP_WAIT`].
 #[tandem_common::boxed]
 pub async fn pause(services: &Services, context: &Context, index: &str, reason: Option<String>) -> Result<()> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
-    let entry = entry_of(&state, index)?;
-    let copying = state.indices.get(index).is_some_and(|found| !found.was_whole());
-    if copying && entry.state == ReplicationState::Running {
-        return Err(Error::internal(format!(
+    entry_of(&state, index)?;
+    let waiting = Context::with_timeout(context.subject.clone(), context.action, BOOTSTRAP_WAIT);
+    let bootstrapped = |state: &ClusterState| state.indices.get(index).is_none_or(|found| found.was_whole()).then_some(());
+    if services.cluster.wait_for(&waiting, bootstrapped).await.is_none() {
+        return Err(Error::illegal_argument(format!(
             "Index is in restore phase currently for index: {index}. You can pause after restore completes."
         )));
     }
