@@ -371,3 +371,29 @@ fn a_failure_has_a_time_and_ends_when_an_idle_leader_is_back() {
     eventually(Duration::from_secs(20), "the failure has ended", || replication_status(&follower, "i")["tandem"]["last_failure"].is_null());
     assert!(failure["at_millis"].as_i64() >= Some(began), "{failure}");
 }
+
+#[test]
+fn a_connection_to_a_rest_port_is_told_the_transport_port() {
+    let (mut leader, follower) = (TestNode::start(NODE, "port-leader"), TestNode::start(NODE, "port-follower"));
+    let (rest, transport) = (leader.url().replace("http://", ""), leader.seed());
+    let connect = |status, remote: Value| {
+        follower.must(status, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote": remote}})))
+    };
+    let assert_explains = |error: &Value| {
+        let reason = error["reason"].as_str().unwrap();
+        assert!(reason.contains("REST (HTTP) port of cluster [port-leader]") && reason.contains(&transport), "{reason}");
+    };
+    assert_explains(&connect(400, json!({"a.seeds": [rest]}))["error"]);
+    assert_explains(&connect(400, json!({"a": {"mode": "proxy", "proxy_address": rest}}))["error"]);
+    assert_eq!(follower.must(200, "GET", "/_remote/info", None), json!({}));
+    connect(200, json!({"partly.seeds": [rest, transport]}));
+
+    // While the cluster is down nobody can tell; the first use does.
+    leader.kill();
+    connect(200, json!({"a.seeds": [rest]}));
+    leader.restart();
+    let start = json!({"leader_alias": "a", "leader_index": "i"});
+    assert_explains(&follower.must(500, "PUT", "/_plugins/_replication/i/_start", Some(&start))["error"]);
+    assert_explains(&follower.must(200, "GET", "/_remote/info", None)["a"]["tandem"]["last_error"]);
+    connect(200, json!({"partly.seeds": null}));
+}

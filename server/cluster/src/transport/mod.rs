@@ -9,6 +9,7 @@ mod channels;
 mod history_calls;
 mod peers;
 mod remote_cluster;
+mod remote_probe;
 mod remote_settings;
 pub mod status;
 

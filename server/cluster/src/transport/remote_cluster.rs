@@ -3,6 +3,7 @@
 
 use super::channels::{Identity, connect};
 use super::history_calls::HistoryCalls;
+use super::remote_probe::{self, OtherService};
 use super::remote_settings::{PREFIX, RemoteMode, RemoteSettings};
 use crate::state::ClusterState;
 use parking_lot::{Mutex, MutexGuard};
@@ -25,6 +26,9 @@ const NODES_INTERVAL: Duration = Duration::from_secs(30);
 
 /// How long a node may take to say who it is.
 const GREETING_LIMIT: Duration = Duration::from_secs(5);
+
+/// How long a change of the settings waits for the test of its connections.
+const TEST_LIMIT: Duration = Duration::from_secs(2);
 
 /// Every remote cluster that the settings name.
 #[derive(Clone, Default)]
@@ -104,25 +108,32 @@ impl RemoteClusters {
         if open.version == Some(state.version) {
             return open;
         }
-        let mut settings = self.configured.under(PREFIX);
-        settings.apply(&state.effective_settings().under(PREFIX));
-        let wanted = RemoteSettings::all(&settings);
+        let wanted = self.named_by(&state.effective_settings());
         open.clusters.retain(|alias, cluster| wanted.get(alias) == Some(&cluster.settings) && cluster.cluster_uuid == state.cluster_uuid);
         for (alias, settings) in wanted {
-            open.clusters.entry(alias.clone()).or_insert_with(|| {
-                Arc::new(RemoteCluster {
-                    alias,
-                    settings,
-                    cluster_uuid: state.cluster_uuid.clone(),
-                    cluster_name: state.cluster_name.clone(),
-                    connection: tokio::sync::Mutex::default(),
-                    contact: Mutex::default(),
-                    nodes: Mutex::default(),
-                })
-            });
+            open.clusters.entry(alias.clone()).or_insert_with(|| Arc::new(RemoteCluster::new(state, alias, settings)));
         }
         open.version = Some(state.version);
         open
+    }
+
+    fn named_by(&self, cluster_settings: &Settings) -> BTreeMap<String, RemoteSettings> {
+        let mut settings = self.configured.under(PREFIX);
+        settings.apply(&cluster_settings.under(PREFIX));
+        RemoteSettings::all(&settings)
+    }
+
+    /// Tests the connections that get new addresses when the cluster settings become `proposed`. A cluster that is down passes.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception` for a connection whose addresses are all REST ports.
+    #[tandem_common::boxed]
+    pub async fn test_changed(&self, state: &ClusterState, proposed: &Settings) -> Result<()> {
+        let present = self.named_by(&state.effective_settings());
+        let mut changed = self.named_by(proposed);
+        changed.retain(|alias, new| present.get(alias).is_none_or(|old| old.addresses != new.addresses));
+        let tests = changed.into_iter().map(|(alias, settings)| RemoteCluster::new(state, alias, settings).test());
+        futures::future::try_join_all(tests).await.map(drop)
     }
 
     /// The remote cluster of this alias.
@@ -134,7 +145,53 @@ impl RemoteClusters {
     }
 }
 
+/// Why no connection to an address was made.
+enum OpenFailure {
+    Unavailable(Error),
+    WrongService(OtherService),
+}
+
+impl OpenFailure {
+    fn into_error(self, address: &str) -> Error {
+        match self {
+            OpenFailure::Unavailable(error) => error,
+            OpenFailure::WrongService(service) => Error::unreachable(format!("[{address}] {service}")),
+        }
+    }
+}
+
 impl RemoteCluster {
+    fn new(state: &ClusterState, alias: String, settings: RemoteSettings) -> Self {
+        Self {
+            alias,
+            settings,
+            cluster_uuid: state.cluster_uuid.clone(),
+            cluster_name: state.cluster_name.clone(),
+            connection: tokio::sync::Mutex::default(),
+            contact: Mutex::default(),
+            nodes: Mutex::default(),
+        }
+    }
+
+    /// Tries every address and logs those that fail; an error when none of them can ever work.
+    async fn test(self) -> Result<()> {
+        let (alias, addresses) = (&self.alias, &self.settings.addresses);
+        let outcomes = futures::future::join_all(addresses.iter().map(|address| clock::timeout(TEST_LIMIT, self.open(address)))).await;
+        let mut rest_ports = Vec::new();
+        for (address, outcome) in addresses.iter().zip(outcomes) {
+            let silent = || OpenFailure::Unavailable(Error::Timeout { reason: format!("[{address}] did not answer in time") });
+            let Err(failure) = outcome.unwrap_or_else(|| Err(silent())) else { continue };
+            let is_rest_port = matches!(failure, OpenFailure::WrongService(OtherService::Rest { .. }));
+            let error = failure.into_error(address);
+            tracing::warn!(alias, error = %error.cause().unwrap_or(&error), "cannot connect to a remote cluster");
+            rest_ports.extend(is_rest_port.then(|| error.to_string()));
+        }
+        if rest_ports.len() < addresses.len() {
+            return Ok(());
+        }
+        Err(Error::illegal_argument(format!("cannot connect to remote cluster [{alias}]: {}", rest_ports.join(", "))))
+    }
+
     /// Its alias here.
     pub fn alias(&self) -> &str {
         &self.alias
@@ -294,7 +351,7 @@ impl RemoteCluster {
                     contact.connects += 1;
                     return Ok((address.clone(), channel));
                 }
-                Err(error) => last = error,
+                Err(failure) => last = failure.into_error(address),
             }
         }
         self.contact.lock().failure = Some((last.clone(), clock::wall_millis()));
@@ -302,10 +359,15 @@ impl RemoteCluster {
     }
 
     /// A connection to a node that answers.
-    async fn open(&self, address: &str) -> Result<Channel> {
-        let channel = connect(address, self.settings.ping_schedule).await?;
-        self.greeted(&self.calls_over(address.to_owned(), channel.clone())).await?;
-        Ok(channel)
+    async fn open(&self, address: &str) -> Result<Channel, OpenFailure> {
+        let channel = connect(address, self.settings.ping_schedule).await.map_err(OpenFailure::Unavailable)?;
+        match self.greeted(&self.calls_over(address.to_owned(), channel.clone())).await {
+            Ok(()) => Ok(channel),
+            Err(error @ Error::ConnectTransport { .. }) => {
+                Err(Box::pin(remote_probe::identify(address)).await.map_or(OpenFailure::Unavailable(error), OpenFailure::WrongService))
+            }
+            Err(error) => Err(OpenFailure::Unavailable(error)),
+        }
     }
 
     async fn forget(&self, address: &str, error: &Error) {

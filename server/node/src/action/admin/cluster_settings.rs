@@ -47,7 +47,7 @@ pub async fn get(services: &Services, _context: &Context) -> Result<ClusterSetti
 /// Changes settings: `{"persistent": {…}, "transient": {…}}`. The answer holds only what was changed.
 ///
 /// # Errors
-/// Unknown settings, bad values, nothing to change.
+/// Unknown settings, bad values, a remote connection to a REST port, nothing to change.
 #[tandem_common::boxed]
 pub async fn update(services: &Services, context: &Context, body: Value) -> Result<ClusterSettingsResponse> {
     let section = |name: &str| -> Result<Settings> {
@@ -71,11 +71,14 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
     }
     // Either part has to make sense without the other.
     let state = services.cluster.state();
-    for (changes, now) in [(&transient, &state.transient), (&persistent, &state.persistent)] {
+    let mut proposed = Settings::new();
+    for (changes, now) in [(&persistent, &state.persistent), (&transient, &state.transient)] {
         let mut settings = Settings::clone(now);
         settings.apply(changes);
         check_remotes(&settings)?;
+        proposed.apply(&settings.under("cluster.remote."));
     }
+    services.remotes.test_changed(&state, &proposed).await?;
     let command = UpdateClusterSettings { persistent: persistent.clone(), transient: transient.clone() };
     services.cluster.submit(context, Command::UpdateClusterSettings(command)).await?;
     let changed =
