@@ -5,26 +5,27 @@
 #   scripts/ccr-demo.sh --leader URL --follower URL --seed HOST:PORT --back-seed HOST:PORT     uses clusters that run
 #
 # --seed is the leader's gRPC address as the follower reaches it; --back-seed is the follower's as the leader reaches it.
+# Its own clusters take free ports, unless $LEADER_HTTP, $LEADER_TRANSPORT, $FOLLOWER_HTTP and $FOLLOWER_TRANSPORT name others.
 # $TANDEM names a binary to use instead of building one. Ends with 0 only when every answer was what it must be.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/lib.sh
+source scripts/demo-lib.sh
 
-leader= follower= seed= back_seed=
+leader='' follower='' seed='' back_seed=''
 while [[ $# -gt 0 ]]; do
+  [[ $# -ge 2 ]] || usage scripts/ccr-demo.sh
   case $1 in
     --leader) leader=$2 ;; --follower) follower=$2 ;; --seed) seed=$2 ;; --back-seed) back_seed=$2 ;;
-    *) sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2; exit 2 ;;
+    *) usage scripts/ccr-demo.sh ;;
   esac
   shift 2
 done
+[[ -z $leader || (-n $follower && -n $seed && -n $back_seed) ]] || usage scripts/ccr-demo.sh
 
-tandem=${TANDEM:-}
-if [[ -z $tandem ]]; then
-  cargo build --release --quiet --package tandem-search
-  tandem=target/release/tandem
-fi
+[[ -n $tandem ]] || tandem=$(cargo_binary build --release)
 work=$(mktemp -d)
-pids=()
+declare -A pids=()
 finish() {
   for pid in "${pids[@]}"; do kill "$pid" 2>/dev/null || true; done
   wait 2>/dev/null || true
@@ -32,63 +33,29 @@ finish() {
 }
 trap finish EXIT
 
-fail() { printf '\nNOT AS IT MUST BE: %s\n' "$*" >&2; exit 1; }
-say() { printf '\n# %s\n' "$*"; }
-
-# ask URL METHOD PATH [BODY]: sends, shows, and leaves the answer in $answer and its status in $status.
-ask() {
-  local url=$1 method=$2 path=$3 body=${4:-}
-  printf '\n%s %s' "$method" "$path"
-  [[ -z $body ]] || printf '\n%s' "$body"
-  printf '\n'
-  send "$url" "$method" "$path" "$body"
-  printf '%s\n' "$answer" | head -c 2000
-}
-# send: the same without showing anything.
-send() {
-  local url=$1 method=$2 path=$3 body=${4:-}
-  local arguments=(req "$method" "$path" --url "$url" --with-status)
-  [[ -z $body ]] || arguments+=(--body "$body")
-  local whole
-  whole=$("$tandem" "${arguments[@]}" || true)
-  status=${whole%%$'\n'*}
-  answer=${whole#*$'\n'}
-}
-must() { # STATUS [TEXT...]: the last answer had this status and holds these texts
-  [[ $status == "$1" ]] || fail "status $status instead of $1: $answer"
-  shift
-  local text
-  for text in "$@"; do [[ $answer == *"$text"* ]] || fail "[$text] is not in: $answer"; done
-}
-# until_holds SECONDS URL PATH TEXT: asks quietly until the answer holds the text, then shows it.
-until_holds() {
-  local end=$((SECONDS + $1)) url=$2 path=$3 text=$4
-  while :; do
-    send "$url" GET "$path"
-    [[ $answer == *"$text"* ]] && break
-    [[ $SECONDS -lt $end ]] || fail "[$text] did not come: $answer"
-    sleep 0.05
-  done
-  printf '\nGET %s\n%s\n' "$path" "$answer" | head -c 2000
-}
-bulk() { # URL FILE
-  "$tandem" req POST /catalog/_bulk --url "$1" --body-file "$2" --content-type application/x-ndjson > "$work/answer"
-  grep -q '"errors":false' "$work/answer" || fail "a bulk had errors: $(head -c 500 "$work/answer")"
-}
-start_node() { # NAME HTTP TRANSPORT
-  "$tandem" -E cluster.name="$1" -E node.name="$1-1" -E path.data="$work/$1" -E http.port="$2" -E transport.port="$3" > "$work/$1.log" 2>&1 &
-  pids+=($!)
+# start_node NAME HTTP TRANSPORT: leaves the addresses that this very process has bound in $url and $transport.
+start_node() {
+  local log=$work/$1.log
+  : > "$log"
+  "$tandem" -E cluster.name="$1" -E node.name="$1-1" -E discovery.type=single-node -E path.data="$work/$1" \
+    -E http.port="$2" -E transport.port="$3" >> "$log" 2>&1 &
+  pids[$1]=$!
+  await_node $! "$log" || die "$1 did not start"
+  url=$(awk '$1 == "REST" { print $2 }' "$log") transport=$(awk '$1 == "gRPC" { print $2 }' "$log")
 }
 
 if [[ -z $leader ]]; then
-  leader=http://127.0.0.1:${LEADER_HTTP:-9200} follower=http://127.0.0.1:${FOLLOWER_HTTP:-9201}
-  seed=127.0.0.1:${LEADER_TRANSPORT:-9300} back_seed=127.0.0.1:${FOLLOWER_TRANSPORT:-9301}
-  say "Two clusters on this machine: leader-east at $leader, follower-west at $follower"
-  start_node leader-east "${leader##*:}" "${seed##*:}"
-  start_node follower-west "${follower##*:}" "${back_seed##*:}"
+  start_node leader-east "${LEADER_HTTP:-0}" "${LEADER_TRANSPORT:-0}"
+  leader=$url seed=$transport
+  start_node follower-west "${FOLLOWER_HTTP:-0}" "${FOLLOWER_TRANSPORT:-0}"
+  follower=$url back_seed=$transport
 fi
+cluster_at=(["$leader"]=leader-east ["$follower"]=follower-west)
+say "Two clusters: leader-east at $leader, follower-west at $follower"
 for url in "$leader" "$follower"; do
   "$tandem" health --wait yellow --timeout 30s --url "$url" || fail "$url is not there"
+  send "$url" HEAD /catalog
+  [[ $status == 404 ]] || die "$url has an index [catalog] already; the demo needs that name"
 done
 
 say "The sample: 20,000 places, to be indexed while the follower is being made, a third of them changed or deleted again"
@@ -111,14 +78,14 @@ say "On the leader: an index"
 mapping=$(tr -d '\n' < cluster-tests/data/cities-mapping.json)
 ask "$leader" PUT /catalog "$mapping"
 must 200 '"acknowledged":true' '"shards_acknowledged":true'
-bulk "$leader" "$work/load-00"
+bulk "$leader" catalog < "$work/load-00"
 
 say "On the follower: follow it, while the leader goes on indexing"
 ask "$follower" PUT /_plugins/_replication/catalog/_start '{"leader_alias":"leader-east","leader_index":"catalog","use_roles":{"leader_cluster_role":"cross_cluster_replication_leader_full_access","follower_cluster_role":"cross_cluster_replication_follower_full_access"}}'
 must 200 '"acknowledged":true'
-for part in "$work"/load-0[1-4]; do bulk "$leader" "$part"; done
+for part in "$work"/load-0[1-4]; do bulk "$leader" catalog < "$part"; done
 until_holds 60 "$follower" /_plugins/_replication/catalog/_status '"status":"SYNCING"'
-for part in "$work"/load-0[5-9]; do bulk "$leader" "$part"; done
+for part in "$work"/load-0[5-9]; do bulk "$leader" catalog < "$part"; done
 
 say "A document on the leader is found on the follower"
 ask "$leader" PUT /catalog/_doc/hg3YsYIBcxKtCcyhNyp4 '{"id":"1","name":"Leader East"}'
@@ -138,14 +105,14 @@ level() {
 }
 # dump URL FILE: every document with version, sequence number, term and source, by id.
 dump() {
-  local url=$1 file=$2 after= body page
+  local url=$1 file=$2 after='' body page
   send "$url" POST /catalog/_refresh
   : > "$file"
   while :; do
     body="{\"size\":5000,\"version\":true,\"seq_no_primary_term\":true,\"sort\":[\"id\"],\"query\":{\"match_all\":{}}$after}"
     page=$("$tandem" req POST '/catalog/_search?filter_path=hits.hits' --url "$url" --body "$body")
     [[ $page == *'"_id"'* ]] || break
-    sed 's/},{"_index"/},\n{"_index"/g' <<< "$page" | grep -o '"_id".*' | sed 's/]}}$//; s/,$//' >> "$file"
+    printf '%s\n' "$page" | sed 's/},{"_index"/},\n{"_index"/g' | grep -o '"_id".*' | sed 's/]}}$//; s/,$//' >> "$file"
     after=",\"search_after\":[\"$(tail -1 "$file" | sed 's/.*"sort":\["\(.*\)"\]}*$/\1/')\"]"
   done
 }
@@ -166,8 +133,7 @@ ask "$follower" PUT /catalog/_doc/mine '{"name":"mine"}'
 must 403 'index [catalog] blocked by: [FORBIDDEN/1000/index read-only(cross-cluster-replication)];'
 
 say "The leader sees what holds its history"
-send "$leader" GET '/catalog/_stats/docs?level=shards&filter_path=indices.*.shards.*.retention_leases'
-printf '\nGET /catalog/_stats/docs?level=shards\n%s\n' "$answer"
+ask "$leader" GET '/catalog/_stats/docs?level=shards&filter_path=indices.*.shards.*.retention_leases'
 must 200 '"id":"replication:'
 
 say "Pause and resume"
@@ -186,8 +152,8 @@ compare
 
 say "The leader's region is lost: the follower stops following and takes over"
 if [[ ${#pids[@]} -gt 0 ]]; then
-  kill -9 "${pids[0]}"
-  wait "${pids[0]}" 2>/dev/null || true
+  { kill -9 "${pids[leader-east]}" && wait "${pids[leader-east]}"; } 2>/dev/null || true
+  unset 'pids[leader-east]'
 else
   say "(These clusters run elsewhere, so the leader is left alone and simply no longer followed.)"
 fi
@@ -200,18 +166,18 @@ must 201 '"result":"created"'
 ask "$follower" GET /catalog/_doc/while-paused
 must 200 'Written during the pause'
 
-say "The region is back: its index is deleted and made anew, now following in the other direction"
+say "The region is back: its index follows in the other direction, by a delta resync that moves only what differs"
 if [[ ${#pids[@]} -gt 0 ]]; then
-  start_node leader-east "${leader##*:}" "${seed##*:}"
+  start_node leader-east "${LEADER_HTTP:-0}" "${LEADER_TRANSPORT:-0}"
+  leader=$url
+  cluster_at[$leader]='leader-east'
   "$tandem" health --wait yellow --timeout 30s --url "$leader" || fail "the old leader did not come back"
 fi
-ask "$leader" DELETE /catalog
-must 200 '"acknowledged":true'
 ask "$leader" PUT /_cluster/settings "{\"persistent\":{\"cluster.remote.follower-west.seeds\":[\"$back_seed\"]}}"
 must 200 '"acknowledged":true'
 ask "$leader" PUT /_plugins/_replication/catalog/_start '{"leader_alias":"follower-west","leader_index":"catalog"}'
 must 200 '"acknowledged":true'
-until_holds 60 "$leader" /_plugins/_replication/catalog/_status '"status":"SYNCING"'
+until_holds 60 "$leader" /_plugins/_replication/catalog/_status '"delta":{"state":"done"'
 until_holds 30 "$leader" /catalog/_doc/mine 'Follower West takes writes'
 dump "$leader" "$work/leader.docs"
 dump "$follower" "$work/follower.docs"

@@ -45,9 +45,9 @@ for port in 9200 9201 9202 9210 9211 9212; do
   dist/tandem health --wait green --timeout 60s --url "http://127.0.0.1:$port"
 done
 TANDEM=dist/tandem scripts/ccr-demo.sh --leader http://127.0.0.1:9200 --follower http://127.0.0.1:9210 \
-  --seed leader-1:9300 --back-seed follower-1:9300 > target/compose-demo.log || { cat target/compose-demo.log; exit 1; }
+  --seed leader-1:9300 --back-seed follower-1:9300 > dist/compose-demo.log || { cat dist/compose-demo.log; exit 1; }
 for service in leader-1 leader-2 leader-3 follower-1 follower-2 follower-3; do
   id=$($compose ps -q "$service")
   [[ $(docker inspect --format '{{.State.Health.Status}}' "$id") == healthy ]] || { echo "compose: $service is not healthy"; exit 1; }
 done
-tail -n 1 target/compose-demo.log
+tail -n 1 dist/compose-demo.log

@@ -3,21 +3,21 @@
 #
 #   scripts/failover-demo.sh [--binary FILE]
 #
-# Starts the clusters with scripts/dev-cluster.sh in a folder of its own and removes them. Every answer is checked; ends with 0
-# only when each was what it must be.
+# Starts the clusters with scripts/dev-cluster.sh on free ports and in a folder of its own, and removes them. Every answer is checked;
+# ends with 0 only when each was what it must be.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/lib.sh
+source scripts/demo-lib.sh
 
-binary=()
 while [[ $# -gt 0 ]]; do
   case $1 in
-    --binary) binary=(--binary "$2"); shift 2 ;;
-    *) sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2; exit 2 ;;
+    --binary) tandem=${2:?--binary needs a file}; shift 2 ;;
+    *) usage scripts/failover-demo.sh ;;
   esac
 done
 
-east=http://127.0.0.1:9200
-west=http://127.0.0.1:9210
+[[ -n $tandem ]] || tandem=$(cargo_binary build --release)
 folder=$(mktemp -d)
 finish() {
   scripts/dev-cluster.sh stop --folder "$folder" || true
@@ -25,53 +25,30 @@ finish() {
 }
 trap finish EXIT
 
-fail() { printf '\nNOT AS IT MUST BE: %s\n' "$*" >&2; exit 1; }
-say() { printf '\n# %s\n' "$*"; }
-
-# ask URL METHOD PATH [BODY]: leaves the answer in $answer and its status in $status.
-ask() {
-  local arguments=(-s -m 90 -X "$2" -w '\n%{http_code}' "$1$3")
-  [[ -z ${4:-} ]] || arguments+=(-H 'Content-Type: application/json' --data-binary "$4")
-  local whole
-  whole=$(curl "${arguments[@]}" || true)
-  status=${whole##*$'\n'}
-  answer=${whole%$'\n'*}
-}
-must() { # STATUS [TEXT...]: the last answer had this status and holds these texts
-  [[ $status == "$1" ]] || fail "status $status instead of $1: $answer"
-  shift
-  local text
-  for text in "$@"; do [[ $answer == *"$text"* ]] || fail "[$text] is not in: $answer"; done
-}
-until_holds() { # SECONDS URL PATH TEXT
-  local end=$((SECONDS + $1))
-  while true; do
-    ask "$2" GET "$3"
-    [[ $answer != *"$4"* ]] || return 0
-    [[ $SECONDS -lt $end ]] || fail "[$4] is not in what $3 says after $1 s: $answer"
-    sleep 0.2
-  done
-}
-lines() { # FROM TO: documents for _bulk
-  local n
-  for n in $(seq "$1" "$2"); do printf '{"index":{"_id":"%s"}}\n{"order":%s}\n' "$n" "$n"; done
-}
 write() { # URL FROM TO
-  local answer
-  answer=$(lines "$2" "$3" | curl -s -m 60 -X POST -H 'Content-Type: application/x-ndjson' --data-binary @- "$1/orders/_bulk?refresh=true")
-  [[ $answer == *'"errors":false'* ]] || fail "writing failed: $answer"
+  seq "$2" "$3" | sed 's/.*/{"index":{"_id":"&"}}\n{"order":&}/' | bulk "$1" orders
+  send "$1" POST /orders/_refresh
 }
 saved_lines() { # how many documents are in the files that the last answer names
-  local file count=0
-  for file in $(grep -o '"saved":"[^"]*"' <<< "$answer" | cut -d'"' -f4); do count=$((count + $(wc -l < "$file"))); done
-  echo "$count"
+  { grep -o '"saved":"[^"]*"' <<< "$answer" || true; } | cut -d'"' -f4 | xargs -r -d '\n' cat | wc -l
+}
+sum_of() { # FIELD: over the shards of the last answer
+  grep -o "\"$1\":[0-9]*" <<< "$answer" | awk -F: '{ sum += $2 } END { print sum }'
 }
 moved_little() { # the shards of the last answer moved less than a fifth of what they hold
-  local bytes moved=0 total=0
-  for bytes in $(grep -o '"bytes_moved":[0-9]*' <<< "$answer" | cut -d: -f2); do moved=$((moved + bytes)); done
-  for bytes in $(grep -o '"bytes_total":[0-9]*' <<< "$answer" | cut -d: -f2); do total=$((total + bytes)); done
+  local moved total
+  moved=$(sum_of bytes_moved) total=$(sum_of bytes_total)
   printf 'moved %s of %s bytes\n' "$moved" "$total"
   [[ $((moved * 5)) -lt $total ]] || fail "$moved bytes of $total were moved"
+}
+connect() { # URL ALIAS FIRST_TRANSPORT_PORT
+  local seeds="\"127.0.0.1:$3\",\"127.0.0.1:$(($3 + 1))\",\"127.0.0.1:$(($3 + 2))\""
+  ask "$1" PUT /_cluster/settings "{\"persistent\":{\"cluster.remote.$2.seeds\":[$seeds]}}"
+}
+resync() { # URL ALIAS: every index of that cluster is followed by a delta resync
+  ask "$1" POST /_plugins/_replication/_bulk_start "{\"leader_alias\":\"$2\",\"pattern\":\"*\"}"
+  must 200 '"acknowledged":true'
+  until_holds 60 "$1" /_plugins/_replication/_status '"delta":{"state":"done"'
 }
 kill_cluster() { # NAME: as a power cut would
   local file
@@ -79,13 +56,16 @@ kill_cluster() { # NAME: as a power cut would
 }
 
 say "Two clusters of three nodes"
-scripts/dev-cluster.sh start --folder "$folder" "${binary[@]}"
+scripts/dev-cluster.sh start --folder "$folder" --binary "$tandem" --port free
+port=$(< "$folder/port")
+east=http://127.0.0.1:$port west=http://127.0.0.1:$((port + 10))
+cluster_at=(["$east"]=east ["$west"]=west)
 
 say "East takes the writes; a rule in west follows what there is and what comes"
 ask "$east" PUT /orders '{"settings":{"number_of_shards":2,"number_of_replicas":1},"aliases":{"orders-write":{"is_write_index":true}}}'
 must 200 '"acknowledged":true'
 write "$east" 1 5000
-ask "$west" PUT /_cluster/settings '{"persistent":{"cluster.remote.east.seeds":["127.0.0.1:9300","127.0.0.1:9301","127.0.0.1:9302"]}}'
+connect "$west" east $((port + 100))
 must 200 '"acknowledged":true'
 ask "$west" POST /_plugins/_replication/_autofollow '{"leader_alias":"east","name":"all","pattern":"*"}'
 must 200 '"acknowledged":true'
@@ -119,15 +99,14 @@ ask "$west" GET /orders/_count
 must 200 '"count":5200'
 
 say "East returns, and a writer that nobody stopped finds it"
-scripts/dev-cluster.sh start --folder "$folder" "${binary[@]}" --leader-only
+scripts/dev-cluster.sh start --folder "$folder" --binary "$tandem" --leader-only
 until_holds 60 "$east" /orders/_count '"count":5100'
 write "$east" 9001 9010
 
 say "East follows west by what differs, and keeps what it gives up in a file"
-ask "$east" PUT /_cluster/settings '{"persistent":{"cluster.remote.west.seeds":["127.0.0.1:9310","127.0.0.1:9311","127.0.0.1:9312"]}}'
+connect "$east" west $((port + 110))
 must 200 '"acknowledged":true'
-ask "$east" PUT '/_plugins/_replication/orders/_start?wait_for_restore=true' '{"leader_alias":"west","leader_index":"orders"}'
-must 200 '"acknowledged":true'
+resync "$east" west
 ask "$east" PUT /orders/_doc/x '{}'
 must 403 'FORBIDDEN/1000'
 until_holds 30 "$east" /orders/_count '"count":5200'
@@ -143,8 +122,7 @@ ask "$east" POST /_plugins/_replication/_promote '{"indices":["orders"]}'
 must 200 '"acknowledged":true' '"leader":"reachable"' '"missing_operations":0'
 [[ $answer != *missing_from_seq_no* ]] || fail "something is missing: $answer"
 write "$east" 5201 5300
-ask "$west" PUT '/_plugins/_replication/orders/_start?wait_for_restore=true' '{"leader_alias":"east","leader_index":"orders"}'
-must 200 '"acknowledged":true'
+resync "$west" east
 until_holds 30 "$west" /orders/_count '"count":5300'
 ask "$west" GET /_plugins/_replication/orders/_verify
 must 200 '"equal":true'

@@ -5,14 +5,15 @@
 # compiler has to be installed beside Rust and a C compiler. The image is made by a container engine's `docker build`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/lib.sh
 
 name=${1:-tandem:latest}
-cargo rustc --locked --profile dist --package tandem-search --bin tandem -- -C target-feature=+crt-static
+binary=$(cargo_binary rustc --profile dist -- -C target-feature=+crt-static)
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 mkdir -p "$context/data" dist
-cp "target/dist/tandem" "$context/tandem"
-cp "target/dist/tandem" dist/tandem
+cp "$binary" "$context/tandem"
+cp "$binary" dist/tandem
 cat > "$context/Dockerfile" <<'DOCKERFILE'
 FROM scratch
 COPY tandem /tandem

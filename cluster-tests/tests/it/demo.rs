@@ -1,19 +1,96 @@
-//! The demo is what a newcomer runs first.
+//! What a newcomer runs first.
 
 use crate::NODE;
+use serde_json::json;
+use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
-use tandem_cluster_tests::process::{crate_path, free_port};
+use std::sync::Mutex;
+use tandem_cluster_tests::process::{TestNode, crate_path};
 
-#[test]
-fn the_demo_goes_as_it_says() {
-    let ports = ["LEADER_HTTP", "LEADER_TRANSPORT", "FOLLOWER_HTTP", "FOLLOWER_TRANSPORT"];
-    let mut command = Command::new(crate_path("../scripts/ccr-demo.sh"));
-    command.env("TANDEM", env!("CARGO_BIN_EXE_node"));
-    for name in ports {
-        command.env(name, free_port().to_string());
-    }
+/// The runbook kills a cluster and needs its ports again, so no other test looks for free ones meanwhile.
+static FREE_PORTS: Mutex<()> = Mutex::new(());
+
+fn script(name: &str) -> Command {
+    Command::new(crate_path("../scripts").join(name))
+}
+
+/// Runs a command that must end with `code`; its standard output and error.
+fn run(command: &mut Command, code: i32) -> (String, String) {
     let output = command.output().unwrap();
     let (printed, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert!(output.status.success(), "{NODE}: {printed}\n{errors}");
-    assert!(printed.contains("Leader and follower hold the same"), "{printed}");
+    assert_eq!(output.status.code(), Some(code), "{printed}\n{errors}");
+    (printed.into(), errors.into())
+}
+
+/// The folder of `dev-cluster.sh`; its nodes do not outlive the test.
+struct DevCluster(tempfile::TempDir);
+
+impl DevCluster {
+    fn command(&self, verb: &str) -> Command {
+        let mut command = script("dev-cluster.sh");
+        command.args([verb, "--leader-only", "--binary", NODE, "--folder"]).arg(self.0.path());
+        command
+    }
+
+    fn pids(&self) -> [String; 3] {
+        [1, 2, 3].map(|n| std::fs::read_to_string(self.0.path().join(format!("leader/leader-{n}.pid"))).unwrap().trim().to_owned())
+    }
+}
+
+impl Drop for DevCluster {
+    fn drop(&mut self) {
+        self.command("stop").status().ok();
+    }
+}
+
+#[test]
+fn the_demo_shows_its_build_and_goes_as_it_says() {
+    // A Cargo that has built the binary outside of target/release, as with CARGO_TARGET_DIR.
+    let tools = tempfile::tempdir().unwrap();
+    let cargo = tools.path().join("cargo");
+    std::fs::write(&cargo, "#!/bin/sh\necho Compiling >&2\nprintf '%s\\n' \"$ARTIFACT\"\n").unwrap();
+    std::fs::set_permissions(&cargo, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let mut demo = script("ccr-demo.sh");
+    demo.env("PATH", format!("{}:{}", tools.path().display(), std::env::var("PATH").unwrap()));
+    demo.env("ARTIFACT", json!({"executable": NODE}).to_string()).env_remove("TANDEM");
+
+    let (printed, errors) = run(&mut demo, 0);
+    assert!(errors.contains("minutes") && errors.ends_with("Compiling\n"), "{errors}");
+    for told in ["[leader-east] PUT /catalog\n", "Leader and follower hold the same", r#""delta":{"state":"done""#] {
+        assert!(printed.contains(told), "{told} is not in {printed}");
+    }
+}
+
+#[test]
+fn the_failover_runbook_goes_as_it_says() {
+    let _ports = FREE_PORTS.lock();
+    let (printed, errors) = run(script("failover-demo.sh").args(["--binary", NODE]), 0);
+    assert!(printed.contains("[east] POST /_plugins/_replication/_bulk_start"), "{printed}");
+    assert_eq!(errors, "");
+}
+
+#[test]
+fn no_script_uses_a_cluster_that_holds_its_port() {
+    let stranger = TestNode::start(NODE, "stranger");
+    let url = stranger.url();
+    let port = url.rsplit(':').next().unwrap();
+    let (_, errors) = run(script("ccr-demo.sh").env("TANDEM", NODE).env("FOLLOWER_HTTP", port), 1);
+    assert!(errors.contains(&format!("cannot listen on 127.0.0.1:{port}")), "{errors}");
+    let (_, errors) = run(DevCluster(tempfile::tempdir().unwrap()).command("start").args(["--port", port]), 1);
+    assert!(errors.contains(&format!("port {port} is in use")), "{errors}");
+    assert_eq!(stranger.must(200, "GET", "/_cluster/settings", None)["persistent"], json!({}));
+}
+
+#[test]
+fn a_second_start_of_the_dev_cluster_keeps_track_of_the_first() {
+    let _ports = FREE_PORTS.lock();
+    let cluster = DevCluster(tempfile::tempdir().unwrap());
+    let (addresses, _) = run(cluster.command("start").args(["--port", "free"]), 0);
+    let pids = cluster.pids();
+    assert_eq!(run(&mut cluster.command("start"), 0).0, addresses);
+    assert_eq!(cluster.pids(), pids);
+    run(&mut cluster.command("stop"), 0);
+    for pid in pids {
+        assert!(std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default().is_empty(), "{pid} still runs");
+    }
 }
