@@ -77,6 +77,8 @@ pub struct Config {
 /// Variables with our prefix that are no settings.
 const NOT_SETTINGS: [&str; 4] = ["TANDEM_LOG", "TANDEM_CONFIG", "TANDEM_INSECURE", "TANDEM_URL"];
 
+const NO_SECURITY: &str = "Tandem has no TLS and no authentication: whoever reaches the node may do everything";
+
 impl Config {
     /// Reads every source.
     ///
@@ -102,7 +104,21 @@ impl Config {
         }
         config.http_ports()?;
         config.transport_ports()?;
+        config.refuse_security()?;
         Ok(config)
+    }
+
+    /// Whoever asks for security must not get an open node.
+    fn refuse_security(&self) -> Result<()> {
+        const KEY: &str = "plugins.security.disabled";
+        match self.entries.get(KEY) {
+            Some((_, origin)) if settings::parse_bool(&self.text(KEY)) == Ok(false) => Err(Error::Settings {
+                reason: format!(
+                    "[{KEY}] is false ({origin}), but {NO_SECURITY}. Remove the setting or set it to true to start an open node"
+                ),
+            }),
+            _ => Ok(()),
+        }
     }
 
     /// A configuration of just these settings, for a node inside another program.
@@ -114,6 +130,7 @@ impl Config {
         for (key, value) in values {
             config.set(key.as_ref(), SettingValue::One(value.into()), Origin::CommandLine)?;
         }
+        config.refuse_security()?;
         Ok(config)
     }
 
@@ -137,6 +154,8 @@ impl Config {
                 // Not an error: Kubernetes sets such variables by itself for a service of our name.
                 None => self.warnings.push(format!("the variable {name} is not a setting and was ignored")),
             }
+        } else if matches!((name, value), ("OPENSEARCH_INITIAL_ADMIN_PASSWORD", _) | ("DISABLE_SECURITY_PLUGIN", "false")) {
+            self.warnings.push(format!("the variable {name} has no effect. {NO_SECURITY}"));
         } else if name.contains('.') && name.split('.').next().is_some_and(is_root_word) {
             self.set(name, one(), Origin::Environment(name.to_owned()))?;
         }
@@ -395,6 +414,17 @@ mod tests {
         for text in ["http.port=x", "http.port=9-1", "http.port=70000", "discovery.type=many", "http.max_content_length=5", "nonsense"] {
             assert!(Config::load(&sources(&[], &[text])).is_err(), "{text}");
         }
+    }
+
+    #[test]
+    fn asking_for_security_is_refused() {
+        let asked = [("TANDEM_PLUGINS_SECURITY_DISABLED", "false")];
+        for sources in [sources(&asked, &[]), sources(&[], &["plugins.security.disabled=false"])] {
+            assert!(Config::load(&sources).unwrap_err().to_string().contains(NO_SECURITY));
+        }
+        assert!(Config::load(&sources(&asked, &["plugins.security.disabled=true"])).is_ok());
+        let warnings = Config::load(&sources(&[("OPENSEARCH_INITIAL_ADMIN_PASSWORD", "secret")], &[])).unwrap().warnings;
+        assert!(warnings[0].contains(NO_SECURITY) && !warnings[0].contains("secret"), "{warnings:?}");
     }
 
     #[test]
