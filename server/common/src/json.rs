@@ -2,10 +2,11 @@
 
 mod reader;
 mod tree;
+mod verbatim;
 
 pub(crate) use reader::parse_with_breaks;
 pub use reader::{parse as parse_tree, parse_open};
-pub use tree::{Node, NodeValue, Place, is_whole, java_double, line_column, location, location_text};
+pub use tree::{Fields, Node, NodeValue, Place, is_whole, java_double, line_column, location, location_text};
 
 use crate::error::{Error, Result};
 use bytes::Bytes;

@@ -9,7 +9,7 @@ use http::header::{HeaderName, LOCATION};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 use serde::ser::{SerializeMap as _, Serializer};
-use serde_json::{Value, json};
+use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use tandem_common::{Action, Checkpoint, Error, HistoryId, Result, SeqNo};
 use tandem_node::action::ShardsHeader;
@@ -154,7 +154,17 @@ pub(super) struct WrittenJson<'a> {
     _seq_no: i64,
     _primary_term: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
-    get: Option<Value>,
+    get: Option<UpdatedJson<'a>>,
+}
+
+/// The document after an update.
+#[derive(Serialize)]
+struct UpdatedJson<'a> {
+    _seq_no: i64,
+    _primary_term: u64,
+    found: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    _source: Option<&'a RawValue>,
 }
 
 impl<'a> WrittenJson<'a> {
@@ -164,11 +174,8 @@ impl<'a> WrittenJson<'a> {
         let found = written.get.as_ref().and_then(|get| get.found.as_ref());
         let get = match found {
             Some(found) => {
-                let mut get = json!({"_seq_no": found.seq_no, "_primary_term": found.primary_term, "found": true});
-                if let Some(source) = &found.source {
-                    get["_source"] = tandem_common::json::parse(source)?;
-                }
-                Some(get)
+                let source = found.source.as_ref().map(super::get::raw).transpose()?;
+                Some(UpdatedJson { _seq_no: found.seq_no.0, _primary_term: found.primary_term.0, found: true, _source: source })
             }
             None => None,
         };

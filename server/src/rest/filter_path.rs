@@ -1,6 +1,6 @@
 //! `filter_path`: which parts of an answer are sent. `*` matches within one name, `**` any depth, `-` excludes.
 
-use serde_json::{Map, Value};
+use tandem_common::json::{Node, NodeValue};
 use tandem_common::pattern::matches;
 
 /// One pattern, split at its dots.
@@ -27,17 +27,14 @@ impl FilterPath {
         (!filter.includes.is_empty() || !filter.excludes.is_empty()).then_some(filter)
     }
 
-    /// The parts of `value` that are wanted; an object without any is `{}`.
-    pub(crate) fn apply(&self, mut value: Value) -> Value {
-        if !self.includes.is_empty() {
-            let wanted: Vec<&[String]> = self.includes.iter().map(Vec::as_slice).collect();
-            value = include(value, &wanted).unwrap_or_else(|| Value::Object(Map::new()));
+    /// Leaves the parts of `root` that are wanted; `{}` where there are none.
+    pub(crate) fn apply(&self, root: &mut Node<'_>) {
+        let wanted: Vec<&[String]> = self.includes.iter().map(Vec::as_slice).collect();
+        let unwanted: Vec<&[String]> = self.excludes.iter().map(Vec::as_slice).collect();
+        let stays = (wanted.is_empty() || include(root, &wanted)) && (unwanted.is_empty() || exclude(root, &unwanted));
+        if !stays {
+            root.value = NodeValue::Object(Vec::new());
         }
-        if !self.excludes.is_empty() {
-            let unwanted: Vec<&[String]> = self.excludes.iter().map(Vec::as_slice).collect();
-            value = exclude(value, &unwanted).unwrap_or_else(|| Value::Object(Map::new()));
-        }
-        value
     }
 }
 
@@ -60,58 +57,53 @@ fn step<'a>(patterns: &[&'a [String]], name: &str) -> (Vec<&'a [String]>, bool) 
     (rest, ends)
 }
 
-fn include(value: Value, patterns: &[&[String]]) -> Option<Value> {
-    match value {
-        Value::Object(fields) => {
-            let mut kept = Map::new();
-            for (name, inner) in fields {
-                let (rest, ends) = step(patterns, &name);
-                if ends {
-                    kept.insert(name, inner);
-                } else if let Some(part) = (!rest.is_empty()).then(|| include(inner, &rest)).flatten() {
-                    kept.insert(name, part);
-                }
-            }
-            (!kept.is_empty()).then_some(Value::Object(kept))
+/// Keeps what the patterns name; whether anything is left.
+fn include(node: &mut Node<'_>, patterns: &[&[String]]) -> bool {
+    match &mut node.value {
+        NodeValue::Object(fields) => {
+            fields.retain_mut(|(name, inner)| {
+                let (rest, ends) = step(patterns, name);
+                ends || (!rest.is_empty() && include(inner, &rest))
+            });
+            !fields.is_empty()
         }
-        Value::Array(items) => {
-            let kept: Vec<Value> = items.into_iter().filter_map(|item| include(item, patterns)).collect();
-            (!kept.is_empty()).then_some(Value::Array(kept))
+        NodeValue::Array(items) => {
+            items.retain_mut(|item| include(item, patterns));
+            !items.is_empty()
         }
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => None,
+        _ => false,
     }
 }
 
-/// As OpenSearch has it, an object or list that loses everything goes too, while one that was empty before stays.
-fn exclude(value: Value, patterns: &[&[String]]) -> Option<Value> {
-    match value {
-        Value::Object(fields) => {
-            let was_empty = fields.is_empty();
-            let mut kept = Map::new();
-            for (name, inner) in fields {
-                let (rest, ends) = step(patterns, &name);
-                if !ends && let Some(part) = exclude(inner, &rest) {
-                    kept.insert(name, part);
-                }
-            }
-            (was_empty || !kept.is_empty()).then_some(Value::Object(kept))
+/// Removes what the patterns name; whether the value stays. As OpenSearch has it, an object or list that loses everything goes too,
+/// while one that was empty before stays.
+fn exclude(node: &mut Node<'_>, patterns: &[&[String]]) -> bool {
+    match &mut node.value {
+        NodeValue::Object(fields) if !fields.is_empty() => {
+            fields.retain_mut(|(name, inner)| {
+                let (rest, ends) = step(patterns, name);
+                !ends && exclude(inner, &rest)
+            });
+            !fields.is_empty()
         }
-        Value::Array(items) => {
-            let was_empty = items.is_empty();
-            let kept: Vec<Value> = items.into_iter().filter_map(|item| exclude(item, patterns)).collect();
-            (was_empty || !kept.is_empty()).then_some(Value::Array(kept))
+        NodeValue::Array(items) if !items.is_empty() => {
+            items.retain_mut(|item| exclude(item, patterns));
+            !items.is_empty()
         }
-        other => Some(other),
+        _ => true,
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     fn filtered(list: &str, value: Value) -> Value {
-        FilterPath::parse(list).unwrap().apply(value)
+        let text = value.to_string();
+        let mut root = tandem_common::json::parse_tree(text.as_bytes()).unwrap();
+        FilterPath::parse(list).unwrap().apply(&mut root);
+        root.to_value().unwrap()
     }
 
     #[test]

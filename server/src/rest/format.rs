@@ -1,11 +1,13 @@
 //! The formats of bodies beside JSON. A body in another one becomes JSON before anybody reads it, and an answer is turned at the end.
 
+mod transcode;
+
 use super::render;
 use bytes::Bytes;
-use serde_json::Value;
-use tandem_common::json::{DEPTH_MAX, too_deep};
+use tandem_common::json::{DEPTH_MAX, Node, to_bytes, too_deep};
 use tandem_common::{Error, Result};
 use tandem_node::action::memory::Permit;
+use transcode::{Binary, Decoded};
 
 /// CBOR may begin by saying that it is CBOR (RFC 8949, 3.4.6).
 const CBOR_MARK: &[u8] = &[0xd9, 0xd9, 0xf7];
@@ -72,7 +74,7 @@ impl Format {
         };
         let room = body.len() as u64 * VALUE_BYTES;
         permit.grow(room)?;
-        let json = Bytes::from(render::compact(&read(&body)?));
+        let json = Bytes::from(render::json(&read(&body)?).map_err(|error| refused(&error))?);
         permit.shrink(room);
         Ok(json)
     }
@@ -81,23 +83,23 @@ impl Format {
     ///
     /// # Errors
     /// None that JSON can cause.
-    pub(crate) fn write(self, value: &Value) -> Result<Vec<u8>> {
+    pub(crate) fn write(self, value: &Node<'_>) -> Result<Vec<u8>> {
         Ok(match self {
-            Self::Json => render::compact(value),
+            Self::Json => to_bytes(value)?.into(),
             Self::Yaml => render::yaml(value),
             Self::Cbor => {
                 let mut bytes = Vec::new();
-                ciborium::into_writer(value, &mut bytes).map_err(|error| Error::internal(error.to_string()))?;
+                ciborium::into_writer(&Binary(value), &mut bytes).map_err(|error| Error::internal(error.to_string()))?;
                 bytes
             }
-            Self::Smile => serde_smile::to_vec(value).map_err(|error| Error::internal(error.to_string()))?,
+            Self::Smile => serde_smile::to_vec(&Binary(value)).map_err(|error| Error::internal(error.to_string()))?,
         })
     }
 }
 
 /// The library looks through all open brackets at each step, so that a text of nothing else would take minutes. Brackets in quotes
 /// count too: more than so many without an end are no text that somebody wrote.
-fn read_yaml(body: &[u8]) -> Result<Value> {
+fn read_yaml(body: &[u8]) -> Result<Decoded> {
     let mut open = 0_usize;
     for byte in body {
         match byte {
@@ -112,7 +114,7 @@ fn read_yaml(body: &[u8]) -> Result<Value> {
     serde_norway::from_slice(body).map_err(|error| refused(&error))
 }
 
-fn read_cbor(body: &[u8]) -> Result<Value> {
+fn read_cbor(body: &[u8]) -> Result<Decoded> {
     let mut rest = body.strip_prefix(CBOR_MARK).unwrap_or(body);
     let value = ciborium::from_reader(&mut rest).map_err(|error| refused(&error))?;
     if rest.is_empty() { Ok(value) } else { Err(refused(&"something follows the value")) }
@@ -125,7 +127,7 @@ fn refused(error: &dyn std::fmt::Display) -> Error {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
+    use serde_json::{Value, json};
     use tandem_common::{Action, Settings};
     use tandem_node::action::memory::RequestMemory;
 
@@ -138,9 +140,12 @@ mod tests {
 
     #[test]
     fn an_answer_in_any_format_is_read_back() {
-        let value = json!({"a": [1, -2, 2.5, "x: \"é\"\n", null, true, {"b": u64::MAX}], "c": {}, "d": []});
+        let wide = format!("[{},{},{}]", u64::MAX, i128::MIN, u128::MAX);
+        let text = format!(r#"{{"a":[1,-2,2.5,"x: \"é\"\n",null,true,{{"b":{wide}}}],"c":{{}},"d":[]}}"#);
+        let root = tandem_common::json::parse_tree(text.as_bytes()).unwrap();
+        let mut permit = RequestMemory::new(&Settings::new()).unwrap().enter(Action("test"), None);
         for format in [Format::Json, Format::Yaml, Format::Cbor, Format::Smile] {
-            assert_eq!(read(format, format.write(&value).unwrap()).unwrap(), value, "{format:?}");
+            assert_eq!(format.to_json(format.write(&root).unwrap().into(), &mut permit).unwrap(), text, "{format:?}");
             assert_eq!(Format::of_type(format.content_type()), Some(format));
         }
     }

@@ -1,13 +1,14 @@
 //! How JSON is written: compact, pretty as OpenSearch indents, as YAML, with figures that people can read.
 
 use serde::Serialize;
+use serde_json::Value;
 use serde_json::ser::{CompactFormatter, Formatter, PrettyFormatter};
-use serde_json::{Map, Value};
 use std::io::{self, Write};
 use std::time::Duration;
-use tandem_common::json::java_double;
+use tandem_common::json::{Fields, Node, NodeValue, java_double};
 pub(crate) use tandem_common::units::iso_time;
 use tandem_common::units::{format_bytes, format_time};
+use tandem_common::{Error, Result};
 
 /// Numbers with a point as Java prints them: `1.0E10`. There is no other way to tell a client that a value is one of them.
 fn write_double<W: ?Sized + Write>(writer: &mut W, value: f64) -> io::Result<()> {
@@ -34,10 +35,6 @@ struct OpenSearchFormatter {
 }
 
 impl Formatter for OpenSearchFormatter {
-    fn write_f64<W: ?Sized + Write>(&mut self, writer: &mut W, value: f64) -> io::Result<()> {
-        write_double(writer, value)
-    }
-
     fn begin_array<W: ?Sized + Write>(&mut self, writer: &mut W) -> io::Result<()> {
         self.empty = true;
         self.inner.begin_array(writer)
@@ -105,35 +102,38 @@ pub(crate) fn compact(value: &Value) -> Vec<u8> {
 }
 
 /// JSON for people, with a newline at its end.
-pub(crate) fn pretty(value: &Value) -> Vec<u8> {
+///
+/// # Errors
+/// A tree of a broken text.
+pub(crate) fn pretty(value: &Node<'_>) -> Result<Vec<u8>> {
     let formatter = OpenSearchFormatter { inner: PrettyFormatter::with_indent(b"  "), empty: false };
-    let mut bytes = write_with(value, formatter).expect("a JSON value serializes into memory");
+    let mut bytes = write_with(value, formatter).map_err(|error| Error::internal(error.to_string()))?;
     bytes.push(b'\n');
-    bytes
+    Ok(bytes)
 }
 
 /// The same as YAML, every text quoted.
-pub(crate) fn yaml(value: &Value) -> Vec<u8> {
+pub(crate) fn yaml(value: &Node<'_>) -> Vec<u8> {
     let mut text = String::from("---");
-    match value {
-        Value::Object(fields) if !fields.is_empty() => yaml_fields(fields, 0, false, &mut text),
-        Value::Array(items) if !items.is_empty() => yaml_items(items, 0, &mut text),
-        other => text.push_str(&format!(" {other}")),
+    match &value.value {
+        NodeValue::Object(fields) if !fields.is_empty() => yaml_fields(fields, 0, false, &mut text),
+        NodeValue::Array(items) if !items.is_empty() => yaml_items(items, 0, &mut text),
+        _ => yaml_scalar(value, &mut text),
     }
     text.push('\n');
     text.into_bytes()
 }
 
 /// A field or item below its name; a list stands as deep as its name, an object one level deeper.
-fn yaml_inner(value: &Value, depth: usize, text: &mut String) {
-    match value {
-        Value::Object(fields) if !fields.is_empty() => yaml_fields(fields, depth + 1, false, text),
-        Value::Array(items) if !items.is_empty() => yaml_items(items, depth, text),
-        other => text.push_str(&format!(" {other}")),
+fn yaml_inner(value: &Node<'_>, depth: usize, text: &mut String) {
+    match &value.value {
+        NodeValue::Object(fields) if !fields.is_empty() => yaml_fields(fields, depth + 1, false, text),
+        NodeValue::Array(items) if !items.is_empty() => yaml_items(items, depth, text),
+        _ => yaml_scalar(value, text),
     }
 }
 
-fn yaml_fields(fields: &Map<String, Value>, depth: usize, mut on_item: bool, text: &mut String) {
+fn yaml_fields(fields: &Fields<'_>, depth: usize, mut on_item: bool, text: &mut String) {
     for (name, value) in fields {
         if !std::mem::take(&mut on_item) {
             text.push('\n');
@@ -142,49 +142,59 @@ fn yaml_fields(fields: &Map<String, Value>, depth: usize, mut on_item: bool, tex
         let plain = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-' | '/'));
         match plain && !name.starts_with('-') {
             true => text.push_str(name),
-            false => text.push_str(&Value::from(name.as_str()).to_string()),
+            false => text.push_str(&Value::from(&**name).to_string()),
         }
         text.push(':');
         yaml_inner(value, depth, text);
     }
 }
 
-fn yaml_items(items: &[Value], depth: usize, text: &mut String) {
+fn yaml_items(items: &[Node<'_>], depth: usize, text: &mut String) {
     for item in items {
         text.push('\n');
         text.push_str(&"  ".repeat(depth));
         text.push('-');
-        match item {
-            Value::Object(fields) if !fields.is_empty() => {
+        match &item.value {
+            NodeValue::Object(fields) if !fields.is_empty() => {
                 text.push(' ');
                 yaml_fields(fields, depth + 1, true, text);
             }
-            other => yaml_inner(other, depth + 1, text),
+            _ => yaml_inner(item, depth + 1, text),
         }
     }
+}
+
+/// Scalars, `{}` and `[]` are written as in JSON.
+fn yaml_scalar(value: &Node<'_>, text: &mut String) {
+    text.push(' ');
+    text.push_str(&serde_json::to_string(value).unwrap_or_default());
 }
 
 /// `human`: beside every `…_in_bytes`, `…_in_millis` and date a twin that people can read.
-pub(crate) fn with_human_twins(value: Value) -> Value {
-    match value {
-        Value::Object(fields) => {
-            let mut all = Map::new();
-            let twins: Vec<Option<(String, String)>> =
-                fields.iter().map(|(name, inner)| human_twin(name, inner).filter(|(twin, _)| !fields.contains_key(twin))).collect();
-            for ((name, inner), twin) in fields.into_iter().zip(twins) {
-                if let Some((twin, text)) = twin {
-                    all.insert(twin, text.into());
+pub(crate) fn add_human_twins(node: &mut Node<'_>) {
+    match &mut node.value {
+        NodeValue::Object(fields) => {
+            let is_new = |(twin, _): &(String, String)| fields.iter().all(|(name, _)| name != twin);
+            let twins: Vec<_> = fields.iter().map(|(name, inner)| human_twin(name, inner).filter(is_new)).collect();
+            for ((name, mut inner), twin) in std::mem::take(fields).into_iter().zip(twins) {
+                fields.extend(twin.map(|(twin, text)| (twin.into(), NodeValue::Text(text.into()).into())));
+                // The fields of a document are the user's, whatever they are called.
+                if name != "_source" {
+                    add_human_twins(&mut inner);
                 }
-                all.insert(name, with_human_twins(inner));
+                fields.push((name, inner));
             }
-            Value::Object(all)
         }
-        Value::Array(items) => items.into_iter().map(with_human_twins).collect(),
-        other => other,
+        NodeValue::Array(items) => items.iter_mut().for_each(add_human_twins),
+        _ => {}
     }
 }
 
-fn human_twin(name: &str, value: &Value) -> Option<(String, String)> {
+fn human_twin(name: &str, node: &Node<'_>) -> Option<(String, String)> {
+    if node.is_object() || node.is_array() {
+        return None;
+    }
+    let value = node.to_value().ok()?;
     if let Some(base) = name.strip_suffix("_in_bytes") {
         return Some((base.to_owned(), format_bytes(value.as_u64()?)));
     }
@@ -207,6 +217,22 @@ fn human_twin(name: &str, value: &Value) -> Option<(String, String)> {
 mod tests {
     use super::*;
     use serde_json::json;
+    use tandem_common::json::parse_tree;
+
+    fn pretty(value: &Value) -> Vec<u8> {
+        super::pretty(&parse_tree(&compact(value)).unwrap()).unwrap()
+    }
+
+    fn yaml(value: &Value) -> Vec<u8> {
+        super::yaml(&parse_tree(&compact(value)).unwrap())
+    }
+
+    fn with_human_twins(value: Value) -> Value {
+        let text = compact(&value);
+        let mut root = parse_tree(&text).unwrap();
+        add_human_twins(&mut root);
+        root.to_value().unwrap()
+    }
 
     #[test]
     fn pretty_is_indented_as_opensearch_does_it() {

@@ -10,7 +10,7 @@ use http::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CO
 use http::{Method, Response, StatusCode};
 use http_body_util::Full;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::io::Write as _;
 use tandem_common::{Error, Result, blocking};
 
@@ -196,19 +196,17 @@ fn json_bytes(bytes: Vec<u8>, view: &View, failed: bool, pretty: bool) -> (Vec<u
     if filter.is_none() && !pretty && view.format == Format::Json && !view.human {
         return (bytes, Format::Json.content_type());
     }
-    let mut value: Value = match tandem_common::json::parse(&bytes) {
-        Ok(value) => value,
-        // A document may nest deeper than we read; then it is sent as it is.
-        Err(_) => return (bytes, Format::Json.content_type()),
-    };
-    if view.human {
-        value = render::with_human_twins(value);
-    }
-    if let Some(filter) = filter {
-        value = filter.apply(value);
-    }
-    let written = if pretty && view.format == Format::Json { Ok(render::pretty(&value)) } else { view.format.write(&value) };
-    written.map_or((bytes, Format::Json.content_type()), |written| (written, view.format.content_type()))
+    let reshaped = tandem_common::json::parse_tree(&bytes).and_then(|mut root| {
+        if view.human {
+            render::add_human_twins(&mut root);
+        }
+        if let Some(filter) = filter {
+            filter.apply(&mut root);
+        }
+        if pretty && view.format == Format::Json { render::pretty(&root) } else { view.format.write(&root) }
+    });
+    // A document may nest deeper than we read; then it is sent as it is.
+    reshaped.map_or((bytes, Format::Json.content_type()), |written| (written, view.format.content_type()))
 }
 
 async fn gzip(bytes: Vec<u8>) -> Result<Vec<u8>> {

@@ -16,7 +16,7 @@ use tandem_common::env::clock;
 use tandem_common::json::{self, Node, NodeValue};
 use tandem_common::settings::parse_bool;
 use tandem_common::{Action, Checkpoint, Error, Result};
-use tandem_engine::search::{Awaited, Hit, SearchSource};
+use tandem_engine::search::{Awaited, Hit, RenderedAggregations, SearchSource};
 use tandem_node::action::read::count::{self, CountRequest};
 use tandem_node::action::read::search::{self, SearchRequest, SearchResponse, SuggestedOption, SuggestionEntry, TotalHits};
 use tandem_node::action::{IndicesOptions, ShardsHeader};
@@ -303,7 +303,7 @@ struct Shown<'a> {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     suggest: BTreeMap<&'a str, [ShownEntry<'a>; 1]>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    aggregations: Option<Map<String, Value>>,
+    aggregations: Option<RenderedAggregations<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     tandem: Option<Value>,
 }
@@ -415,9 +415,7 @@ impl<'a> Shown<'a> {
             _shards: shards_json(&found.shards),
             hits: Hits { total: found.total.map(|total| total_json(total, shape.total_as_number)), max_score: found.max_score, hits },
             suggest: found.suggestions.iter().map(|entry| (entry.name.as_str(), [ShownEntry::of(entry)])).collect(),
-            aggregations: found.aggregations.as_ref().map(|answers| {
-                answers.iter().map(|answer| (answer.shown_name(shape.typed_keys), answer.to_json(shape.typed_keys))).collect()
-            }),
+            aggregations: found.aggregations.as_deref().map(|part| RenderedAggregations { part, typed_keys: shape.typed_keys }),
             tandem: published_json(&found.published),
         })
     }

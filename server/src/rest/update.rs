@@ -8,7 +8,7 @@ use super::routes::Route;
 use super::{App, Call};
 use bytes::Bytes;
 use http::Method;
-use serde_json::Value;
+use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Action, Error, Result, json};
 use tandem_node::action::write::{DocumentAction, UpdateBody};
 
@@ -35,13 +35,13 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 /// A body that says what the URL says of it; its own word counts more, and one that is no object is refused as it is.
-fn as_upsert(body: &Bytes) -> Bytes {
-    match json::parse(body) {
-        Ok(Value::Object(mut fields)) => {
-            fields.entry("doc_as_upsert").or_insert(true.into());
-            Value::Object(fields).to_string().into()
+fn as_upsert(body: &Bytes) -> Result<Bytes> {
+    match json::parse_tree(body).map(|root| root.value) {
+        Ok(NodeValue::Object(mut fields)) if fields.iter().all(|(key, _)| key != "doc_as_upsert") => {
+            fields.push(("doc_as_upsert".into(), NodeValue::Bool(true).into()));
+            json::to_bytes(&Node::from(NodeValue::Object(fields)))
         }
-        _ => body.clone(),
+        _ => Ok(body.clone()),
     }
 }
 
@@ -53,7 +53,7 @@ async fn update(app: App, call: Call) -> Result<Answer> {
     if retry_on_conflict > 0 && call.params.get("if_seq_no").is_some() {
         return Err(Error::invalid_request("compare and write operations can not be retried"));
     }
-    let body = if call.params.bool("doc_as_upsert", false)? { as_upsert(&call.body) } else { call.body.clone() };
+    let body = if call.params.bool("doc_as_upsert", false)? { as_upsert(&call.body)? } else { call.body.clone() };
     let body = UpdateBody { body, retry_on_conflict, source_filter: call.source_filter()? };
     document::send(app, call, DocumentAction::Update(body), false).await
 }

@@ -11,6 +11,9 @@ use std::fmt::Write as _;
 /// Line and column, from 1; columns count bytes.
 pub type Place = (u32, u32);
 
+/// The fields of an object, in the order of the text.
+pub type Fields<'a> = Vec<(Cow<'a, str>, Node<'a>)>;
+
 /// One JSON value with its place.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Node<'a> {
@@ -42,7 +45,7 @@ pub enum NodeValue<'a> {
     /// `[…]`
     Array(Vec<Node<'a>>),
     /// `{…}` in the order of the text.
-    Object(Vec<(Cow<'a, str>, Node<'a>)>),
+    Object(Fields<'a>),
     /// Where the text stopped making sense: the last of what [`super::parse_open`] read.
     Broken(Box<Error>),
 }
@@ -104,6 +107,12 @@ impl Node<'_> {
     pub fn fields(&self) -> impl Iterator<Item = Result<(&str, &Node<'_>)>> {
         let fields: &[_] = if let NodeValue::Object(fields) = &self.value { fields } else { &[] };
         fields.iter().map(|(key, node)| node.unbroken().map(|node| (&**key, node)))
+    }
+
+    /// The value of an object's field.
+    pub fn get(&self, key: &str) -> Option<&Self> {
+        let NodeValue::Object(fields) = &self.value else { return None };
+        fields.iter().find(|(name, _)| name == key).map(|(_, value)| value)
     }
 
     /// The items of an array, up to the place where the text breaks; none for other values.
@@ -244,9 +253,12 @@ enum Building<'n, 'a> {
     Object(Map<String, Value>, &'n str, &'n [(Cow<'a, str>, Node<'a>)]),
 }
 
-/// A number; one that no double holds stays a text, which numbers may be written as anyway.
+/// A number. An integer beyond 64 bits, and what no double holds, stays a text, which numbers may be written as anyway.
 fn number_value(text: &str) -> Value {
-    text.parse::<Number>().map_or_else(|_| Value::String(text.to_owned()), Value::Number)
+    match text.parse::<Number>() {
+        Ok(number) if !number.is_f64() || !is_whole(text) || text == "-0" => Value::Number(number),
+        _ => Value::String(text.to_owned()),
+    }
 }
 
 /// Whether a JSON number has neither fraction nor exponent.

@@ -10,7 +10,7 @@ use super::{
     Dynamic, FieldNode, FieldValue, LeafField, Mapping, MappingRules, Nested, NestedDocument, Node, ObjectNode, ParseMode, ParsedDocument,
 };
 use crate::error::{Error, Result};
-use crate::json::{Node as Json, NodeValue, parse_with_breaks};
+use crate::json::{Fields, Node as Json, NodeValue, parse_with_breaks};
 use crate::settings::Settings;
 use leaf_value::{immense_term, is_immense};
 use serde_json::{Map, Value};
@@ -121,8 +121,6 @@ fn too_deep(limit: usize) -> Error {
          This limit can be set by changing the [index.mapping.depth.limit] index level setting."
     )))
 }
-
-type Fields<'a> = Vec<(std::borrow::Cow<'a, str>, Json<'a>)>;
 
 /// The fields of a document; those before the place where its text breaks, and what is wrong there.
 fn read_root(source: &[u8], strict: bool) -> Result<(Fields<'_>, Option<Error>)> {

@@ -39,7 +39,7 @@ mod words;
 
 pub use aggregations::{
     AggregationMemory, Aggregations, Answer as AggregationAnswer, Held as HeldMemory, Limits as AggregationLimits,
-    Partial as AggregationPartial, from_wire, to_wire,
+    Partial as AggregationPartial, Rendered as RenderedAggregations, from_wire, to_wire,
 };
 pub use fetch::{Hit, fetch_phase};
 pub use patience::Wanted;

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
-use tandem_common::json::{Node, NodeValue, parse_tree};
+use serde_json::{Value, json};
+use tandem_common::json::{Node, NodeValue, parse_tree, to_bytes};
 use tandem_common::mapping::Mapping;
 use tandem_common::pattern::matches;
 use tandem_common::{Error, Result};
@@ -147,47 +147,25 @@ impl SourceFilter {
         if self.shows_all() || self.off {
             return Ok(Bytes::copy_from_slice(source));
         }
-        match tandem_common::json::parse(source)? {
-            Value::Object(fields) => {
-                let filtered = self.object(fields, "", self.includes.is_empty(), 0);
-                let text = serde_json::to_vec(&filtered).map_err(|error| Error::internal(error.to_string()))?;
-                Ok(Bytes::from(text))
-            }
-            _ => Ok(Bytes::copy_from_slice(source)),
-        }
+        let mut root = parse_tree(source)?;
+        self.prune(&mut root, "", self.includes.is_empty(), 0);
+        to_bytes(&root)
     }
 
-    fn object(&self, fields: Map<String, Value>, path: &str, is_included: bool, depth: usize) -> Map<String, Value> {
-        let mut shown = Map::new();
-        for (key, value) in fields {
-            let path = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
-            if names(&self.excludes, &path, &key) {
-                continue;
-            }
-            let is_included = is_included || names(&self.includes, &path, &key);
-            if let Some(value) = self.value(value, &path, is_included, depth + 1) {
-                shown.insert(key, value);
-            }
+    /// Takes out of a value what is not shown, and tells whether the value stays: it does where something inside is shown.
+    fn prune(&self, node: &mut Node<'_>, path: &str, is_included: bool, depth: usize) -> bool {
+        if depth > DEPTH_MAX || (depth > 0 && is_included && !self.excludes.iter().any(|pattern| reaches_below(pattern, path))) {
+            return is_included;
         }
-        shown
-    }
-
-    /// What is left of a value. Something inside may be shown although it is not shown itself, and then it must be there.
-    fn value(&self, value: Value, path: &str, is_included: bool, depth: usize) -> Option<Value> {
-        match value {
-            whole if depth > DEPTH_MAX => is_included.then_some(whole),
-            whole if is_included && !self.excludes.iter().any(|pattern| reaches_below(pattern, path)) => Some(whole),
-            Value::Object(fields) => {
-                let inner = self.object(fields, path, is_included, depth);
-                (is_included || !inner.is_empty()).then_some(Value::Object(inner))
-            }
-            Value::Array(items) => {
-                let shown = items.into_iter().filter_map(|item| self.value(item, path, is_included, depth + 1));
-                let inner: Vec<Value> = shown.filter(|item| !is_empty(item)).collect();
-                (is_included || !inner.is_empty()).then_some(Value::Array(inner))
-            }
-            scalar => is_included.then_some(scalar),
+        match &mut node.value {
+            NodeValue::Object(fields) => fields.retain_mut(|(key, value)| {
+                let path = if path.is_empty() { key.to_string() } else { format!("{path}.{key}") };
+                !names(&self.excludes, &path, key) && self.prune(value, &path, is_included || names(&self.includes, &path, key), depth + 1)
+            }),
+            NodeValue::Array(items) => items.retain_mut(|item| self.prune(item, path, is_included, depth + 1) && !is_empty(item)),
+            _ => return is_included,
         }
+        is_included || !is_empty(node)
     }
 }
 
@@ -208,10 +186,10 @@ fn reaches_below(pattern: &str, path: &str) -> bool {
     }
 }
 
-fn is_empty(value: &Value) -> bool {
-    match value {
-        Value::Object(fields) => fields.is_empty(),
-        Value::Array(items) => items.is_empty(),
+fn is_empty(node: &Node<'_>) -> bool {
+    match &node.value {
+        NodeValue::Object(fields) => fields.is_empty(),
+        NodeValue::Array(items) => items.is_empty(),
         _ => false,
     }
 }

@@ -16,6 +16,7 @@ pub struct Answer {
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::search) enum Body {
     Metric(Metric),
+    Hits(TopHits),
     Single(SingleBucket),
     Buckets(BucketList),
 }
@@ -28,6 +29,15 @@ pub(in crate::search) struct Metric {
     pub(super) fields: Map<String, Value>,
     /// The numbers by the names that paths use; what is not there is not a number.
     pub(super) numbers: Vec<(Cow<'static, str>, f64)>,
+}
+
+/// The result of `top_hits`.
+#[derive(Clone, Debug, PartialEq)]
+pub(in crate::search) struct TopHits {
+    pub(super) total: u64,
+    pub(super) max_score: Value,
+    /// Each as JSON text.
+    pub(super) hits: Vec<String>,
 }
 
 /// One bucket that is always there.
@@ -78,58 +88,6 @@ impl Metric {
     }
 }
 
-impl Answer {
-    /// The name that it is shown under.
-    pub fn shown_name(&self, typed_keys: bool) -> String {
-        let typed = match &self.body {
-            Body::Metric(metric) => metric.typed,
-            Body::Single(single) => single.typed,
-            Body::Buckets(buckets) => buckets.typed,
-        };
-        if typed_keys { format!("{typed}#{}", self.name) } else { self.name.clone() }
-    }
-
-    /// The result as it is shown.
-    pub fn to_json(&self, typed_keys: bool) -> Value {
-        let mut out = Map::new();
-        if let Some(meta) = &self.meta {
-            out.insert("meta".to_owned(), meta.clone());
-        }
-        match &self.body {
-            Body::Metric(metric) => out.extend(metric.fields.clone()),
-            Body::Single(single) => {
-                out.insert("doc_count".to_owned(), single.doc_count.into());
-                insert_all(&mut out, &single.subs, typed_keys);
-            }
-            Body::Buckets(buckets) => {
-                out.extend(buckets.fields.clone());
-                let rows = buckets.rows.iter().map(|row| {
-                    let mut fields = row.fields.clone();
-                    insert_all(&mut fields, &row.subs, typed_keys);
-                    (&row.name, Value::Object(fields))
-                });
-                let rows = match buckets.keyed {
-                    true => Value::Object(rows.map(|(name, fields)| (name.clone(), fields)).collect()),
-                    false => rows.map(|(_, fields)| fields).collect(),
-                };
-                out.insert("buckets".to_owned(), rows);
-                // The interval that was chosen comes last.
-                if let Some(interval) = out.shift_remove("interval") {
-                    out.insert("interval".to_owned(), interval);
-                }
-            }
-        }
-        Value::Object(out)
-    }
-}
-
-/// Adds results under their names.
-pub(super) fn insert_all(out: &mut Map<String, Value>, answers: &[Answer], typed_keys: bool) {
-    for answer in answers {
-        out.insert(answer.shown_name(typed_keys), answer.to_json(typed_keys));
-    }
-}
-
 /// What a path leads to.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Found {
@@ -170,7 +128,7 @@ pub(super) fn number_at(answers: &[Answer], path: &str) -> Found {
             Some(row) => row.number(rest.unwrap_or("_count")),
             None => Found::Number(f64::NAN),
         },
-        (Body::Metric(_) | Body::Buckets(_), _) => Found::Several(answer.name.clone()),
+        (Body::Metric(_) | Body::Hits(_) | Body::Buckets(_), _) => Found::Several(answer.name.clone()),
     }
 }
 

@@ -99,7 +99,7 @@ fn shards_merge_in_any_order_and_grouping() {
             let aggregations = source.aggregations.as_ref().unwrap();
             let shown = |partials| -> Value {
                 let answers = aggregations.finish(partials, Limits::usual()).unwrap().0;
-                answers.iter().map(|answer| (answer.shown_name(true), answer.to_json(true))).collect()
+                json!(super::Rendered { part: answers.as_slice(), typed_keys: true })
             };
             let expected = shown(aggregations.merge([partials(&whole, &source)]).unwrap());
             let each = parts.iter().map(|part| partials(part, &source));

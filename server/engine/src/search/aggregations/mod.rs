@@ -27,6 +27,7 @@ mod pipeline;
 mod presence;
 mod ranking;
 mod reading;
+mod render;
 mod repeats;
 mod tree;
 mod values;
@@ -36,6 +37,7 @@ mod words;
 pub use answer::Answer;
 pub use memory::{AggregationMemory, Held, Limits};
 pub use partial::Partial;
+pub use render::Rendered;
 pub use tree::Aggregations;
 pub use wire::{from_wire, to_wire};
 

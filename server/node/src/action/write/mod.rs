@@ -1,6 +1,7 @@
 //! Writing documents: one path for bulk, single documents and updates.
 
 pub mod bulk;
+mod partial_document;
 pub(in crate::action) mod refresh;
 pub mod route;
 mod shard_bulk;

@@ -1,14 +1,15 @@
 //! `indices:data/write/update`: a document changed in part, as a read, a merge and a write that the read must still hold for.
 
+use super::partial_document::merge;
 use super::shard_bulk::ShardItem;
 use super::{UpdateBody, WriteCondition};
 use crate::action::read::get::FoundDocument;
 use bytes::Bytes;
-use serde_json::{Map, Value};
+use serde_json::Value;
 use tandem_cluster::IndexMetadata;
 use tandem_common::env::clock::Instant;
 use tandem_common::json::to_bytes;
-use tandem_common::json::{self, token_name};
+use tandem_common::json::{self, Fields, Node, NodeValue, token_name};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
 use tandem_engine::search::SourceFilter;
 use tandem_engine::shard::{Condition, GetResult, IndexShard, WriteKind};
@@ -36,9 +37,9 @@ pub(super) enum Planned {
 }
 
 /// The body of an update, read.
-struct Update {
-    doc: Map<String, Value>,
-    upsert: Option<Value>,
+struct Update<'a> {
+    doc: Fields<'a>,
+    upsert: Option<Fields<'a>>,
     doc_as_upsert: bool,
     detect_noop: bool,
     source_filter: Option<SourceFilter>,
@@ -58,25 +59,31 @@ fn shape(reason: String) -> Error {
     Error::XContentParse { reason, cause: None }
 }
 
-fn parse(body: &[u8], conditional: bool) -> Result<Update> {
+fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
     let mut update =
-        Update { doc: Map::new(), upsert: None, doc_as_upsert: false, detect_noop: true, source_filter: None, condition: None };
+        Update { doc: Vec::new(), upsert: None, doc_as_upsert: false, detect_noop: true, source_filter: None, condition: None };
     let mut has_doc = false;
     let mut has_script = false;
     let (mut if_seq_no, mut if_primary_term) = (None, None);
     if !body.iter().all(u8::is_ascii_whitespace) {
-        let value = json::parse(body)?;
-        let Value::Object(fields) = value else {
-            return Err(shape(format!("[1:1] [UpdateRequest] Expected START_OBJECT but was: {}", token_name(&value))));
+        let root = json::parse_tree(body)?;
+        let NodeValue::Object(fields) = root.value else {
+            return Err(shape(format!("[1:1] [UpdateRequest] Expected START_OBJECT but was: {}", root.kind_name())));
         };
-        for (key, value) in fields {
-            let place = position_of(body, &key);
-            match (key.as_str(), value) {
-                ("doc", Value::Object(doc)) => {
-                    update.doc = doc;
-                    has_doc = true;
+        for (key, node) in fields {
+            let value = match (&*key, node.value) {
+                ("doc", NodeValue::Object(doc)) => {
+                    (update.doc, has_doc) = (doc, true);
+                    continue;
                 }
-                ("upsert", Value::Object(upsert)) => update.upsert = Some(Value::Object(upsert)),
+                ("upsert", NodeValue::Object(upsert)) => {
+                    update.upsert = Some(upsert);
+                    continue;
+                }
+                (_, option) => Node::from(option).to_value()?,
+            };
+            let place = position_of(body, &key);
+            match (&*key, value) {
                 ("script", Value::Object(_) | Value::String(_)) => has_script = true,
                 ("doc_as_upsert", value) => update.doc_as_upsert = flag(&key, &value, place.1)?,
                 ("scripted_upsert", value) => {
@@ -183,15 +190,15 @@ pub(super) async fn plan(
     }
 }
 
-fn create(index: &IndexMetadata, number: u32, item: &ShardItem, update: Update, filter: Option<SourceFilter>) -> Result<Planned> {
+fn create(index: &IndexMetadata, number: u32, item: &ShardItem, update: Update<'_>, filter: Option<SourceFilter>) -> Result<Planned> {
     let document = match (update.upsert, update.doc_as_upsert) {
-        (_, true) => Value::Object(update.doc),
+        (_, true) => update.doc,
         (Some(upsert), false) => upsert,
         (None, false) => {
             return Err(Error::DocumentMissing { id: item.id.clone(), index: index.name.clone(), uuid: index.uuid.clone(), shard: number });
         }
     };
-    let source = to_bytes(&document)?;
+    let source = source_of(document)?;
     let shown = filter.map(|filter| (filter, source.clone()));
     Ok(Planned::Write { kind: WriteKind::Create { source }, condition: Condition::None, routing: item.routing.clone(), shown })
 }
@@ -200,7 +207,7 @@ fn change(
     index: &IndexMetadata,
     number: u32,
     item: &ShardItem,
-    update: Update,
+    update: Update<'_>,
     filter: Option<SourceFilter>,
     found: GetResult,
 ) -> Result<Planned> {
@@ -223,7 +230,7 @@ fn change(
         let (id, index, uuid) = (item.id.clone(), index.name.clone(), index.uuid.clone());
         return Err(Error::DocumentSourceMissing { id, index, uuid, shard: number });
     }
-    let Value::Object(mut document) = json::parse(&found.source)? else {
+    let NodeValue::Object(mut document) = json::parse_tree(&found.source)?.value else {
         return Err(Error::internal("a stored document is no object"));
     };
     let changed = merge(&mut document, update.doc);
@@ -238,47 +245,20 @@ fn change(
         };
         return Ok(Planned::Noop { found, shown });
     }
-    let source = to_bytes(&Value::Object(document))?;
+    let source = source_of(document)?;
     let shown = filter.map(|filter| (filter, source.clone()));
     let condition = Condition::IfSeqNo { seq_no: found.seq_no, term: found.op_term };
     let routing = item.routing.clone().or(found.routing);
     Ok(Planned::Write { kind: WriteKind::Index { source }, condition, routing, shown })
 }
 
-/// Lays `changes` over `document`: objects are merged, everything else is replaced. Whether anything changed.
-fn merge(document: &mut Map<String, Value>, changes: Map<String, Value>) -> bool {
-    let mut changed = false;
-    for (key, change) in changes {
-        match (document.get_mut(&key), change) {
-            (Some(Value::Object(inner)), Value::Object(change)) => changed |= merge(inner, change),
-            (Some(present), change) if *present == change => {}
-            (_, change) => {
-                document.insert(key, change);
-                changed = true;
-            }
-        }
-    }
-    changed
+fn source_of(document: Fields<'_>) -> Result<Bytes> {
+    to_bytes(&Node::from(NodeValue::Object(document)))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
-
-    fn merged(document: Value, changes: Value) -> (Value, bool) {
-        let (Value::Object(mut document), Value::Object(changes)) = (document, changes) else { panic!("objects") };
-        let changed = merge(&mut document, changes);
-        (Value::Object(document), changed)
-    }
-
-    #[test]
-    fn objects_are_merged_and_everything_else_is_replaced() {
-        assert_eq!(merged(json!({"a": {"b": 1, "c": 2}}), json!({"a": {"b": 9}})), (json!({"a": {"b": 9, "c": 2}}), true));
-        assert_eq!(merged(json!({"a": [1, 2]}), json!({"a": [3]})), (json!({"a": [3]}), true));
-        assert_eq!(merged(json!({"a": {"b": 1}}), json!({"a": {"b": 1}})), (json!({"a": {"b": 1}}), false));
-        assert_eq!(merged(json!({"a": 1}), json!({"z": null})), (json!({"a": 1, "z": null}), true));
-    }
 
     #[test]
     fn a_body_is_refused_in_the_words_that_clients_know() {

@@ -2,8 +2,10 @@
 
 use crate::search::query::{Bits, QueryContext, around, bits_of};
 use crate::search::sort_keys::index_error;
+use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
-use tandem_common::Result;
+use tandem_common::json::{NodeValue, parse_tree};
+use tandem_common::{Error, Result};
 use tantivy::{DocId, SegmentReader, Term};
 
 /// The nested objects of one segment under a path, and all that they stand in.
@@ -64,14 +66,19 @@ impl Located {
         })
     }
 
-    /// The object in the source of its document.
-    pub(super) fn source_in<'v>(&self, source: &'v Value) -> Option<&'v Value> {
-        self.steps.iter().try_fold(source, |source, (field, offset)| {
+    /// The object in the source of its document; `{}` where a source filter has left nothing of it.
+    ///
+    /// # Errors
+    /// A source that is no JSON.
+    pub(super) fn source_in(&self, source: &RawValue) -> Result<Box<RawValue>> {
+        let root = parse_tree(source.get().as_bytes())?;
+        let object = self.steps.iter().try_fold(&root, |source, (field, offset)| {
             let found = field.split('.').try_fold(source, |source, name| source.get(name))?;
-            match found {
-                Value::Array(items) => items.get(*offset),
-                other => Some(other),
+            match &found.value {
+                NodeValue::Array(items) => items.get(*offset),
+                _ => Some(found),
             }
-        })
+        });
+        to_raw_value(object.unwrap_or(&NodeValue::Object(Vec::new()).into())).map_err(|error| Error::internal(error.to_string()))
     }
 }

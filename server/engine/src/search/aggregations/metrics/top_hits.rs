@@ -1,7 +1,7 @@
 //! `top_hits`: the best documents of each bucket, with what is shown of them.
 
 use super::nested_hits::{Located, NestedHits};
-use crate::search::aggregations::answer::{Body, Metric};
+use crate::search::aggregations::answer::{Body, TopHits};
 use crate::search::aggregations::collector::{Batch, Building, Collector};
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::Params;
@@ -18,7 +18,8 @@ use crate::search::sort_keys::SortKey;
 use crate::search::source::SearchSource;
 use crate::shard::columns::{NumberColumn, seq_no_of};
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use serde_json::value::RawValue;
+use serde_json::{Map, Value};
 use std::cmp::Ordering;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -132,13 +133,10 @@ impl Aggregation for TopHitsAggregation {
 
     fn finish(&self, partial: Partial, _subs: &Tree, reducing: &Reducing) -> Result<Body> {
         let hits = if let Partial::Hits(hits) = partial { hits } else { Hits::default() };
-        let shown = hits.list.iter().skip(self.source.from()).take(self.source.size());
-        reducing.take(shown.clone().map(|hit| hit.json.len()).sum::<usize>() * TREE_BYTES)?;
-        let shown = shown.map(|hit| serde_json::from_str::<Value>(&hit.json).unwrap_or_default());
-        let total = json!({"value": hits.total, "relation": "eq"});
-        let all = json!({"total": total, "max_score": score_json(hits.max_score.filter(|_| self.shows_scores())), "hits": shown.collect::<Value>()});
-        let fields = Map::from_iter([("hits".to_owned(), all)]);
-        Ok(Body::Metric(Metric { typed: "top_hits", fields, numbers: Vec::new() }))
+        let shown: Vec<String> = hits.list.into_iter().skip(self.source.from()).take(self.source.size()).map(|hit| hit.json).collect();
+        reducing.take(shown.iter().map(String::len).sum::<usize>() * TREE_BYTES)?;
+        let max_score = score_json(hits.max_score.filter(|_| self.shows_scores()));
+        Ok(Body::Hits(TopHits { total: hits.total, max_score, hits: shown }))
     }
 
     fn needs_scores(&self) -> bool {
@@ -146,7 +144,7 @@ impl Aggregation for TopHitsAggregation {
     }
 }
 
-/// A tree of values takes about so many times the bytes of its text.
+/// An answer that is filtered or indented takes about so many times the bytes of its text.
 const TREE_BYTES: usize = 12;
 
 /// Buckets have more hits than this too seldom to count them before they are there.
@@ -155,6 +153,18 @@ const USUAL_HITS: usize = 10;
 /// A score with no more digits than it has.
 fn score_json(score: Option<f32>) -> Value {
     score.and_then(|score| score.to_string().parse::<f64>().ok()).map_or(Value::Null, Value::from)
+}
+
+#[derive(Serialize)]
+struct ShownHit<'h> {
+    #[serde(flatten)]
+    metadata: Map<String, Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    _source: Option<&'h RawValue>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fields: Option<&'h Map<String, Value>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sort: Option<&'h [Value]>,
 }
 
 /// What a bucket has, beside the candidates of the open segment.
@@ -212,7 +222,7 @@ impl TopHitsCollector<'_> {
         Ok(located)
     }
 
-    fn shown(&self, hit: &Hit, winner: &Winner, nested: Option<&Located>) -> String {
+    fn shown(&self, hit: &Hit, winner: &Winner, nested: Option<&Located>) -> Result<String> {
         let mut out = Map::new();
         out.insert("_index".to_owned(), self.context.shard.shard.index.as_str().into());
         if !hit.id.is_empty() {
@@ -225,17 +235,14 @@ impl TopHitsCollector<'_> {
         put("_nested", nested.map(Located::to_json));
         put("_score", Some(score_json(winner.score.filter(|_| self.asked.shows_scores()))));
         put("_routing", hit.routing.clone().map(Value::from));
-        let source = hit.source.as_ref().and_then(|source| serde_json::from_str::<Value>(source.get()).ok());
-        put(
-            "_source",
-            source.map(|source| match nested {
-                Some(nested) => nested.source_in(&source).cloned().unwrap_or_else(|| json!({})),
-                None => source,
-            }),
-        );
-        put("fields", hit.fields.clone().map(Value::from));
-        put("sort", (!self.asked.source.sort.is_empty()).then(|| hit.sort.clone().into()));
-        Value::Object(out).to_string()
+        let part = nested.zip(hit.source.as_deref()).map(|(nested, source)| nested.source_in(source)).transpose()?;
+        let shown = ShownHit {
+            metadata: out,
+            _source: part.as_deref().or(hit.source.as_deref()),
+            fields: hit.fields.as_ref(),
+            sort: (!self.asked.source.sort.is_empty()).then_some(&hit.sort),
+        };
+        serde_json::to_string(&shown).map_err(|error| Error::internal(error.to_string()))
     }
 }
 
@@ -282,14 +289,16 @@ impl Collector for TopHitsCollector<'_> {
         let documents: Vec<Winner> = found.winners.iter().zip(&nested).map(whole).collect();
         let hits = fetch_phase(self.context.shard, &self.asked.source, &documents, self.context.now_millis)?;
         let shard = &self.context.shard.shard;
-        let top = |((rank, hit), (winner, nested)): ((u32, &Hit), (&Winner, &Option<Located>))| TopHit {
-            sort: winner.sort.clone(),
-            score: winner.score.unwrap_or_default(),
-            shard: (shard.index.clone(), shard.shard),
-            rank,
-            json: self.shown(hit, winner, nested.as_ref()),
+        let top = |((rank, hit), (winner, nested)): ((u32, &Hit), (&Winner, &Option<Located>))| {
+            Ok(TopHit {
+                sort: winner.sort.clone(),
+                score: winner.score.unwrap_or_default(),
+                shard: (shard.index.clone(), shard.shard),
+                rank,
+                json: self.shown(hit, winner, nested.as_ref())?,
+            })
         };
-        let list: Vec<TopHit> = (0..).zip(&hits).zip(found.winners.iter().zip(&nested)).map(top).collect();
+        let list: Vec<TopHit> = (0..).zip(&hits).zip(found.winners.iter().zip(&nested)).map(top).collect::<Result<_>>()?;
         self.memory.take(list.iter().map(|hit| hit.json.len() + 2 * size_of::<TopHit>()).sum())?;
         Ok(Partial::Hits(Hits { total: found.total, max_score: found.max_score, list }))
     }
