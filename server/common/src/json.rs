@@ -1,9 +1,11 @@
 //! JSON as clients send it: read with OpenSearch's limits and refusals, by one reader that no text can exhaust.
 
+mod comments;
 mod reader;
 mod tree;
 mod verbatim;
 
+pub use comments::without_comments;
 pub(crate) use reader::parse_with_breaks;
 pub use reader::{parse as parse_tree, parse_open};
 pub use tree::{Fields, Node, NodeValue, Place, is_whole, java_double, line_column, location, location_text};

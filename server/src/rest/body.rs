@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Error, Result, blocking};
+use tandem_common::{Action, Error, Result, blocking, json};
 use tandem_node::action::memory::Permit;
 
 /// A body that sends nothing for so long is given up.
@@ -99,6 +99,18 @@ pub(crate) async fn read(headers: &HeaderMap, raw: Bytes, params: &Params, bytes
     };
     let json = if format == Format::Json { plain } else { turn(plain, permit, move |plain, permit| format.to_json(plain, permit)).await? };
     Ok(Read::Body(json))
+}
+
+/// A body without its comments. Those with documents stay as they are, and are refused for a comment: a source goes back to clients
+/// byte for byte, and must be JSON for them.
+///
+/// # Errors
+/// A comment that is not closed.
+pub(crate) fn uncommented(body: Bytes, action: Action) -> Result<Bytes> {
+    match action.0 {
+        "indices:data/write/index" | "indices:data/write/update" | "indices:data/write/bulk" => Ok(body),
+        _ => json::without_comments(body),
+    }
 }
 
 /// Unpacks a body and gives back the room that it took before.
@@ -247,7 +259,7 @@ mod tests {
     use http_body_util::Full;
     use std::convert::Infallible;
     use std::io::Write as _;
-    use tandem_common::{Action, Settings};
+    use tandem_common::Settings;
     use tandem_node::action::memory::{IN_FLIGHT_LIMIT, RequestMemory};
 
     /// A body that must not be read.

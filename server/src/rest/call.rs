@@ -97,6 +97,7 @@ impl Call {
             Read::Body(body) => body,
             Read::Refused(refusal) => return Ok(Err(Outcome(Ok(refusal)))),
         };
+        let body = body::uncommented(body, at.action)?;
         let text = |name| head.headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned);
         let usual = if at.params.contains(&CLUSTER_MANAGER) { ACKNOWLEDGE_TIMEOUT } else { DEFAULT_TIMEOUT };
         let timeout = params.time("timeout")?.unwrap_or(usual).min(TIMEOUT_MAX);
