@@ -17,6 +17,7 @@ pub struct PutMapping {
 }
 
 /// Takes over a newer mapping of the leader, with its versions, so that both clusters mean the same by each.
+/// Also a mapping that the submitter has merged because [`PutMapping`] cannot.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ReplaceMapping {
     /// The follower index.
@@ -33,7 +34,7 @@ impl PutMapping {
             let Some(index) = state.index_by_uuid(uuid) else {
                 return Err(Error::IndexNotFound { index: uuid.to_string() });
             };
-            let mapping = index.mapping.merge(&body, &MappingRules::from_settings(&index.settings))?;
+            let mapping = index.mapping.merge(&body, &MappingRules::of_command(&index.settings))?;
             merged.push((index.name.clone(), mapping));
         }
         for (name, mapping) in merged {

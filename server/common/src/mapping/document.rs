@@ -247,8 +247,8 @@ impl<'m> Reader<'m> {
         while parts.last().is_some_and(|part| part.is_empty()) {
             parts.pop();
         }
-        if parts.is_empty() || parts.iter().any(|part| part.trim().is_empty()) {
-            let reason = match parts.iter().find(|part| part.trim().is_empty()) {
+        if parts.is_empty() || parts.iter().any(|part| is_blank(part)) {
+            let reason = match parts.iter().find(|part| is_blank(part)) {
                 None => "field name cannot contain only the character [.]".to_owned(),
                 Some(&"") => format!("object field starting or ending with a [.] makes object resolution ambiguous: [{key}]"),
                 Some(_) => format!("object field cannot contain only whitespace: ['{key}']"),
@@ -337,9 +337,6 @@ impl<'m> Reader<'m> {
     }
 
     fn entry(&mut self, name: &str, key: &str, value: &Json<'_>, place: Place<'_>) -> Result<()> {
-        if name.trim().is_empty() {
-            return Ok(());
-        }
         match place.object.children.get(name).filter(|node| self.node_is_known(node)) {
             Some(Node::Object(object)) => self.object(object, (name, Some(key)), value, place, 0),
             Some(Node::Field(field)) => self.field(field, value, 0),
@@ -590,6 +587,11 @@ impl<'m> Reader<'m> {
             self.out.ignored.push(leaf.path.to_string());
         }
     }
+}
+
+/// Blank as Java's `trim` has it: a no-break space is a letter like others.
+fn is_blank(name: &str) -> bool {
+    name.bytes().all(|byte| byte <= b' ')
 }
 
 /// All values of a new field must ask for one type.

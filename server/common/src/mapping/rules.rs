@@ -55,6 +55,8 @@ pub struct MappingRules {
     pub(super) similarities: BTreeSet<String>,
     /// Whether every name is taken for known.
     pub(super) trusts_names: bool,
+    /// Whether the name of a field may be whitespace alone.
+    pub(super) takes_blank_names: bool,
     /// `index.mapping.total_fields.limit`, 1,000 unless set.
     pub total_fields_max: usize,
     /// `index.mapping.depth.limit`, 20 unless set.
@@ -74,6 +76,7 @@ impl Default for MappingRules {
             normalizers: BTreeSet::new(),
             similarities: BTreeSet::new(),
             trusts_names: false,
+            takes_blank_names: true,
             total_fields_max: 1_000,
             depth_max: 20,
             field_name_length_max: 50_000,
@@ -97,6 +100,7 @@ impl MappingRules {
             normalizers: names_below("index.analysis.normalizer."),
             similarities: names_below("index.similarity."),
             trusts_names: false,
+            takes_blank_names: true,
             total_fields_max: limit("index.mapping.total_fields.limit", standard.total_fields_max),
             depth_max: limit("index.mapping.depth.limit", standard.depth_max),
             field_name_length_max: limit("index.mapping.field_name_length.limit", standard.field_name_length_max),
@@ -106,6 +110,12 @@ impl MappingRules {
                 coerce: settings.text("index.mapping.coerce") != Some("false"),
             },
         }
+    }
+
+    /// The rules for a merge inside a Raft command. It must end alike on nodes of every release, and earlier ones refuse field names
+    /// of whitespace alone.
+    pub fn of_command(settings: &Settings) -> Self {
+        MappingRules { takes_blank_names: false, ..Self::from_settings(settings) }
     }
 
     /// Rules without limits, for mappings that are checked elsewhere.

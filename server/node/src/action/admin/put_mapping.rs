@@ -4,9 +4,13 @@ use super::Acknowledged;
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
 use serde_json::Value;
-use tandem_cluster::command::PutMapping;
+use tandem_cluster::command::{PutMapping, ReplaceMapping};
 use tandem_cluster::{Command, IndexMetadata};
+use tandem_common::mapping::MappingRules;
 use tandem_common::{Context, Error, IndexUuid, Result};
+
+/// How often a merge outside of the command begins again because another change of the mapping came first.
+const MERGE_TRIES_MAX: usize = 50;
 
 /// Merges `body` into the mapping of every index that the expression names.
 ///
@@ -30,6 +34,37 @@ pub(crate) async fn add_fields(services: &Services, context: &Context, index: &I
 }
 
 async fn submit(services: &Services, context: &Context, uuids: Vec<IndexUuid>, body: &Value) -> Result<()> {
+    if has_blank_key(body) {
+        return merge_and_replace(services, context, &uuids, body).await;
+    }
     let body = serde_json::to_string(body).map_err(|error| Error::internal(error.to_string()))?;
     services.cluster.submit(context, Command::PutMapping(PutMapping { uuids, body })).await.map(|_| ())
+}
+
+fn has_blank_key(body: &Value) -> bool {
+    let is_blank = |part: &str| !part.is_empty() && part.trim().is_empty();
+    body.as_object().is_some_and(|fields| fields.iter().any(|(key, value)| key.split('.').any(is_blank) || has_blank_key(value)))
+}
+
+/// Merges what [`MappingRules::of_command`] refuses. A replacement takes effect only above the present version and a merge raises
+/// that by one, so this is a compare-and-set that nodes of every release apply alike.
+async fn merge_and_replace(services: &Services, context: &Context, uuids: &[IndexUuid], body: &Value) -> Result<()> {
+    let mut state = services.cluster.state();
+    for _ in 0..MERGE_TRIES_MAX {
+        let mut replacements = Vec::new();
+        for uuid in uuids {
+            let index = state.index_by_uuid(uuid).ok_or_else(|| Error::IndexNotFound { index: uuid.to_string() })?;
+            let mapping = index.mapping.merge(body, &MappingRules::from_settings(&index.settings))?;
+            if mapping.version > index.mapping.version {
+                replacements.push(ReplaceMapping { uuid: uuid.clone(), mapping });
+            }
+        }
+        if replacements.is_empty() {
+            return Ok(());
+        }
+        for replacement in replacements {
+            state = services.cluster.submit(context, Command::ReplaceMapping(replacement)).await?;
+        }
+    }
+    Err(Error::Timeout { reason: "the mapping kept changing while it was updated".to_owned() })
 }
