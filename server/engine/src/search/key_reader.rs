@@ -11,7 +11,7 @@ use crate::shard::field_data::FieldData;
 use std::cmp::Ordering;
 use std::net::Ipv6Addr;
 use std::sync::Arc;
-use tandem_common::mapping::field_types::split_flat_entry;
+use tandem_common::mapping::field_types::{round_to_float, split_flat_entry};
 use tantivy::columnar::{Cardinality, StrColumn};
 use tantivy::{DocId, Score};
 
@@ -112,7 +112,9 @@ impl Numbers {
         let key = match self.kind {
             NumberKind::Long => pick_long(numbers.map(tantivy::u64_to_i64), self.mode).map(key_of_long),
             NumberKind::Bool => pick_long(numbers.map(|number| i64::from(number > 0)), self.mode).map(key_of_long),
-            NumberKind::Double | NumberKind::Float => pick_double(numbers.map(tantivy::u64_to_f64), self.mode).map(key_of_double),
+            NumberKind::Double => pick_double(numbers.map(tantivy::u64_to_f64), self.mode).map(key_of_double),
+            // A sum is ordered as precisely as it is shown, or `search_after` would not find its place again.
+            NumberKind::Float => pick_double(numbers.map(tantivy::u64_to_f64), self.mode).map(round_to_float).map(key_of_double),
             NumberKind::Scaled { inverse } => {
                 pick_double(numbers.map(|number| tantivy::u64_to_i64(number) as f64 * inverse), self.mode).map(key_of_double)
             }

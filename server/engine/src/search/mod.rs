@@ -23,6 +23,7 @@ pub mod query;
 mod query_phase;
 mod reduce;
 mod scored;
+mod search_after;
 mod shape;
 mod shard_order;
 mod sort;
@@ -57,6 +58,8 @@ use sort_keys::index_error;
 
 #[cfg(test)]
 mod field_type_tests;
+#[cfg(test)]
+mod paging_tests;
 #[cfg(test)]
 mod search_tests;
 #[cfg(test)]

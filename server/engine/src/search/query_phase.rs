@@ -10,6 +10,7 @@ use super::key_reader::KeyReader;
 use super::patience::{Patience, Wanted};
 use super::query::{Query, QueryContext, without_nested};
 use super::scored::{Parts, Scored};
+use super::search_after::keys_after;
 use super::shard_order::best_value;
 use super::sort::{SortSpec, SortValue};
 use super::sort_keys::{SortKey, index_error};
@@ -381,13 +382,7 @@ impl Search<'_> {
 
     fn every(&mut self, weight: &dyn Weight, place: Place<'_>, readers: &[KeyReader]) -> Result<Best> {
         let mut best = Best::new(self.limit);
-        let after = match &self.source.search_after {
-            Some(values) => {
-                let keys = self.keys.iter().zip(readers).zip(values).map(|((key, reader), value)| key.key_after(reader, value));
-                Some(keys.collect::<Result<smallvec::SmallVec<[u64; 2]>>>()?)
-            }
-            None => None,
-        };
+        let after = keys_after(&self.keys, readers, self.source.search_after.as_deref())?;
         let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
         let alive = place.segment.alive_bitset();
         let mut scorer = weight.scorer(place.segment, 1.0).map_err(index_error)?;

@@ -99,7 +99,7 @@ impl<'s> SortKey<'s> {
         matches!(self.source, KeySource::Score)
     }
 
-    fn is_ascending(&self) -> bool {
+    pub(super) fn is_ascending(&self) -> bool {
         self.spec.order == SortOrder::Asc
     }
 
@@ -250,7 +250,7 @@ impl<'s> SortKey<'s> {
     }
 
     /// A key of a reader in the order that was asked for.
-    fn turned(&self, key: u64) -> u64 {
+    pub(super) fn turned(&self, key: u64) -> u64 {
         if self.is_ascending() { key } else { !key }
     }
 
@@ -277,6 +277,7 @@ impl<'s> SortKey<'s> {
         let text = text_of(value);
         let key = match reader {
             KeyReader::Nested(inner, _) => return self.key_after(inner, value),
+            KeyReader::Same(_) if value.is_null() => self.missing_code()?,
             KeyReader::Same(name) => KeyReader::key_beside(name, &text),
             KeyReader::Ids(ids) => ids.key_of(&text)?,
             KeyReader::Text { missing, .. } | KeyReader::Words { missing, .. } if value.is_null() => missing.key,

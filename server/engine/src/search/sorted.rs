@@ -8,6 +8,7 @@ use super::filter::{self, NO_BLOCK};
 use super::key_reader::{BlockKeys, KeyReader};
 use super::patience::Patience;
 use super::query::QueryContext;
+use super::search_after::keys_after;
 use super::sort_keys::SortKey;
 use crate::shard::columns::{BLOCK, NumberColumn, first_bits, places};
 use serde_json::Value;
@@ -84,13 +85,7 @@ impl Sorting<'_, '_> {
     fn open<'m, 's>(&self, context: &QueryContext<'_>, found: &'m mut filter::Segment<'s>) -> Result<Segment<'m, 's>> {
         let place = found.place;
         let readers = self.keys.iter().map(|key| key.reader(context, place.segment)).collect::<Result<Vec<_>>>()?;
-        let after = match self.after {
-            Some(values) => {
-                let keys = self.keys.iter().zip(&readers).zip(values).map(|((key, reader), value)| key.key_after(reader, value));
-                Some(keys.collect::<Result<_>>()?)
-            }
-            None => None,
-        };
+        let after = keys_after(self.keys, &readers, self.after)?;
         let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
         Ok(Segment { found, readers, after, seq_nos })
     }

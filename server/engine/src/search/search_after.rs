@@ -1,0 +1,45 @@
+//! The values of `search_after` as keys of one segment.
+
+use super::key_reader::{KeyReader, NumberKind, key_of_long};
+use super::sort_keys::SortKey;
+use serde_json::Value;
+use smallvec::SmallVec;
+use tandem_common::Result;
+
+/// The keys up to which documents were on earlier pages; `None` where none of the segment can have been.
+///
+/// # Errors
+/// A value that is none of its field's.
+pub(super) fn keys_after(keys: &[SortKey<'_>], readers: &[KeyReader], values: Option<&[Value]>) -> Result<Option<SmallVec<[u64; 2]>>> {
+    let Some(values) = values else { return Ok(None) };
+    let mut after = SmallVec::new();
+    for ((key, reader), value) in keys.iter().zip(readers).zip(values) {
+        let Some(number) = between_integers(reader, value) else {
+            after.push(key.key_after(reader, value)?);
+            continue;
+        };
+        // No document equals it, so the values behind it decide nothing: the pages have reached the integer before it.
+        let before = if key.is_ascending() { number.floor() } else { number.ceil() };
+        if before.abs() > i64::MAX as f64 && (before < 0.0) == key.is_ascending() {
+            // There is none, and the beginning of a document's keys is lower than all of them.
+            return Ok(Some(after).filter(|after| !after.is_empty()));
+        }
+        after.push(key.turned(key_of_long(before as i64)));
+        break;
+    }
+    after.resize(keys.len(), u64::MAX);
+    Ok(Some(after))
+}
+
+/// A value that an integer field cannot have: that of a hit from an index which maps the field as a floating-point number.
+fn between_integers(reader: &KeyReader, value: &Value) -> Option<f64> {
+    match reader {
+        KeyReader::Nested(inner, _) => between_integers(inner, value),
+        KeyReader::Number(numbers) if numbers.kind == NumberKind::Long => match value.as_str() {
+            Some("Infinity") => Some(f64::INFINITY),
+            Some("-Infinity") => Some(f64::NEG_INFINITY),
+            _ => value.as_f64().filter(|number| number.fract() != 0.0 || number.abs() > i64::MAX as f64),
+        },
+        _ => None,
+    }
+}
