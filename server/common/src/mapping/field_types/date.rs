@@ -9,7 +9,7 @@ use super::date_parts::{Impossible, Parts};
 use super::date_pattern::{Pattern, Zone};
 use super::moment::{Moment, print_instant};
 use crate::error::{Error, Result};
-use jiff::tz::TimeZone;
+use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 
 /// The format of a date field that names none.
 pub const DATE_FORMAT_DEFAULT: &str = "strict_date_optional_time||epoch_millis";
@@ -364,7 +364,7 @@ impl Scanner<'_> {
             return None;
         }
         let seconds = i32::try_from(sign * (hours * 3_600 + minutes * 60)).ok()?;
-        Some(TimeZone::fixed(jiff::tz::Offset::from_seconds(seconds).ok()?))
+        Some(TimeZone::fixed(Offset::from_seconds(seconds).ok()?))
     }
 
     fn zone_name(&mut self) -> Option<TimeZone> {
@@ -425,12 +425,18 @@ fn parse_optional_time(text: &str, strict: bool) -> Option<Parts> {
     scanner.done().then_some(parts)
 }
 
-/// The moment of a local time in a zone.
-pub(super) fn to_utc(local_millis: i64, zone: Option<&TimeZone>) -> i64 {
+/// The moment of a local time in a zone, by Java's rules. A time that the clocks skip moves forward by the gap. One that comes twice
+/// has the offset of the moment `from` that it was computed from, if that is one of the two, and else is the earlier one.
+pub(super) fn to_utc(local_millis: i64, zone: Option<&TimeZone>, from: Option<i64>) -> i64 {
     let Some(zone) = zone else { return local_millis };
-    let guess = local_millis.saturating_sub(offset_millis(local_millis, zone));
-    // One correction is enough away from a gap; inside one any answer is as good.
-    local_millis.saturating_sub(offset_millis(guess, zone))
+    let millis = |offset: Offset| i64::from(offset.seconds()) * 1_000;
+    let local = Offset::UTC.to_datetime(jiff::Timestamp::from_millisecond(local_millis).unwrap_or(jiff::Timestamp::UNIX_EPOCH));
+    let offset = match zone.to_ambiguous_timestamp(local).offset() {
+        AmbiguousOffset::Unambiguous { offset } => offset,
+        AmbiguousOffset::Fold { after, .. } if from.is_some_and(|from| offset_millis(from, zone) == millis(after)) => after,
+        AmbiguousOffset::Fold { before, .. } | AmbiguousOffset::Gap { before, .. } => before,
+    };
+    local_millis.saturating_sub(millis(offset))
 }
 
 /// How far a zone is ahead of UTC at a moment.
@@ -439,12 +445,18 @@ pub(super) fn offset_millis(utc_millis: i64, zone: &TimeZone) -> i64 {
     i64::from(zone.to_offset(at).seconds()) * 1_000
 }
 
-/// Reads a time zone as queries name it: `+01:00`, `Z`, `Europe/Paris`.
+/// Reads a time zone as queries name it: `+01:00`, `+1`, `GMT+1`, `Z`, `Europe/Paris`.
 ///
 /// # Errors
 /// A zone that is not known.
 pub fn parse_zone(text: &str) -> Result<TimeZone> {
-    let mut scanner = Scanner { text, at: 0 };
+    let offset = ["UTC", "GMT", "UT"].iter().find_map(|prefix| text.strip_prefix(prefix)).filter(|rest| rest.starts_with(['+', '-']));
+    let name = offset.unwrap_or(text);
+    let padded = match name.split_at_checked(1) {
+        Some((sign @ ("+" | "-"), hour)) if hour.len() == 1 => format!("{sign}0{hour}"),
+        _ => name.to_owned(),
+    };
+    let mut scanner = Scanner { text: &padded, at: 0 };
     match scanner.offset() {
         Some(zone) if scanner.done() => Ok(zone),
         _ => Err(Error::IllegalArgument { reason: format!("Unknown time-zone ID: {text}"), cause: None }),

@@ -18,7 +18,7 @@ pub(super) struct Parts {
     pub(super) day_of_year: Option<i64>,
     /// Year, week and day of weeks that begin on Monday, the first with at least four days.
     pub(super) iso_week: (Option<i64>, Option<i64>, Option<i64>),
-    /// The same for weeks that begin on Sunday, the first with at least one day; what is left out is the first.
+    /// The same as `Y`, `w` and `e` of a pattern name them; what is left out is the first.
     pub(super) week: (Option<i64>, Option<i64>, Option<i64>),
     pub(super) quarter: Option<i64>,
     pub(super) hour: Option<i64>,
@@ -78,7 +78,7 @@ impl Parts {
         let days = self.days().map_err(if self.is_of_era { Impossible::Late } else { Impossible::Early })?;
         let too_far = || Impossible::Early("Instant exceeds minimum or maximum instant".to_owned());
         let local = days.checked_mul(DAY_MILLIS).and_then(|start| start.checked_add(time)).ok_or_else(too_far)?;
-        Ok(Moment { millis: to_utc(local, self.zone.as_ref().or(zone)), nanos })
+        Ok(Moment { millis: to_utc(local, self.zone.as_ref().or(zone), None), nanos })
     }
 
     /// Milliseconds since midnight, and the nanoseconds beyond them.

@@ -285,8 +285,7 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
             });
             scanner.at += 2;
         }
-        // The weekday says nothing that the date does not.
-        b'E' | b'e' | b'c' => drop(name(&WEEKDAYS, scanner)?),
+        b'E' | b'e' | b'c' => parts.week.2 = Some(name(&WEEKDAYS, scanner)?),
         b'W' if has_name => parts.zone = Some(offset(b'X', 3, scanner)?),
         b'X' | b'x' | b'Z' if !has_name => parts.zone = Some(offset(letter, count, scanner)?),
         b'X' | b'x' | b'Z' | b'z' | b'V' | b'O' => parts.zone = Some(scanner.offset()?),

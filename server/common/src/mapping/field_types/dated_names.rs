@@ -91,6 +91,10 @@ mod tests {
             ("<logs-{now/M-1M{yyyy.MM}}-x>", "logs-2024.02-x"),
             ("<logs-{now/d{yyyy.MM.dd|+12:00}}>", "logs-2024.03.23"),
             ("<a\\{b\\}-{now/d}>", "a{b}-2024.03.22"),
+            ("<logs-{2027-01-03||/d{YYYY.ww}}>", "logs-2026.53"),
+            ("<logs-{2027-01-04||/d{YYYY.ww}}>", "logs-2027.01"),
+            ("<logs-{2028-01-02||/d{YYYY.ww.e}}>", "logs-2027.52.7"),
+            ("<logs-{now/h{HH|Etc/GMT+5}}>", "logs-08"),
             ("<open", "<open"),
         ] {
             assert_eq!(dated_name(name, now).unwrap(), dated, "{name}");

@@ -150,7 +150,7 @@ fn add(millis: i64, unit: u8, count: i64, zone: Option<&TimeZone>) -> Option<i64
         b's' => return millis.checked_add(count.checked_mul(1_000)?),
         _ => return None,
     };
-    Some(to_utc(days.checked_mul(DAY_MILLIS)?.checked_add(time)?, zone))
+    Some(to_utc(days.checked_mul(DAY_MILLIS)?.checked_add(time)?, zone, Some(millis)))
 }
 
 /// The first millisecond of the unit, or the last when rounding up.
@@ -170,7 +170,7 @@ fn round_to(millis: i64, unit: u8, rounding: Rounding, zone: Option<&TimeZone>) 
         b's' => floor(1_000),
         _ => return None,
     };
-    let start = to_utc(start, zone);
+    let start = to_utc(start, zone, Some(millis));
     match rounding {
         Rounding::Down => Some(start),
         Rounding::Up => add(start, unit, 1, zone).map(|next| next - 1),
