@@ -22,7 +22,7 @@ impl Glob {
             match letter {
                 '*' => parts.push(String::new()),
                 '?' => is_plain = false,
-                '\\' if is_plain => parts.last_mut().into_iter().for_each(|part| part.extend(letters.next())),
+                '\\' if is_plain => parts.last_mut().into_iter().for_each(|part| part.push(letters.next().unwrap_or('\\'))),
                 _ if is_plain => parts.last_mut().into_iter().for_each(|part| part.push(letter)),
                 _ => {}
             }

@@ -5,6 +5,7 @@
 //! fails*: [`Error::Parsing`] for a bad shape, [`Error::QueryShard`] for a query that does not fit the mapping. · *How it is
 //! tested*: scores and hits of OpenSearch 3.1 as tables in `search_tests.rs`.
 
+mod automaton;
 mod bool;
 mod constant_score;
 mod dis_max;

@@ -1,5 +1,6 @@
 //! `prefix`, `wildcard`, and terms whatever their case: terms that fit a pattern.
 
+use super::automaton::{AutomatonQuery, TermAutomaton};
 use super::field::{FieldTarget, normalized, not_searchable};
 use super::flat_object::takes_patterns;
 use super::glob::Glob;
@@ -14,8 +15,10 @@ use tandem_common::mapping::field_types::flat_entry;
 use tandem_common::mapping::{FieldType, LeafField};
 use tandem_common::{Error, Result};
 use tantivy::SegmentReader;
-use tantivy::query::RegexQuery;
 use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
+
+const ANY_LETTER: &str = "(?s:.)";
+const ANY_TEXT: &str = "(?s:.)*";
 
 #[derive(Clone, Debug)]
 pub(super) struct PatternQuery {
@@ -116,8 +119,10 @@ impl PatternQuery {
             FieldTarget::Leaf(_, leaf) => return Err(self.wrong_type(context, leaf.field_type.name())),
             FieldTarget::Column(_) => return Err(self.wrong_type(context, &self.field)),
         };
-        let query = RegexQuery::from_pattern(&regex, field)
-            .map_err(|error| Error::illegal_argument(format!("[{}] cannot be searched for: {error}", self.value)))?;
+        let automaton = TermAutomaton::new(&regex).ok_or_else(|| {
+            Error::illegal_argument(format!("[{}] cannot be searched for: the pattern is too complex to determinize", self.value))
+        })?;
+        let query = AutomatonQuery { field, automaton: Arc::new(automaton) };
         Ok(constant(match glob {
             Some(glob) => Box::new(Fitting { field, glob, inner: Arc::new(query) }),
             None => Box::new(query),
@@ -162,15 +167,19 @@ impl PatternQuery {
                     continue;
                 }
                 // Several stars are one.
-                '*' if self.kind == PatternKind::Wildcard && !escaped && regex.ends_with("(.|\n)*") => {}
-                '*' if self.kind == PatternKind::Wildcard && !escaped => regex.push_str("(.|\n)*"),
-                '?' if self.kind == PatternKind::Wildcard && !escaped => regex.push_str("(.|\n)"),
+                '*' if self.kind == PatternKind::Wildcard && !escaped && regex.ends_with(ANY_TEXT) => {}
+                '*' if self.kind == PatternKind::Wildcard && !escaped => regex.push_str(ANY_TEXT),
+                '?' if self.kind == PatternKind::Wildcard && !escaped => regex.push_str(ANY_LETTER),
                 letter => self.push_letter(letter, &mut regex),
             }
             escaped = false;
         }
+        if escaped {
+            // With nothing to escape a backslash stands for itself.
+            self.push_letter('\\', &mut regex);
+        }
         if self.kind == PatternKind::Prefix {
-            regex.push_str("(.|\n)*");
+            regex.push_str(ANY_TEXT);
         }
         regex
     }

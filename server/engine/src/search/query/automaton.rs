@@ -1,0 +1,69 @@
+//! Documents with a term that a regular expression matches. tantivy's own query for it ends at a thousand states, which a date such
+//! as `*-????-??-??` already needs.
+
+use regex_automata::dfa::{Automaton as _, StartKind, dense};
+use regex_automata::util::primitives::StateID;
+use regex_automata::util::start;
+use regex_automata::{Anchored, MatchKind};
+use std::sync::Arc;
+use tantivy::query::{AutomatonWeight, EnableScoring, Query as IndexQuery, Weight};
+use tantivy::schema::Field;
+
+/// How much memory an automaton may take, and as much again while it is built.
+const BYTES_MAX: usize = 16 << 20;
+
+/// A deterministic automaton for whole terms.
+#[derive(Debug)]
+pub(super) struct TermAutomaton {
+    dfa: dense::DFA<Vec<u32>>,
+    start: StateID,
+}
+
+impl TermAutomaton {
+    /// `None` for an expression that is too complex.
+    pub(super) fn new(regex: &str) -> Option<Self> {
+        let config = dense::Config::new()
+            .match_kind(MatchKind::All)
+            .start_kind(StartKind::Anchored)
+            .accelerate(false)
+            .dfa_size_limit(Some(BYTES_MAX))
+            .determinize_size_limit(Some(BYTES_MAX));
+        let nfa = regex_automata::nfa::thompson::Config::new().nfa_size_limit(Some(BYTES_MAX));
+        let dfa = dense::Builder::new().configure(config).thompson(nfa).build(regex).ok()?;
+        let start = dfa.start_state(&start::Config::new().anchored(Anchored::Yes)).ok()?;
+        Some(TermAutomaton { dfa, start })
+    }
+}
+
+impl tantivy_fst::Automaton for TermAutomaton {
+    type State = StateID;
+
+    fn start(&self) -> StateID {
+        self.start
+    }
+
+    fn is_match(&self, state: &StateID) -> bool {
+        self.dfa.is_match_state(self.dfa.next_eoi_state(*state))
+    }
+
+    fn can_match(&self, state: &StateID) -> bool {
+        !self.dfa.is_dead_state(*state)
+    }
+
+    fn accept(&self, state: &StateID, byte: u8) -> StateID {
+        self.dfa.next_state(*state, byte)
+    }
+}
+
+/// Every hit scores 1.
+#[derive(Clone, Debug)]
+pub(super) struct AutomatonQuery {
+    pub(super) field: Field,
+    pub(super) automaton: Arc<TermAutomaton>,
+}
+
+impl IndexQuery for AutomatonQuery {
+    fn weight(&self, _scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        Ok(Box::new(AutomatonWeight::<TermAutomaton>::new(self.field, Arc::clone(&self.automaton))))
+    }
+}
