@@ -30,7 +30,6 @@ ALLOWED = [
     ("composite", '"histogram"', "OpenSearch knows two zeros"),
     ("top_hits: hits: order of equal", "", "OpenSearch takes equal hits of several shards in the order in which the shards answered"),
     ("doc_count_error_upper_bound", "", "OpenSearch takes an error of exactly one for an unknown one"),
-    ("hits", '"match_phrase".*"slop"', "a word that a loose phrase has twice may be one word of the text here"),
     ("hits: order$", '"scaled_float"', "OpenSearch skips the highest numbers of scaled floats"),
     ("which buckets", '"hard_bounds"', "OpenSearch keeps or drops the interval that a hard bound lies in, depending on how it counts"),
     ("Can't do sort across indices", "", "types that compare are compared"),

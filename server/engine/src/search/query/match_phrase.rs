@@ -2,7 +2,7 @@
 
 use super::field::word_query;
 use super::match_::{Analyzed, MatchOptions, analyzed, leaf_of, parse_text_query};
-use super::similarity::by_similarity;
+use super::similarity::{by_similarity, sloppy_phrase};
 use super::text::scored;
 use super::{Built, Common, Kind, Query, QueryContext, nothing, unsupported};
 use serde_json::Value;
@@ -64,7 +64,10 @@ pub(super) fn build_phrase(context: &QueryContext<'_>, field: &str, text: &Value
             None => return Ok(nothing()),
         }
     } else if leaf.options().index_options == IndexOptions::Positions {
-        by_similarity(context, leaf, &all, Box::new(PhraseQuery::new_with_offset_and_slop(terms, options.slop)))
+        match options.slop {
+            0 => by_similarity(context, leaf, &all, Box::new(PhraseQuery::new_with_offset(terms))),
+            slop => sloppy_phrase(context, leaf, terms, slop),
+        }
     } else if options.lenient {
         return Ok(nothing());
     } else {

@@ -32,6 +32,7 @@ mod shown;
 mod similarity;
 mod simple_query_string;
 mod simple_syntax;
+mod sloppy_phrase;
 mod term;
 mod terms;
 mod terms_set;

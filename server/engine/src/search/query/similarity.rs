@@ -3,6 +3,7 @@
 //! The index library knows one set of parameters for BM25. From its score follows how often the word is in the text, since
 //! everything else in the formula is known; and from that the score by another formula.
 
+use super::sloppy_phrase::SloppyPhrase;
 use super::transparent::Boosted;
 use super::{Built, QueryContext, constant};
 use crate::analysis::{Model, Similarity, WordStatistics};
@@ -11,7 +12,7 @@ use tandem_common::mapping::{FieldType, LeafField};
 use tantivy::fieldnorm::FieldNormReader;
 use tantivy::postings::Postings;
 use tantivy::query::{EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
-use tantivy::schema::IndexRecordOption;
+use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, Score, Searcher, SegmentReader, TERMINATED, Term};
 
 /// The parameters of the index library.
@@ -42,6 +43,14 @@ pub(super) fn by_similarity(context: &QueryContext<'_>, leaf: &LeafField, terms:
     }
 }
 
+/// A phrase with slop, scored as its field asks for.
+pub(super) fn sloppy_phrase(context: &QueryContext<'_>, leaf: &LeafField, terms: Vec<(usize, Term)>, slop: u32) -> Built {
+    match context.shard.similarities.of(leaf.options().similarity.as_deref()) {
+        Similarity::Model(model) if !is_constant(context, leaf) => Box::new(SloppyPhrase::new(terms, slop, model)),
+        _ => constant(Box::new(SloppyPhrase::new(terms, slop, Model::DEFAULT))),
+    }
+}
+
 /// A word or phrase with the score that most fields give it.
 pub(super) fn by_bm25(inner: Built) -> Built {
     Boosted::of(inner, WITHOUT_K1_PLUS_1)
@@ -66,6 +75,26 @@ fn occurrences(searcher: &Searcher, term: &Term) -> tantivy::Result<u64> {
     Ok(sum)
 }
 
+/// What `model` has to know of each term; nothing where scores are not wanted.
+pub(super) fn word_statistics<'t>(
+    scoring: EnableScoring<'_>,
+    terms: impl Iterator<Item = &'t Term>,
+    model: Model,
+) -> tantivy::Result<Arc<[WordStatistics]>> {
+    let EnableScoring::Enabled { statistics_provider: statistics, searcher } = scoring else { return Ok(Arc::default()) };
+    let of_term = |term: &Term| {
+        let occurrences = if model.needs_occurrences() { occurrences(searcher, term)? } else { 0 };
+        let tokens = statistics.total_num_tokens(term.field())?;
+        Ok(WordStatistics::new(statistics.total_num_docs()?, statistics.doc_freq(term)?, occurrences, tokens))
+    };
+    terms.map(of_term).collect()
+}
+
+/// The lengths of a field; 1 for each document where it keeps none.
+pub(super) fn norms(reader: &SegmentReader, field: Field) -> tantivy::Result<FieldNormReader> {
+    Ok(reader.fieldnorms_readers().get_field(field)?.unwrap_or_else(|| FieldNormReader::constant(reader.max_doc(), 1)))
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Rescored {
     pub(super) inner: Arc<dyn IndexQuery>,
@@ -76,18 +105,14 @@ pub(super) struct Rescored {
 impl IndexQuery for Rescored {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         let inner = self.inner.weight(scoring)?;
-        let (EnableScoring::Enabled { statistics_provider, searcher }, Some(first)) = (scoring, self.terms.first()) else {
+        let (EnableScoring::Enabled { statistics_provider, .. }, Some(first)) = (scoring, self.terms.first()) else {
             return Ok(inner);
         };
         let documents = statistics_provider.total_num_docs()?;
         let tokens = statistics_provider.total_num_tokens(first.field())?;
-        let mut words = Vec::with_capacity(self.terms.len());
-        for term in &*self.terms {
-            let occurrences = if self.model.needs_occurrences() { occurrences(searcher, term)? } else { 0 };
-            words.push(WordStatistics::new(documents, statistics_provider.doc_freq(term)?, occurrences, tokens));
-        }
+        let words = word_statistics(scoring, self.terms.iter(), self.model)?;
         let average_length = tokens as Score / documents as Score;
-        Ok(Box::new(RescoredWeight { inner, first: first.clone(), average_length, words: words.into(), model: self.model }))
+        Ok(Box::new(RescoredWeight { inner, first: first.clone(), average_length, words, model: self.model }))
     }
 }
 
@@ -101,10 +126,9 @@ struct RescoredWeight {
 
 impl Weight for RescoredWeight {
     fn scorer(&self, reader: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
-        let lengths = reader.fieldnorms_readers().get_field(self.first.field())?;
         Ok(Box::new(RescoredScorer {
             inner: self.inner.scorer(reader, 1.0)?,
-            lengths: lengths.unwrap_or_else(|| FieldNormReader::constant(reader.max_doc(), 1)),
+            lengths: norms(reader, self.first.field())?,
             average_length: self.average_length,
             rarity: self.words.iter().map(|word| word.rarity() as Score).sum(),
             words: Arc::clone(&self.words),
