@@ -5,9 +5,11 @@ use regex_automata::dfa::{Automaton as _, StartKind, dense};
 use regex_automata::util::primitives::StateID;
 use regex_automata::util::start;
 use regex_automata::{Anchored, MatchKind};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tantivy::query::{AutomatonWeight, EnableScoring, Query as IndexQuery, Weight};
 use tantivy::schema::Field;
+use tantivy::{Searcher, Term};
 
 /// How much memory an automaton may take, and as much again while it is built.
 const BYTES_MAX: usize = 16 << 20;
@@ -60,6 +62,20 @@ impl tantivy_fst::Automaton for TermAutomaton {
 pub(super) struct AutomatonQuery {
     pub(super) field: Field,
     pub(super) automaton: Arc<TermAutomaton>,
+}
+
+impl AutomatonQuery {
+    /// The first `limit` terms that match, in the order of the dictionary.
+    pub(super) fn terms(&self, searcher: &Searcher, limit: usize) -> tantivy::Result<Vec<Term>> {
+        let mut terms = BTreeSet::new();
+        for segment in searcher.segment_readers() {
+            let index = segment.inverted_index(self.field)?;
+            let mut stream = index.terms().search(&*self.automaton).into_stream()?;
+            let found = std::iter::from_fn(|| stream.next().map(|(key, _)| String::from_utf8_lossy(key).into_owned()));
+            terms.extend(found.take(limit));
+        }
+        Ok(terms.iter().take(limit).map(|text| Term::from_field_text(self.field, text)).collect())
+    }
 }
 
 impl IndexQuery for AutomatonQuery {

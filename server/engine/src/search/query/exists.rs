@@ -1,12 +1,14 @@
 //! `exists`: documents with any value in a field, or in any field of an object.
 
 use super::flat_object::FlatPath;
-use super::text::fields_matching;
+use super::text::{field_documents, fields_matching};
+use super::transparent::Constant;
 use super::{Built, Common, Kind, Query, QueryContext, any_of, constant, everything, nothing, parsing_at, text, unsupported};
+use crate::analysis::{Model, WordStatistics};
 use crate::shard::schema::ShardSchema;
 use std::ops::Bound;
 use tandem_common::json::Node;
-use tandem_common::mapping::{FieldType, Resolved};
+use tandem_common::mapping::{FieldType, LeafField, Resolved};
 use tandem_common::{Error, Result};
 use tantivy::query::{BooleanQuery, ExistsQuery as ColumnExists};
 
@@ -82,6 +84,23 @@ impl ExistsQuery {
         }
         constant(any_value(schema, paths))
     }
+}
+
+/// Documents with a value in a leaf, scored as its term in OpenSearch's `_field_names`, which names the fields that have neither doc
+/// values nor norms. That is what `*` on a `wildcard` field comes to.
+///
+/// # Errors
+/// An index that cannot be read.
+pub(super) fn scored_by_field_names(context: &QueryContext<'_>, leaf: &LeafField) -> Result<Built> {
+    let schema = &context.shard.schema;
+    let is_named = |leaf: &&LeafField| leaf.options().index && !leaf.options().doc_values && !leaf.options().norms;
+    let named = || schema.mapping().leaves().iter().filter(is_named);
+    let documents =
+        any_value(schema, named().map(|leaf| &*leaf.path)).count(&context.shard.searcher).map_err(crate::search::index_error)?;
+    let frequency = field_documents(context, leaf).max(1);
+    let tokens: u64 = named().map(|leaf| field_documents(context, leaf)).sum();
+    let term = WordStatistics::new(frequency.max(documents as u64), frequency, frequency, tokens.max(frequency));
+    Ok(Constant::of(any_value(schema, [&*leaf.path]), Model::DEFAULT.score(&term, 1.0, 1.0) as f32))
 }
 
 /// Documents with a value in any of these leaves: by their columns, and by `_field_names` where there are none.

@@ -180,7 +180,7 @@ fn leaf_query(context: &QueryContext<'_>, number: u32, leaf: &LeafField, value: 
             | FieldType::Shingle
             | FieldType::Prefix
             | FieldType::Boolean
-                if !is_constant(context, leaf) =>
+                if leaf.options().index && !is_constant(context, leaf) =>
             {
                 scored(context, leaf, std::slice::from_ref(&term), word_query(context, leaf, &term))
             }

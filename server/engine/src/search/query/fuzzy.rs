@@ -1,15 +1,15 @@
 //! Words that are nearly the same: what `fuzziness` makes of a word.
 
-use super::field::{text_term, word_query};
+use super::field::text_term;
+use super::rewrite::Rewrite;
 use super::similarity::by_bm25;
-use super::text::{field_documents, with_statistics};
-use super::{Built, CLAUSES_DEFAULT, QueryContext, boosted, text as shown, whole};
+use super::{Built, CLAUSES_DEFAULT, QueryContext, text as shown, whole};
 use std::collections::BTreeMap;
 use tandem_common::json::Node;
 use tandem_common::mapping::{FieldType, LeafField};
 use tandem_common::{Error, Result};
 use tantivy::Term;
-use tantivy::query::{BooleanQuery, FuzzyTermQuery};
+use tantivy::query::FuzzyTermQuery;
 
 /// How many words one word may stand for unless set.
 const EXPANSIONS_DEFAULT: usize = 50;
@@ -30,11 +30,12 @@ pub(super) struct FuzzyOptions {
     pub(super) prefix_length: usize,
     pub(super) expansions_max: usize,
     pub(super) transpositions: bool,
+    pub(super) rewrite: Option<Rewrite>,
 }
 
 impl Default for FuzzyOptions {
     fn default() -> Self {
-        FuzzyOptions { fuzziness: None, prefix_length: 0, expansions_max: EXPANSIONS_DEFAULT, transpositions: true }
+        FuzzyOptions { fuzziness: None, prefix_length: 0, expansions_max: EXPANSIONS_DEFAULT, transpositions: true, rewrite: None }
     }
 }
 
@@ -90,8 +91,7 @@ impl FuzzyOptions {
             "prefix_length" => self.prefix_length = size(value)?,
             "max_expansions" => self.expansions_max = size(value)?.min(CLAUSES_DEFAULT),
             "fuzzy_transpositions" => self.transpositions = super::flag(value)?,
-            // How words are expanded is always the same here.
-            "fuzzy_rewrite" => {}
+            "fuzzy_rewrite" => self.rewrite = Rewrite::read(value)?,
             _ => return Ok(false),
         }
         Ok(true)
@@ -111,7 +111,7 @@ pub(super) fn fuzzy_query(
     options: &FuzzyOptions,
 ) -> Result<Option<Built>> {
     let edits = options.fuzziness.map_or(0, |fuzziness| fuzziness.edits(word));
-    if edits == 0 {
+    if edits == 0 && (options.fuzziness.is_none() || options.rewrite.is_none()) {
         return Ok((leaf.field_type == FieldType::Keyword && options.fuzziness.is_some()).then(|| by_bm25(text_term(term))));
     }
     let near = near_words(context, term, word, edits, options)?;
@@ -122,18 +122,9 @@ pub(super) fn fuzzy_query(
     };
     let mut words: Vec<(f32, String)> = near.into_iter().map(|(found, edits)| (closeness(&found, edits), found)).collect();
     words.sort_by(|a, b| b.0.total_cmp(&a.0).then_with(|| a.1.cmp(&b.1)));
-    words.truncate(options.expansions_max);
-    let terms: Vec<Term> = words.iter().map(|(_, found)| Term::from_field_text(term.field(), found)).collect();
-    // They are scored as if all of them were as frequent as the most frequent one.
-    let frequency = terms.iter().map(|term| context.shard.searcher.doc_freq(term).unwrap_or(0)).max().unwrap_or(0);
-    // Nearness counts where a word itself does not.
-    let found = |term: &Term| match leaf.field_type {
-        FieldType::MatchOnlyText | FieldType::Keyword => by_bm25(text_term(term)),
-        _ => word_query(context, leaf, term),
-    };
-    let clauses: Vec<Built> = words.iter().zip(&terms).map(|((closeness, _), term)| boosted(found(term), *closeness)).collect();
-    let documents = field_documents(context, leaf).max(frequency);
-    Ok(Some(with_statistics(context, leaf, Box::new(BooleanQuery::union(clauses)), (documents, term.field(), Some(frequency)))))
+    let terms = words.iter().map(|(closeness, found)| (closeness.max(0.0), Term::from_field_text(term.field(), found))).collect();
+    let rewrite = options.rewrite.unwrap_or(Rewrite::TopTermsBlended(options.expansions_max));
+    rewrite.build(context, leaf, term.field(), terms).map(Some)
 }
 
 /// The words of the index within `edits` changes, with how many it takes.

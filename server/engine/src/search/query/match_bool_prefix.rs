@@ -60,8 +60,7 @@ impl MatchBoolPrefixQuery {
 }
 
 pub(super) fn build_bool_prefix(context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Built> {
-    let whole_prefix =
-        |value: String| PatternQuery { field: field.to_owned(), value, kind: PatternKind::Prefix, case_insensitive: false }.build(context);
+    let whole_prefix = |value: String| PatternQuery::new(field, value, PatternKind::Prefix).build(context);
     let leaf = match FieldTarget::find(context, field) {
         // A keyword is one word, which may be the beginning of one.
         FieldTarget::Leaf(_, leaf) if leaf.field_type.is_keyword() && !leaf.options().splits_queries => return whole_prefix(text_of(text)),

@@ -28,6 +28,7 @@ mod query_string;
 mod query_syntax;
 mod range;
 mod range_field;
+mod rewrite;
 mod shown;
 mod similarity;
 mod simple_query_string;

@@ -1,10 +1,12 @@
 //! `prefix`, `wildcard`, and terms whatever their case: terms that fit a pattern.
 
 use super::automaton::{AutomatonQuery, TermAutomaton};
+use super::exists::scored_by_field_names;
 use super::field::{FieldTarget, normalized, not_searchable};
 use super::flat_object::takes_patterns;
 use super::glob::Glob;
 use super::match_bool_prefix::typed_prefix;
+use super::rewrite::Rewrite;
 use super::transparent::Fitting;
 use super::{Built, Common, Kind, Query, QueryContext, constant, everything, flag, nothing, single_field, text_of, unsupported};
 use serde_json::Value;
@@ -26,6 +28,7 @@ pub(super) struct PatternQuery {
     pub(super) value: String,
     pub(super) kind: PatternKind,
     pub(super) case_insensitive: bool,
+    pub(super) rewrite: Option<Rewrite>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,7 +54,7 @@ pub(super) fn parse(name: &str, body: &Node<'_>) -> Result<Query> {
     let Some((field, value)) = single_field(name, body, &mut common)? else {
         return Err(Error::illegal_argument("field name is null or empty"));
     };
-    let mut case_insensitive = false;
+    let (mut case_insensitive, mut rewrite) = (false, None);
     let value = match &value.value {
         NodeValue::Object(_) => {
             let options = value;
@@ -63,8 +66,7 @@ pub(super) fn parse(name: &str, body: &Node<'_>) -> Result<Query> {
                     "prefix" if kind == PatternKind::Prefix => found = value.to_value()?,
                     "wildcard" if kind == PatternKind::Wildcard => found = value.to_value()?,
                     "case_insensitive" => case_insensitive = flag(value)?,
-                    // How terms are expanded does not show in the hits.
-                    "rewrite" => {}
+                    "rewrite" => rewrite = Rewrite::read(value)?,
                     _ if common.take(key, value)? => {}
                     _ => return Err(unsupported(name, key, value)),
                 }
@@ -76,10 +78,15 @@ pub(super) fn parse(name: &str, body: &Node<'_>) -> Result<Query> {
     if value.is_null() || value.is_array() {
         return Err(Error::illegal_argument("value cannot be null"));
     }
-    common.query(Kind::Pattern(PatternQuery { field: field.to_owned(), value: text_of(&value), kind, case_insensitive }))
+    common.query(Kind::Pattern(PatternQuery { field: field.to_owned(), value: text_of(&value), kind, case_insensitive, rewrite }))
 }
 
 impl PatternQuery {
+    /// A pattern that minds case and scores 1.
+    pub(super) fn new(field: &str, value: String, kind: PatternKind) -> Self {
+        PatternQuery { field: field.to_owned(), value, kind, case_insensitive: false, rewrite: None }
+    }
+
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let target = FieldTarget::find(context, &self.field);
         let matches = |text: &str| {
@@ -105,6 +112,9 @@ impl PatternQuery {
                 let field = context.shard.schema.leaf_field(number).ok_or_else(|| not_searchable(leaf))?;
                 let pattern = normalized(context, leaf, &self.value);
                 let regex = self.regex(&pattern);
+                if leaf.field_type == FieldType::Wildcard && !leaf.options().doc_values && regex == ANY_TEXT {
+                    return scored_by_field_names(context, leaf);
+                }
                 if leaf.field_type == FieldType::Keyword && !self.case_insensitive {
                     glob = Some(match self.kind {
                         PatternKind::Prefix => Glob::prefix(&pattern),
@@ -123,6 +133,13 @@ impl PatternQuery {
             Error::illegal_argument(format!("[{}] cannot be searched for: the pattern is too complex to determinize", self.value))
         })?;
         let query = AutomatonQuery { field, automaton: Arc::new(automaton) };
+        if let (Some(rewrite), FieldTarget::Leaf(_, leaf)) = (self.rewrite, target)
+            && rewrite != Rewrite::ConstantScore
+            && (leaf.field_type.is_text() || leaf.field_type == FieldType::Keyword)
+        {
+            let terms = query.terms(&context.shard.searcher, context.clauses_max + 1).map_err(crate::search::index_error)?;
+            return rewrite.build(context, leaf, field, terms.into_iter().map(|term| (1.0, term)).collect());
+        }
         Ok(constant(match glob {
             Some(glob) => Box::new(Fitting { field, glob, inner: Arc::new(query) }),
             None => Box::new(query),

@@ -172,7 +172,7 @@ impl Builder<'_> {
                 let is_text = self.context.shard.schema.mapping().field(field).is_some_and(|(_, leaf)| leaf.field_type.is_text());
                 // Words of texts are in lower case, so what is looked for among them is, too.
                 let value = if is_text { pattern.to_lowercase() } else { pattern.clone() };
-                PatternQuery { field: field.to_owned(), value, kind: PatternKind::Wildcard, case_insensitive: false }.build(self.context)
+                PatternQuery::new(field, value, PatternKind::Wildcard).build(self.context)
             }),
             Node::Range { lower, upper } => self.over_fields(fields, |field| {
                 let bound = |bound: &Option<(String, bool)>| match bound {

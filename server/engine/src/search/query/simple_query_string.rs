@@ -151,7 +151,7 @@ impl Builder<'_> {
             }
             Part::Prefix(text) => self.over_fields(1.0, |field| {
                 let value = self.normalized(field, text);
-                PatternQuery { field: field.to_owned(), value, kind: PatternKind::Prefix, case_insensitive: false }.build(self.context)
+                PatternQuery::new(field, value, PatternKind::Prefix).build(self.context)
             }),
             Part::Fuzzy(text, edits) => self.over_fields(1.0, |field| self.fuzzy(field, text, *edits)),
         }

@@ -54,7 +54,7 @@ impl TermQuery {
         let target = FieldTarget::find(context, &self.field);
         if self.case_insensitive && takes_patterns(&target) {
             let pattern =
-                PatternQuery { field: self.field.clone(), value: text_of(&self.value), kind: PatternKind::Exact, case_insensitive: true };
+                PatternQuery { case_insensitive: true, ..PatternQuery::new(&self.field, text_of(&self.value), PatternKind::Exact) };
             return pattern.build(context);
         }
         term_query(context, &self.field, &self.value)
