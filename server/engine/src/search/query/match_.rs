@@ -32,6 +32,11 @@ pub(super) struct MatchOptions {
 }
 
 impl MatchOptions {
+    /// What stands for a text without terms.
+    pub(super) fn zero_terms_query(&self) -> Built {
+        if self.zero_terms_all { everything() } else { nothing() }
+    }
+
     /// Whether the key was one of them.
     pub(super) fn take(&mut self, key: &str, value: &Node<'_>) -> Result<bool> {
         match key {
@@ -117,6 +122,8 @@ pub(super) fn parse_text_query(query: &str, body: &Node<'_>, common: &mut Common
 pub(super) enum Analyzed {
     Words(Vec<(usize, Term)>),
     Done(Built),
+    /// The analyzer left no token.
+    NoTerms,
 }
 
 /// What a text becomes for a field: words for text fields, one exact value for all others.
@@ -148,7 +155,7 @@ pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, tex
         analyzer => words(context, query, analyzer.as_deref().unwrap_or(&leaf.options().search_analyzer), &text_of(text))?,
     };
     if found.is_empty() {
-        return Ok(Analyzed::Done(if options.zero_terms_all { everything() } else { nothing() }));
+        return Ok(Analyzed::NoTerms);
     }
     Ok(Analyzed::Words(found.into_iter().map(|word| (word.position, Term::from_field_text(index_field, &word.text))).collect()))
 }
@@ -161,20 +168,22 @@ fn split_at_blanks(context: &QueryContext<'_>, leaf: &LeafField, text: &str) -> 
 
 impl MatchQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        build_match(context, &self.field, &self.text, &self.options)
+        Ok(build_match(context, &self.field, &self.text, &self.options)?.unwrap_or_else(|| self.options.zero_terms_query()))
     }
 }
 
-pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Built> {
+/// `None` for a text without terms.
+pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Option<Built>> {
     let terms = match analyzed(context, "match", field, text, options)? {
         Analyzed::Done(built) => {
             context.count_leaves(context.leaves_of(field))?;
-            return Ok(built);
+            return Ok(Some(built));
         }
+        Analyzed::NoTerms => return Ok(None),
         Analyzed::Words(terms) => terms,
     };
     context.count_words(terms.iter().map(|(_, term)| term))?;
-    let Some(leaf) = leaf_of(context, field) else { return Ok(nothing()) };
+    let Some(leaf) = leaf_of(context, field) else { return Ok(Some(nothing())) };
     let all: Vec<Term> = terms.iter().map(|(_, term)| term.clone()).collect();
     let mut clauses = Vec::with_capacity(terms.len());
     for (_, term) in terms {
@@ -193,18 +202,18 @@ pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value,
             let wanted = match &options.minimum_should_match {
                 Some(minimum) if !options.all_words => minimum.of(count)?,
                 // None of them is optional, so that a number is too high.
-                Some(minimum) if minimum.of(0)? > 0 => return Ok(nothing()),
+                Some(minimum) if minimum.of(0)? > 0 => return Ok(Some(nothing())),
                 _ => 0,
             };
             if wanted > count {
-                return Ok(nothing());
+                return Ok(Some(nothing()));
             }
             let wanted = if options.all_words { 0 } else { wanted.max(1) };
             let clauses = clauses.into_iter().map(|clause| (occur, clause)).collect();
             Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted))
         }
     };
-    Ok(scored(context, leaf, &all, inner))
+    Ok(Some(scored(context, leaf, &all, inner)))
 }
 
 pub(super) fn leaf_of<'c>(context: &QueryContext<'c>, field: &str) -> Option<&'c LeafField> {

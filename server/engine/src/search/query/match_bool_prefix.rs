@@ -55,24 +55,28 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
 
 impl MatchBoolPrefixQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        build_bool_prefix(context, &self.field, &self.text, &self.options)
+        Ok(build_bool_prefix(context, &self.field, &self.text, &self.options)?.unwrap_or_else(|| self.options.zero_terms_query()))
     }
 }
 
-pub(super) fn build_bool_prefix(context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Built> {
+/// `None` for a text without terms.
+pub(super) fn build_bool_prefix(context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Option<Built>> {
     let whole_prefix = |value: String| PatternQuery::new(field, value, PatternKind::Prefix).build(context);
     let leaf = match FieldTarget::find(context, field) {
         // A keyword is one word, which may be the beginning of one.
-        FieldTarget::Leaf(_, leaf) if leaf.field_type.is_keyword() && !leaf.options().splits_queries => return whole_prefix(text_of(text)),
+        FieldTarget::Leaf(_, leaf) if leaf.field_type.is_keyword() && !leaf.options().splits_queries => {
+            return whole_prefix(text_of(text)).map(Some);
+        }
         FieldTarget::Leaf(_, leaf) => leaf,
-        _ => return Ok(nothing()),
+        _ => return Ok(Some(nothing())),
     };
     let mut terms = match analyzed(context, "match_bool_prefix", field, text, options)? {
-        Analyzed::Done(built) => return Ok(built),
+        Analyzed::Done(built) => return Ok(Some(built)),
+        Analyzed::NoTerms => return Ok(None),
         Analyzed::Words(terms) => terms,
     };
     context.count_words(terms.iter().map(|(_, term)| term))?;
-    let Some((_, last)) = terms.pop() else { return Ok(nothing()) };
+    let Some((_, last)) = terms.pop() else { return Ok(Some(nothing())) };
     let mut clauses: Vec<Built> = Vec::with_capacity(terms.len() + 1);
     for (_, term) in terms {
         let word = word_of(&term);
@@ -85,18 +89,18 @@ pub(super) fn build_bool_prefix(context: &QueryContext<'_>, field: &str, text: &
         None => whole_prefix(word)?,
     };
     if clauses.is_empty() {
-        return Ok(prefix);
+        return Ok(Some(prefix));
     }
     clauses.push(prefix);
     let count = clauses.len();
     let occur = if options.all_words { Occur::Must } else { Occur::Should };
     let wanted = options.minimum_should_match.as_ref().map_or(Ok(0), |minimum| minimum.of(count))?;
     if wanted > count {
-        return Ok(nothing());
+        return Ok(Some(nothing()));
     }
     let wanted = if options.all_words { 0 } else { wanted.max(1) };
     let clauses = clauses.into_iter().map(|clause| (occur, clause)).collect();
-    Ok(Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted)))
+    Ok(Some(Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted))))
 }
 
 fn word_of(term: &Term) -> String {

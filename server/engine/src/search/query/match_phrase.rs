@@ -37,16 +37,18 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
 
 impl MatchPhraseQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        build_phrase(context, &self.field, &self.text, &self.options)
+        Ok(build_phrase(context, &self.field, &self.text, &self.options)?.unwrap_or_else(|| self.options.zero_terms_query()))
     }
 }
 
-pub(super) fn build_phrase(context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Built> {
+/// `None` for a text without terms.
+pub(super) fn build_phrase(context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Option<Built>> {
     let mut terms = match analyzed(context, "match_phrase", field, text, options)? {
-        Analyzed::Done(built) => return Ok(built),
+        Analyzed::Done(built) => return Ok(Some(built)),
+        Analyzed::NoTerms => return Ok(None),
         Analyzed::Words(terms) => terms,
     };
-    let Some(leaf) = leaf_of(context, field) else { return Ok(nothing()) };
+    let Some(leaf) = leaf_of(context, field) else { return Ok(Some(nothing())) };
     // Words next to each other stand in the index as runs, the longest of which are the rarest.
     if leaf.field_type == FieldType::SearchAsYouType && options.slop == 0 && options.analyzer.is_none() && terms.len() > 1 {
         let is_run = terms.windows(2).all(|pair| matches!(pair, [a, b] if b.0 == a.0 + 1));
@@ -61,7 +63,7 @@ pub(super) fn build_phrase(context: &QueryContext<'_>, field: &str, text: &Value
     let inner: Built = if terms.len() == 1 {
         match terms.pop() {
             Some((_, term)) => word_query(context, leaf, &term),
-            None => return Ok(nothing()),
+            None => return Ok(Some(nothing())),
         }
     } else if leaf.options().index_options == IndexOptions::Positions {
         match options.slop {
@@ -69,10 +71,10 @@ pub(super) fn build_phrase(context: &QueryContext<'_>, field: &str, text: &Value
             slop => sloppy_phrase(context, leaf, terms, slop),
         }
     } else if options.lenient {
-        return Ok(nothing());
+        return Ok(Some(nothing()));
     } else {
         let reason = format!("field:[{field}] was indexed without position data; cannot run PhraseQuery");
         return Err(Error::IllegalState { reason });
     };
-    Ok(scored(context, leaf, &all, inner))
+    Ok(Some(scored(context, leaf, &all, inner)))
 }

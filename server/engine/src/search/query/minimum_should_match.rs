@@ -1,8 +1,10 @@
 //! `minimum_should_match`: `2`, `-1`, `75%`, `-25%`, `2<75%`, `2<-25% 9<-3`.
 
-use super::{text, wrong_kind};
+use super::text::boolean_clauses;
+use super::{Built, nothing, text, wrong_kind};
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
+use tantivy::query::{BooleanQuery, Occur};
 
 /// How many optional clauses must match, as it was written.
 #[derive(Clone, Debug)]
@@ -18,6 +20,20 @@ impl MinimumShouldMatch {
             return Err(wrong_kind(query, "minimum_should_match", value));
         }
         text(value).map(MinimumShouldMatch)
+    }
+
+    /// Holds a boolean query to this minimum; any other query stays as it is.
+    ///
+    /// # Errors
+    /// A text that says no number.
+    pub(super) fn apply(&self, query: Built) -> Result<Built> {
+        let Some(clauses) = boolean_clauses(&*query) else { return Ok(query) };
+        let optional = clauses.iter().filter(|(occur, _)| *occur == Occur::Should).count();
+        Ok(match self.of(optional)? {
+            0 => query,
+            wanted if wanted > optional => nothing(),
+            wanted => Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted)),
+        })
     }
 
     /// How many of `clauses` must match; more than there are means that none can.

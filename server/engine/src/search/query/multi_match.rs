@@ -1,5 +1,6 @@
 //! `multi_match`: the words of a text in several fields.
 
+use super::field::FieldTarget;
 use super::match_::{MatchOptions, build_match};
 use super::match_bool_prefix::build_bool_prefix;
 use super::match_phrase::build_phrase;
@@ -138,17 +139,37 @@ impl MultiMatchQuery {
                 MultiMatchKind::BoolPrefix => build_bool_prefix(context, field, &self.text, &options)?,
                 MultiMatchKind::BestFields | MultiMatchKind::MostFields => build_match(context, field, &self.text, &options)?,
             };
-            built.push(boosted(query, *boost));
+            built.push(boosted(query.unwrap_or_else(|| options.zero_terms_query()), *boost));
         }
         let adds_up = matches!(self.kind, MultiMatchKind::MostFields | MultiMatchKind::BoolPrefix);
         let tie_breaker = self.tie_breaker.unwrap_or(if adds_up { 1.0 } else { 0.0 });
-        Ok(match (built.pop(), built.is_empty()) {
-            (None, _) => nothing(),
-            (Some(only), true) => only,
-            (Some(last), false) => {
-                built.push(last);
-                Box::new(DisjunctionMaxQuery::with_tie_breaker(built, tie_breaker))
-            }
-        })
+        Ok(best_of(built, tie_breaker).unwrap_or_else(nothing))
     }
+}
+
+fn best_of(mut queries: Vec<Built>, tie_breaker: f32) -> Option<Built> {
+    if queries.len() < 2 { queries.pop() } else { Some(Box::new(DisjunctionMaxQuery::with_tie_breaker(queries, tie_breaker))) }
+}
+
+/// One clause of a query string in each of the mapped fields: the best counts, and of the others the part that `tie_breaker` says.
+/// `None` where it has terms in none of them, and is left out of the query.
+pub(super) fn over_fields(
+    context: &QueryContext<'_>,
+    fields: &[(String, f32)],
+    tie_breaker: f32,
+    build: impl Fn(&str) -> Result<Option<Built>>,
+) -> Result<Option<Built>> {
+    let mut mapped = fields.iter().filter(|(field, _)| is_mapped(context, field)).peekable();
+    if mapped.peek().is_none() {
+        return Ok(Some(nothing()));
+    }
+    let mut built = Vec::new();
+    for (field, boost) in mapped {
+        built.extend(build(field)?.map(|query| boosted(query, *boost)));
+    }
+    Ok(best_of(built, tie_breaker))
+}
+
+pub(super) fn is_mapped(context: &QueryContext<'_>, field: &str) -> bool {
+    !matches!(FieldTarget::find(context, field), FieldTarget::Unmapped)
 }

@@ -5,11 +5,12 @@ use super::fuzzy::Fuzziness;
 use super::match_::{MatchOptions, build_match};
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
-use super::multi_match::{expanded, field_and_boost};
+use super::multi_match::{expanded, field_and_boost, over_fields};
 use super::pattern::{PatternKind, PatternQuery};
 use super::query_syntax::{Clause, Node, Occurs, Syntax, parse_syntax};
 use super::range::RangeQuery;
-use super::transparent::Constant;
+use super::text::boolean_clauses;
+use super::transparent::{Boosted, Constant};
 use super::{
     Built, Common, Kind, Query, QueryContext, boosted, everything, exists, flag, nothing, number, parsing_at, text as shown, texts,
     unsupported,
@@ -17,7 +18,7 @@ use super::{
 use serde_json::Value;
 use tandem_common::json;
 use tandem_common::{Error, Result};
-use tantivy::query::{BooleanQuery, DisjunctionMaxQuery, Occur};
+use tantivy::query::{BooleanQuery, Occur};
 
 #[derive(Clone, Debug)]
 pub(super) struct QueryStringQuery {
@@ -103,10 +104,23 @@ impl QueryStringQuery {
         let lenient = self.lenient.unwrap_or(every);
         let fields = if every { Vec::new() } else { self.fields.clone() };
         let builder = Builder { context, query: self, lenient };
-        builder.clauses(&clauses, &fields, self.minimum_should_match.as_ref()).map_err(|error| match error {
+        let built = builder.clauses(&clauses, &fields).map_err(|error| match error {
             Error::TooManyClauses { .. } => failed(format!("Cannot parse '{}': too many boolean clauses", self.text)),
             error => error,
-        })
+        })?;
+        match (built, &self.minimum_should_match) {
+            (None, _) => Ok(nothing()),
+            (Some(built), None) => Ok(built),
+            (Some(built), Some(minimum)) => with_minimum(built, minimum),
+        }
+    }
+}
+
+/// The minimum holds for the outermost boolean query, whatever boosts are around it.
+fn with_minimum(query: Built, minimum: &MinimumShouldMatch) -> Result<Built> {
+    match query.downcast_ref::<Boosted>() {
+        Some(outer) => Ok(boosted(with_minimum(outer.inner.box_clone(), minimum)?, outer.boost)),
+        None => minimum.apply(query),
     }
 }
 
@@ -117,51 +131,53 @@ struct Builder<'b> {
 }
 
 impl Builder<'_> {
-    fn clauses(&self, clauses: &[Clause], fields: &[(String, f32)], minimum: Option<&MinimumShouldMatch>) -> Result<Built> {
-        if let [Clause { occurs: Occurs::May | Occurs::Must, node }] = clauses {
-            return self.node(node, fields);
-        }
+    /// `None` where no clause has terms.
+    fn clauses(&self, clauses: &[Clause], fields: &[(String, f32)]) -> Result<Option<Built>> {
         self.context.check_clauses(clauses.len())?;
         let mut built = Vec::new();
-        let mut optional = 0;
-        let mut required = 0;
-        for clause in clauses {
-            let occur = match clause.occurs {
-                Occurs::May => Occur::Should,
-                Occurs::Must => Occur::Must,
-                Occurs::Not => Occur::MustNot,
-            };
-            optional += usize::from(occur == Occur::Should);
-            required += usize::from(occur == Occur::Must);
-            let node = self.node(&clause.node, fields)?;
-            built.push((occur, if occur == Occur::MustNot { excluded(node) } else { node }));
-        }
-        if optional + required == 0 {
-            if built.is_empty() {
-                return Ok(nothing());
+        let mut starts_plain = false;
+        for (number, clause) in clauses.iter().enumerate() {
+            let query = self.node(&clause.node, fields)?;
+            starts_plain |= number == 0 && query.is_some() && !clause.has_modifier;
+            // Words that were analyzed together count one by one.
+            let is_counted = self.query.minimum_should_match.is_some() && matches!(&clause.node, Node::Words(text) if text.contains(' '));
+            match query.as_deref().filter(|_| is_counted).and_then(boolean_clauses) {
+                Some(words) => clause.add_to(&mut built, words.into_iter().map(|(_, word)| word)),
+                None => clause.add_to(&mut built, query),
             }
-            built.push((Occur::Must, Constant::of(everything(), 0.0)));
         }
-        let wanted = minimum.map_or(Ok(0), |minimum| minimum.of(optional))?;
-        let wanted = if required == 0 && optional > 0 { wanted.max(1) } else { wanted };
-        if wanted > optional {
-            return Ok(nothing());
+        if built.is_empty() || (built.len() == 1 && starts_plain) {
+            return Ok(built.pop().map(|(_, only)| only));
         }
-        Ok(Box::new(BooleanQuery::with_minimum_required_clauses(built, wanted)))
+        if built.iter().all(|(occurs, _)| *occurs == Occurs::Not) {
+            built.push((Occurs::Must, Constant::of(everything(), 0.0)));
+        }
+        let wanted = usize::from(built.iter().all(|(occurs, _)| *occurs != Occurs::Must));
+        let built = built.into_iter().map(|(occurs, query)| match occurs {
+            Occurs::May => (Occur::Should, query),
+            Occurs::Must => (Occur::Must, query),
+            Occurs::Not => (Occur::MustNot, excluded(query)),
+        });
+        Ok(Some(Box::new(BooleanQuery::with_minimum_required_clauses(built.collect(), wanted))))
     }
 
-    fn node(&self, node: &Node, fields: &[(String, f32)]) -> Result<Built> {
+    fn node(&self, node: &Node, fields: &[(String, f32)]) -> Result<Option<Built>> {
         match node {
-            Node::All => Ok(everything()),
-            Node::Group(clauses) => self.clauses(clauses, fields, None),
+            Node::All => Ok(Some(everything())),
+            Node::Group(clauses) => self.clauses(clauses, fields),
             Node::In(field, inner) => self.node(inner, &[(field.clone(), 1.0)]),
-            Node::Boosted(inner, boost) => Ok(boosted(self.node(inner, fields)?, *boost)),
-            Node::Exists(field) => Ok(exists::ExistsQuery::of(field).build(self.context)),
+            Node::Boosted(inner, boost) => Ok(self.node(inner, fields)?.map(|query| boosted(query, *boost))),
+            Node::Exists(field) => Ok(Some(exists::ExistsQuery::of(field).build(self.context))),
             Node::Words(text) => self.over_fields(fields, |field| build_match(self.context, field, &text.as_str().into(), &self.options())),
             Node::Fuzzy(text, edits) => {
                 let mut options = self.options();
                 options.fuzzy.fuzziness = Some(edits.map_or(Fuzziness::AUTO, Fuzziness::Edits));
-                self.over_fields(fields, |field| build_match(self.context, field, &text.as_str().into(), &options))
+                // A stop word still has terms near it.
+                let unanalyzed = MatchOptions { analyzer: Some("keyword".to_owned()), ..options.clone() };
+                self.over_fields(fields, |field| match build_match(self.context, field, &text.as_str().into(), &options)? {
+                    None => build_match(self.context, field, &text.to_lowercase().into(), &unanalyzed),
+                    built => Ok(built),
+                })
             }
             Node::Phrase(text, slop) => {
                 let mut options = self.options();
@@ -172,14 +188,14 @@ impl Builder<'_> {
                 let is_text = self.context.shard.schema.mapping().field(field).is_some_and(|(_, leaf)| leaf.field_type.is_text());
                 // Words of texts are in lower case, so what is looked for among them is, too.
                 let value = if is_text { pattern.to_lowercase() } else { pattern.clone() };
-                PatternQuery::new(field, value, PatternKind::Wildcard).build(self.context)
+                PatternQuery::new(field, value, PatternKind::Wildcard).build(self.context).map(Some)
             }),
             Node::Range { lower, upper } => self.over_fields(fields, |field| {
                 let bound = |bound: &Option<(String, bool)>| match bound {
                     Some((text, included)) => (Some(Value::from(text.as_str())), *included),
                     None => (None, true),
                 };
-                RangeQuery::between(field, bound(lower), bound(upper)).build(self.context)
+                RangeQuery::between(field, bound(lower), bound(upper)).build(self.context).map(Some)
             }),
         }
     }
@@ -194,29 +210,17 @@ impl Builder<'_> {
     }
 
     /// The best of what a query finds in each field.
-    fn over_fields(&self, fields: &[(String, f32)], build: impl Fn(&str) -> Result<Built>) -> Result<Built> {
+    fn over_fields(&self, fields: &[(String, f32)], build: impl Fn(&str) -> Result<Option<Built>>) -> Result<Option<Built>> {
         let (mut found, _) = expanded(self.context, fields)?;
         let mapping = self.context.shard.schema.mapping();
         let is_implied = |name: &str| mapping.field(name).is_some_and(|(_, leaf)| leaf.field_type.is_implied());
         // What comes with another field is searched only by its name.
         found.retain(|(name, _)| !is_implied(name) || fields.iter().any(|(asked, _)| asked == name));
         let is_single = matches!(fields, [(name, _)] if !name.contains('*'));
-        let mut built: Vec<Built> = Vec::new();
-        for (field, boost) in &found {
-            match build(field) {
-                Ok(query) => built.push(boosted(query, *boost)),
-                // What a field cannot hold, it does not hold.
-                Err(_) if self.lenient || !is_single => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(match (built.pop(), built.is_empty()) {
-            (None, _) => nothing(),
-            (Some(only), true) => only,
-            (Some(last), false) => {
-                built.push(last);
-                Box::new(DisjunctionMaxQuery::with_tie_breaker(built, self.query.tie_breaker))
-            }
+        over_fields(self.context, &found, self.query.tie_breaker, |field| match build(field) {
+            // What a field cannot hold, it does not hold.
+            Err(_) if self.lenient || !is_single => Ok(Some(nothing())),
+            built => built,
         })
     }
 }

@@ -7,7 +7,21 @@ const DEPTH_MAX: usize = 50;
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Clause {
     pub(super) occurs: Occurs,
+    /// Whether `+`, `-` or `NOT` stands before it.
+    pub(super) has_modifier: bool,
+    /// What the `AND` or `OR` before it makes of the clause before that.
+    previous_occurs: Option<Occurs>,
     pub(super) node: Node,
+}
+
+impl Clause {
+    /// Adds the queries that were made of it to those before. Its operator counts even if there are none, as of a stop word.
+    pub(super) fn add_to<Q>(&self, clauses: &mut Vec<(Occurs, Q)>, queries: impl IntoIterator<Item = Q>) {
+        if let (Some(occurs), Some((previous @ (Occurs::May | Occurs::Must), _))) = (self.previous_occurs, clauses.last_mut()) {
+            *previous = occurs;
+        }
+        clauses.extend(queries.into_iter().map(|query| (self.occurs, query)));
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -146,24 +160,18 @@ impl Parser<'_> {
                 words.push_str(word);
                 continue;
             }
-            if joined == Joined::And
-                && let Some(last) = clauses.last_mut().filter(|last| last.occurs != Occurs::Not)
-            {
-                last.occurs = Occurs::Must;
-            }
-            if joined == Joined::Or
-                && self.all_words
-                && let Some(last) = clauses.last_mut().filter(|last| last.occurs != Occurs::Not)
-            {
-                last.occurs = Occurs::May;
-            }
+            let previous_occurs = match joined {
+                Joined::And => Some(Occurs::Must),
+                Joined::Or if self.all_words => Some(Occurs::May),
+                Joined::Or | Joined::Plainly => None,
+            };
             let occurs = match modifier {
                 Some(occurs) => occurs,
                 None if joined == Joined::And || (self.all_words && joined != Joined::Or) => Occurs::Must,
                 None => Occurs::May,
             };
             may_join = stands_alone;
-            clauses.push(Clause { occurs, node });
+            clauses.push(Clause { occurs, has_modifier: modifier.is_some(), previous_occurs, node });
         }
     }
 
@@ -392,7 +400,9 @@ mod tests {
                 Occurs::Must => "+",
                 Occurs::Not => "-",
             };
-            all.iter().map(|clause| format!("{}{}", sign(clause.occurs), node(&clause.node))).collect::<Vec<_>>().join(" ")
+            let mut joined = Vec::new();
+            all.iter().for_each(|clause| clause.add_to(&mut joined, [node(&clause.node)]));
+            joined.iter().map(|(occurs, node)| format!("{}{node}", sign(*occurs))).collect::<Vec<_>>().join(" ")
         }
         match parse_syntax(text, all_words) {
             Ok(parsed) => clauses(&parsed),

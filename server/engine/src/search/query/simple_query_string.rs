@@ -6,15 +6,15 @@ use super::fuzzy::{Fuzziness, FuzzyOptions, fuzzy_query};
 use super::match_::{MatchOptions, build_match};
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
-use super::multi_match::{expanded, field_and_boost};
+use super::multi_match::{expanded, field_and_boost, over_fields};
 use super::pattern::{PatternKind, PatternQuery};
-use super::simple_syntax::{Flags, Join, Part, TooDeep, parse_simple};
+use super::simple_syntax::{Flags, Join, Part, Token, parse_simple};
 use super::text::{scored, words};
-use super::{Built, Common, Kind, Query, QueryContext, boosted, everything, flag, nothing, parsing_at, text as shown, texts, unsupported};
+use super::{Built, Common, Kind, Query, QueryContext, constant, everything, flag, nothing, parsing_at, text as shown, texts, unsupported};
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Error, Result};
 use tantivy::Term;
-use tantivy::query::{BooleanQuery, DisjunctionMaxQuery, Occur};
+use tantivy::query::{BooleanQuery, Occur};
 
 #[derive(Clone, Debug)]
 pub(super) struct SimpleQueryStringQuery {
@@ -93,18 +93,15 @@ impl SimpleQueryStringQuery {
             return Ok(everything());
         }
         let usual = if self.all_words { Join::All } else { Join::Any };
-        let parsed = parse_simple(&self.text, self.flags, usual)
-            .map_err(|TooDeep| Error::illegal_argument("[simple_query_string] parentheses nest too deep"))?;
-        let Some(part) = parsed else { return Ok(nothing()) };
         let every = self.fields.is_empty() || self.fields.iter().any(|(field, _)| field == "*");
         let asked = if every { &[] } else { self.fields.as_slice() };
         let (fields, has_patterns) = expanded(context, asked)?;
         let builder = Builder { context, query: self, lenient: self.lenient.unwrap_or(every), has_patterns, fields };
-        let minimum = self.minimum_should_match.as_ref();
-        match &part {
-            Part::Words(text) if builder.fields.len() == 1 => builder.words(text, minimum),
-            Part::Group(parts) => builder.group(parts, minimum),
-            part => builder.part(part),
+        let Some(part) = parse_simple(&self.text, self.flags, usual, &|token| builder.token(&token))? else { return Ok(nothing()) };
+        let built = builder.part(part)?;
+        match &self.minimum_should_match {
+            Some(minimum) => minimum.apply(built),
+            None => Ok(built),
         }
     }
 }
@@ -118,30 +115,27 @@ struct Builder<'b> {
 }
 
 impl Builder<'_> {
-    fn group(&self, parts: &[(Join, Part)], minimum: Option<&MinimumShouldMatch>) -> Result<Built> {
-        self.context.check_clauses(parts.len())?;
-        let mut clauses = Vec::with_capacity(parts.len());
-        for (join, part) in parts {
-            clauses.push((if *join == Join::All { Occur::Must } else { Occur::Should }, self.part(part)?));
-        }
-        let optional = parts.iter().filter(|(join, _)| *join == Join::Any).count();
-        let wanted = minimum.map_or(Ok(0), |minimum| minimum.of(optional))?;
-        if wanted > optional {
-            return Ok(nothing());
-        }
-        let wanted = if optional == parts.len() { wanted.max(1) } else { wanted };
+    fn part(&self, part: Part<Built>) -> Result<Built> {
+        let clauses = match part {
+            Part::Leaf(built) => return Ok(built),
+            Part::Not(inner) => vec![(Occur::MustNot, excluded(self.part(*inner)?)), (Occur::Should, constant(everything()))],
+            Part::Group(parts) => {
+                self.context.check_clauses(parts.len())?;
+                let mut clauses = Vec::with_capacity(parts.len());
+                for (join, part) in parts {
+                    clauses.push((if join == Join::All { Occur::Must } else { Occur::Should }, self.part(part)?));
+                }
+                clauses
+            }
+        };
+        let wanted = usize::from(clauses.iter().all(|(occur, _)| *occur != Occur::Must));
         Ok(Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted)))
     }
 
-    fn part(&self, part: &Part) -> Result<Built> {
-        match part {
-            Part::Group(parts) => self.group(parts, None),
-            Part::Not(inner) => {
-                let clauses = vec![(Occur::MustNot, excluded(self.part(inner)?)), (Occur::Should, everything())];
-                Ok(Box::new(BooleanQuery::with_minimum_required_clauses(clauses, 1)))
-            }
-            Part::Words(text) => self.words(text, None),
-            Part::Phrase(text, slop) => {
+    fn token(&self, token: &Token) -> Result<Option<Built>> {
+        match token {
+            Token::Words(text) => self.over_fields(1.0, |field| build_match(self.context, field, &text.as_str().into(), &self.options())),
+            Token::Phrase(text, slop) => {
                 let options = MatchOptions { slop: *slop, ..self.options() };
                 self.over_fields(0.0, |field| {
                     let quoted = self.query.quote_field_suffix.as_ref().map(|suffix| format!("{field}{suffix}"));
@@ -149,17 +143,12 @@ impl Builder<'_> {
                     build_phrase(self.context, quoted.as_deref().unwrap_or(field), &text.as_str().into(), &options)
                 })
             }
-            Part::Prefix(text) => self.over_fields(1.0, |field| {
+            Token::Prefix(text) => self.over_fields(1.0, |field| {
                 let value = self.normalized(field, text);
-                PatternQuery::new(field, value, PatternKind::Prefix).build(self.context)
+                PatternQuery::new(field, value, PatternKind::Prefix).build(self.context).map(Some)
             }),
-            Part::Fuzzy(text, edits) => self.over_fields(1.0, |field| self.fuzzy(field, text, *edits)),
+            Token::Fuzzy(text, edits) => self.over_fields(1.0, |field| self.fuzzy(field, text, *edits).map(Some)),
         }
-    }
-
-    fn words(&self, text: &str, minimum: Option<&MinimumShouldMatch>) -> Result<Built> {
-        let options = MatchOptions { minimum_should_match: minimum.cloned(), ..self.options() };
-        self.over_fields(1.0, |field| build_match(self.context, field, &text.into(), &options))
     }
 
     fn options(&self) -> MatchOptions {
@@ -179,7 +168,7 @@ impl Builder<'_> {
 
     fn fuzzy(&self, field: &str, text: &str, edits: u8) -> Result<Built> {
         let FieldTarget::Leaf(number, leaf) = FieldTarget::find(self.context, field) else {
-            return build_match(self.context, field, &text.into(), &self.options());
+            return Ok(build_match(self.context, field, &text.into(), &self.options())?.unwrap_or_else(nothing));
         };
         let type_name = leaf.field_type.name();
         let refused = || {
@@ -197,24 +186,11 @@ impl Builder<'_> {
         })
     }
 
-    /// What a query finds in each field: the best counts, and of the others the part that `tie_breaker` says.
-    fn over_fields(&self, tie_breaker: f32, build: impl Fn(&str) -> Result<Built>) -> Result<Built> {
-        let mut built: Vec<Built> = Vec::new();
-        for (field, boost) in &self.fields {
-            match build(field) {
-                Ok(query) => built.push(boosted(query, *boost)),
-                // What a field cannot hold, it does not hold.
-                Err(_) if self.lenient || self.has_patterns => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(match (built.pop(), built.is_empty()) {
-            (None, _) => nothing(),
-            (Some(only), true) => only,
-            (Some(last), false) => {
-                built.push(last);
-                Box::new(DisjunctionMaxQuery::with_tie_breaker(built, tie_breaker))
-            }
+    fn over_fields(&self, tie_breaker: f32, build: impl Fn(&str) -> Result<Option<Built>>) -> Result<Option<Built>> {
+        over_fields(self.context, &self.fields, tie_breaker, |field| match build(field) {
+            // What a field cannot hold, it does not hold.
+            Err(_) if self.lenient || self.has_patterns => Ok(Some(nothing())),
+            built => built,
         })
     }
 }

@@ -3,6 +3,8 @@
 //! What makes no sense is overlooked or taken for words. Operators group from the left: a change of operator wraps what
 //! stands before it.
 
+use tandem_common::{Error, Result};
+
 /// How deep parentheses may nest, which bounds recursion.
 const DEPTH_MAX: usize = 50;
 
@@ -72,7 +74,7 @@ pub(super) enum Join {
 
 /// What is looked for.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Part {
+pub(super) enum Token {
     /// Words, analyzed together.
     Words(String),
     /// `wor*`
@@ -81,21 +83,29 @@ pub(super) enum Part {
     Fuzzy(String, u8),
     /// `"…"~slop`
     Phrase(String, u32),
-    /// Everything that this is not.
-    Not(Box<Part>),
-    /// Parts with how each is joined.
-    Group(Vec<(Join, Part)>),
 }
 
-/// Parentheses that nest too deep, the only text that is refused.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct TooDeep;
+/// What was made of tokens, as the operators join it.
+#[derive(Debug)]
+pub(super) enum Part<L> {
+    Leaf(L),
+    /// Everything that this is not.
+    Not(Box<Part<L>>),
+    /// Parts with how each is joined.
+    Group(Vec<(Join, Part<L>)>),
+}
+
+/// Makes a query of a token; `None` for one without terms, which is read as if it were not there.
+type MakeLeaf<'m, L> = &'m dyn Fn(Token) -> Result<Option<L>>;
 
 /// Reads a text; `None` when nothing is looked for.
-pub(super) fn parse_simple(text: &str, flags: Flags, usual: Join) -> Result<Option<Part>, TooDeep> {
+///
+/// # Errors
+/// Parentheses that nest too deep, and what `leaf` says.
+pub(super) fn parse_simple<L>(text: &str, flags: Flags, usual: Join, leaf: MakeLeaf<'_, L>) -> Result<Option<Part<L>>> {
     let letters: Vec<char> = text.chars().collect();
     let closing = closing(&letters, flags);
-    let reader = Reader { letters: &letters, closing: &closing, flags, usual };
+    let reader = Reader { letters: &letters, closing: &closing, flags, usual, leaf };
     reader.read(0, letters.len(), 0)
 }
 
@@ -123,26 +133,28 @@ fn closing(letters: &[char], flags: Flags) -> Vec<Option<usize>> {
     found
 }
 
-struct Reader<'r> {
+struct Reader<'r, L> {
     letters: &'r [char],
     closing: &'r [Option<usize>],
     flags: Flags,
     usual: Join,
+    leaf: MakeLeaf<'r, L>,
 }
 
 /// What was read of one level.
-#[derive(Default)]
-struct Level {
+struct Level<L> {
     at: usize,
     end: usize,
-    top: Option<Part>,
+    top: Option<Part<L>>,
     join: Option<Join>,
     last_join: Option<Join>,
     negations: usize,
 }
 
-impl Level {
-    fn add(&mut self, part: Part, usual: Join) {
+impl<L> Level<L> {
+    fn add(&mut self, part: Option<Part<L>>, usual: Join) {
+        // An operator before a stop word waits for the next part.
+        let Some(part) = part else { return };
         let part = if self.negations % 2 == 1 { Part::Not(Box::new(part)) } else { part };
         self.top = Some(match self.top.take() {
             None => part,
@@ -162,17 +174,17 @@ impl Level {
     }
 }
 
-impl Reader<'_> {
-    fn read(&self, start: usize, end: usize, depth: usize) -> Result<Option<Part>, TooDeep> {
+impl<L> Reader<'_, L> {
+    fn read(&self, start: usize, end: usize, depth: usize) -> Result<Option<Part<L>>> {
         if depth > DEPTH_MAX {
-            return Err(TooDeep);
+            return Err(Error::illegal_argument("[simple_query_string] parentheses nest too deep"));
         }
-        let mut level = Level { at: start, end, ..Level::default() };
+        let mut level = Level { at: start, end, top: None, join: None, last_join: None, negations: 0 };
         while let Some(letter) = self.peek(&level) {
             match letter {
                 '(' if self.flags.has(Flags::PRECEDENCE) => self.group(&mut level, depth)?,
                 ')' if self.flags.has(Flags::PRECEDENCE) => level.at += 1,
-                '"' if self.flags.has(Flags::PHRASE) => self.phrase(&mut level),
+                '"' if self.flags.has(Flags::PHRASE) => self.add(Self::phrase, &mut level)?,
                 '+' if self.flags.has(Flags::AND) => Self::operator(&mut level, Join::All),
                 '|' if self.flags.has(Flags::OR) => Self::operator(&mut level, Join::Any),
                 '-' if self.flags.has(Flags::NOT) => {
@@ -181,42 +193,49 @@ impl Reader<'_> {
                     continue;
                 }
                 ' ' | '\t' | '\n' | '\r' if self.flags.has(Flags::WHITESPACE) => level.at += 1,
-                _ => self.token(&mut level),
+                _ => self.add(Self::token, &mut level)?,
             }
             level.negations = 0;
         }
         Ok(level.top)
     }
 
-    fn peek(&self, level: &Level) -> Option<char> {
+    fn add(&self, read: fn(&Self, &mut Level<L>) -> Option<Token>, level: &mut Level<L>) -> Result<()> {
+        if let Some(token) = read(self, level) {
+            level.add((self.leaf)(token)?.map(Part::Leaf), self.usual);
+        }
+        Ok(())
+    }
+
+    fn peek(&self, level: &Level<L>) -> Option<char> {
         if level.at < level.end { self.letters.get(level.at).copied() } else { None }
     }
 
     /// An operator before the first part, or behind another operator, means nothing.
-    fn operator(level: &mut Level, join: Join) {
+    fn operator(level: &mut Level<L>, join: Join) {
         if level.top.is_some() {
             level.join.get_or_insert(join);
         }
         level.at += 1;
     }
 
-    fn group(&self, level: &mut Level, depth: usize) -> Result<(), TooDeep> {
+    fn group(&self, level: &mut Level<L>, depth: usize) -> Result<()> {
         let start = level.at + 1;
         match self.closing.get(level.at).copied().flatten().filter(|close| *close < level.end) {
             None => level.at = start,
             Some(close) => {
                 level.at = close + 1;
-                match self.read(start, close, depth + 1)? {
+                if close == start {
                     // Before nothing an operator means nothing.
-                    None => level.join = None,
-                    Some(part) => level.add(part, self.usual),
+                    level.join = None;
                 }
+                level.add(self.read(start, close, depth + 1)?, self.usual);
             }
         }
         Ok(())
     }
 
-    fn phrase(&self, level: &mut Level) {
+    fn phrase(&self, level: &mut Level<L>) -> Option<Token> {
         let start = level.at + 1;
         let mut text = String::new();
         level.at = start;
@@ -239,13 +258,13 @@ impl Reader<'_> {
         if level.at >= level.end {
             // It is not closed: its words stand for themselves.
             level.at = start;
-            return;
+            return None;
         }
         let is_empty = level.at == start;
         level.at += 1;
         if is_empty {
             level.join = None;
-            return;
+            return None;
         }
         let slop = match self.peek(level) {
             Some('~') if self.flags.has(Flags::NEAR) && level.at + 1 < level.end => self.number(level),
@@ -256,11 +275,11 @@ impl Reader<'_> {
             }
             _ => 0,
         };
-        level.add(Part::Phrase(text, slop), self.usual);
+        Some(Token::Phrase(text, slop))
     }
 
     /// The number behind `~`: two where there is none, nothing where it is none.
-    fn number(&self, level: &mut Level) -> u32 {
+    fn number(&self, level: &mut Level<L>) -> u32 {
         level.at += 1;
         let mut text = String::new();
         while let Some(letter) = self.peek(level).filter(|letter| !self.ends_token(*letter)) {
@@ -281,7 +300,7 @@ impl Reader<'_> {
         }
     }
 
-    fn token(&self, level: &mut Level) {
+    fn token(&self, level: &mut Level<L>) -> Option<Token> {
         let mut text = String::new();
         let (mut escaped, mut is_prefix, mut is_fuzzy) = (false, false, false);
         while let Some(letter) = self.peek(level) {
@@ -305,20 +324,19 @@ impl Reader<'_> {
             level.at += 1;
         }
         if text.is_empty() {
-            return;
+            return None;
         }
-        let part = if is_fuzzy {
+        Some(if is_fuzzy {
             match self.number(level).min(EDITS_MAX) {
-                0 => Part::Words(text),
-                edits => Part::Fuzzy(text, edits as u8),
+                0 => Token::Words(text),
+                edits => Token::Fuzzy(text, edits as u8),
             }
         } else if is_prefix {
             text.pop();
-            Part::Prefix(text)
+            Token::Prefix(text)
         } else {
-            Part::Words(text)
-        };
-        level.add(part, self.usual);
+            Token::Words(text)
+        })
     }
 }
 
@@ -326,12 +344,12 @@ impl Reader<'_> {
 mod tests {
     use super::*;
 
-    fn shown(part: &Part) -> String {
+    fn shown(part: &Part<Token>) -> String {
         match part {
-            Part::Words(text) => text.clone(),
-            Part::Prefix(text) => format!("{text}*"),
-            Part::Fuzzy(text, edits) => format!("{text}~{edits}"),
-            Part::Phrase(text, slop) => format!("\"{text}\"~{slop}"),
+            Part::Leaf(Token::Words(text)) => text.clone(),
+            Part::Leaf(Token::Prefix(text)) => format!("{text}*"),
+            Part::Leaf(Token::Fuzzy(text, edits)) => format!("{text}~{edits}"),
+            Part::Leaf(Token::Phrase(text, slop)) => format!("\"{text}\"~{slop}"),
             Part::Not(part) => format!("-{}", shown(part)),
             Part::Group(parts) => {
                 let sign = |join: &Join| if *join == Join::All { "+" } else { "" };
@@ -342,7 +360,8 @@ mod tests {
     }
 
     fn read(text: &str, flags: Flags, usual: Join) -> String {
-        parse_simple(text, flags, usual).unwrap().map_or("nothing".to_owned(), |part| shown(&part))
+        let leaf = |token| Ok(Some(token).filter(|token| *token != Token::Words("the".to_owned())));
+        parse_simple(text, flags, usual, &leaf).unwrap().map_or("nothing".to_owned(), |part| shown(&part))
     }
 
     #[test]
@@ -363,6 +382,9 @@ mod tests {
             ("a) b", "(a b)"),
             ("((a) b", "(a b)"),
             ("a+b-c|d", "((+a +b-c) d)"),
+            ("a + the b", "(+a +b)"),
+            ("the + a -(the) b", "(a b)"),
+            ("-the", "nothing"),
             ("", "nothing"),
             ("()", "nothing"),
         ] {
@@ -399,7 +421,7 @@ mod tests {
 
     #[test]
     fn what_nests_too_deep_is_refused_and_what_is_not_closed_is_read_once() {
-        assert_eq!(parse_simple(&format!("{}a{}", "(".repeat(60), ")".repeat(60)), Flags::ALL, Join::Any), Err(TooDeep));
+        assert!(parse_simple(&format!("{}a{}", "(".repeat(60), ")".repeat(60)), Flags::ALL, Join::Any, &|token| Ok(Some(token))).is_err());
         assert_eq!(read(&format!("{}a", "(".repeat(100_000)), Flags::ALL, Join::Any), "a");
     }
 }

@@ -6,7 +6,7 @@ use crate::analysis::AnalyzerRegistry;
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_common::mapping::{FieldType, LeafField, Mapping};
-use tantivy::query::{Bm25StatisticsProvider, EnableScoring, Query as IndexQuery, Weight};
+use tantivy::query::{Bm25StatisticsProvider, BooleanQuery, EnableScoring, Occur, Query as IndexQuery, Weight};
 use tantivy::schema::Field;
 use tantivy::{Searcher, Term};
 
@@ -31,6 +31,15 @@ impl FieldScored {
     pub(in crate::search) fn statistics<'s>(&'s self, searcher: &'s Searcher) -> impl Bm25StatisticsProvider + 's {
         FieldStatistics { searcher, query: self }
     }
+}
+
+/// The clauses of what is a boolean query to the user; the terms that a fuzzy word or a pattern expands to are not.
+pub(super) fn boolean_clauses(query: &dyn IndexQuery) -> Option<Vec<(Occur, Built)>> {
+    let Some(scored) = query.downcast_ref::<FieldScored>().filter(|scored| scored.frequency.is_none()) else {
+        return Some(query.downcast_ref::<BooleanQuery>()?.clauses().iter().map(|(occur, clause)| (*occur, clause.box_clone())).collect());
+    };
+    let rescored = |(occur, clause)| (occur, Box::new(FieldScored { inner: Arc::from(clause), ..*scored }) as Built);
+    Some(boolean_clauses(&*scored.inner)?.into_iter().map(rescored).collect())
 }
 
 impl IndexQuery for FieldScored {
