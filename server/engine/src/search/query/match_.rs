@@ -28,6 +28,8 @@ pub(super) struct MatchOptions {
     pub(super) lenient: bool,
     pub(super) zero_terms_all: bool,
     pub(super) slop: u32,
+    /// Whether a phrase closes the gaps that stop words leave.
+    pub(super) ignores_position_increments: bool,
     pub(super) fuzzy: FuzzyOptions,
 }
 
@@ -218,4 +220,8 @@ pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value,
 
 pub(super) fn leaf_of<'c>(context: &QueryContext<'c>, field: &str) -> Option<&'c LeafField> {
     context.shard.schema.mapping().field(field).map(|(_, leaf)| leaf)
+}
+
+pub(super) fn is_text(context: &QueryContext<'_>, field: &str) -> bool {
+    leaf_of(context, field).is_some_and(|leaf| leaf.field_type.is_text())
 }

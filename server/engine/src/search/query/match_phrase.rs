@@ -49,6 +49,11 @@ pub(super) fn build_phrase(context: &QueryContext<'_>, field: &str, text: &Value
         Analyzed::Words(terms) => terms,
     };
     let Some(leaf) = leaf_of(context, field) else { return Ok(Some(nothing())) };
+    if options.ignores_position_increments {
+        for (position, stacked) in terms.chunk_by_mut(|a, b| a.0 == b.0).enumerate() {
+            stacked.iter_mut().for_each(|term| term.0 = position);
+        }
+    }
     // Words next to each other stand in the index as runs, the longest of which are the rarest.
     if leaf.field_type == FieldType::SearchAsYouType && options.slop == 0 && options.analyzer.is_none() && terms.len() > 1 {
         let is_run = terms.windows(2).all(|pair| matches!(pair, [a, b] if b.0 == a.0 + 1));

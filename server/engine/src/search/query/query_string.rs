@@ -1,14 +1,16 @@
 //! `query_string`, and `q` of a URL: Lucene's syntax over one or several fields.
 
 use super::excluded::excluded;
-use super::fuzzy::Fuzziness;
-use super::match_::{MatchOptions, build_match};
+use super::fuzzy::{Fuzziness, FuzzyOptions};
+use super::match_::{MatchOptions, build_match, is_text};
+use super::match_bool_prefix::build_bool_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
-use super::multi_match::{expanded, field_and_boost, over_fields};
+use super::multi_match::{expanded, field_and_boost, is_mapped, over_fields};
 use super::pattern::{PatternKind, PatternQuery};
-use super::query_syntax::{Clause, Node, Occurs, Syntax, parse_syntax};
+use super::query_syntax::{Clause, Node, Occurs, Syntax, escaped, parse_syntax, prefix_of};
 use super::range::RangeQuery;
+use super::rewrite::Rewrite;
 use super::text::boolean_clauses;
 use super::transparent::{Boosted, Constant};
 use super::{
@@ -31,6 +33,12 @@ pub(super) struct QueryStringQuery {
     pub(super) phrase_slop: u32,
     pub(super) tie_breaker: f32,
     pub(super) minimum_should_match: Option<MinimumShouldMatch>,
+    pub(super) escape: bool,
+    pub(super) enable_position_increments: bool,
+    pub(super) fuzzy: FuzzyOptions,
+    allow_leading_wildcard: bool,
+    analyze_wildcard: bool,
+    rewrite: Option<Rewrite>,
 }
 
 pub(super) fn parse(body: &json::Node<'_>) -> Result<Query> {
@@ -45,6 +53,12 @@ pub(super) fn parse(body: &json::Node<'_>) -> Result<Query> {
         phrase_slop: 0,
         tie_breaker: 0.0,
         minimum_should_match: None,
+        escape: false,
+        enable_position_increments: true,
+        fuzzy: FuzzyOptions::default(),
+        allow_leading_wildcard: true,
+        analyze_wildcard: false,
+        rewrite: None,
     };
     for field in body.fields() {
         let (key, value) = field?;
@@ -70,18 +84,16 @@ pub(super) fn parse(body: &json::Node<'_>) -> Result<Query> {
             "phrase_slop" => query.phrase_slop = u32::try_from(super::whole(value)?).unwrap_or(0),
             "tie_breaker" => query.tie_breaker = number(value)? as f32,
             "minimum_should_match" => query.minimum_should_match = Some(MinimumShouldMatch(shown(value)?)),
-            // They say how terms are expanded, which does not show in the hits.
-            "analyze_wildcard"
-            | "allow_leading_wildcard"
-            | "rewrite"
-            | "fuzzy_rewrite"
-            | "max_determinized_states"
-            | "enable_position_increments"
-            | "auto_generate_synonyms_phrase_query"
-            | "fuzzy_prefix_length"
-            | "fuzzy_max_expansions"
-            | "fuzzy_transpositions"
-            | "escape" => {}
+            "escape" => query.escape = flag(value)?,
+            "enable_position_increments" => query.enable_position_increments = flag(value)?,
+            "allow_leading_wildcard" => query.allow_leading_wildcard = flag(value)?,
+            "analyze_wildcard" => query.analyze_wildcard = flag(value)?,
+            "rewrite" => query.rewrite = Rewrite::read(value)?,
+            "fuzzy_prefix_length" => drop(query.fuzzy.take("prefix_length", value)?),
+            "fuzzy_max_expansions" => drop(query.fuzzy.take("max_expansions", value)?),
+            "fuzzy_transpositions" | "fuzzy_rewrite" => drop(query.fuzzy.take(key, value)?),
+            // Without effect: automata are bounded by memory, and synonyms are searched term by term.
+            "max_determinized_states" | "auto_generate_synonyms_phrase_query" => {}
             _ if common.take(key, value)? => {}
             _ => return Err(unsupported("query_string", key, value)),
         }
@@ -99,13 +111,15 @@ impl QueryStringQuery {
         let failed = |reason: String| {
             context.query_shard(format!("Failed to parse query [{}]", self.text), Some(Box::new(Error::QuerySyntax { reason })))
         };
-        let clauses = parse_syntax(text, self.all_words).map_err(|Syntax(detail)| failed(detail))?;
+        let escaped = self.escape.then(|| escaped(text));
+        let clauses = parse_syntax(escaped.as_deref().unwrap_or(text), self.all_words).map_err(|Syntax(detail)| failed(detail))?;
         let every = self.fields.is_empty() || self.fields.iter().any(|(field, _)| field == "*");
         let lenient = self.lenient.unwrap_or(every);
         let fields = if every { Vec::new() } else { self.fields.clone() };
         let builder = Builder { context, query: self, lenient };
         let built = builder.clauses(&clauses, &fields).map_err(|error| match error {
             Error::TooManyClauses { .. } => failed(format!("Cannot parse '{}': too many boolean clauses", self.text)),
+            Error::QuerySyntax { reason } => failed(format!("Cannot parse '{}': {reason}", self.text)),
             error => error,
         })?;
         match (built, &self.minimum_should_match) {
@@ -184,12 +198,7 @@ impl Builder<'_> {
                 options.slop = slop.unwrap_or(self.query.phrase_slop);
                 self.over_fields(fields, |field| build_phrase(self.context, field, &text.as_str().into(), &options))
             }
-            Node::Pattern(pattern) => self.over_fields(fields, |field| {
-                let is_text = self.context.shard.schema.mapping().field(field).is_some_and(|(_, leaf)| leaf.field_type.is_text());
-                // Words of texts are in lower case, so what is looked for among them is, too.
-                let value = if is_text { pattern.to_lowercase() } else { pattern.clone() };
-                PatternQuery::new(field, value, PatternKind::Wildcard).build(self.context).map(Some)
-            }),
+            Node::Pattern(pattern) => self.pattern(pattern, fields),
             Node::Range { lower, upper } => self.over_fields(fields, |field| {
                 let bound = |bound: &Option<(String, bool)>| match bound {
                     Some((text, included)) => (Some(Value::from(text.as_str())), *included),
@@ -200,11 +209,37 @@ impl Builder<'_> {
         }
     }
 
+    fn pattern(&self, pattern: &str, fields: &[(String, f32)]) -> Result<Option<Built>> {
+        if pattern == "*" {
+            let exists = |field: &str| Ok(Some(exists::ExistsQuery::of(field).build(self.context)));
+            return if fields.is_empty() { Ok(Some(super::constant(everything()))) } else { self.over_fields(fields, exists) };
+        }
+        if !self.query.allow_leading_wildcard
+            && pattern.starts_with(['*', '?'])
+            && expanded(self.context, fields)?.0.iter().any(|(field, _)| is_mapped(self.context, field))
+        {
+            return Err(Error::QuerySyntax { reason: "'*' or '?' not allowed as first character in WildcardQuery".to_owned() });
+        }
+        let analyzed_prefix = prefix_of(pattern).filter(|_| self.query.analyze_wildcard).map(Value::from);
+        self.over_fields(fields, |field| {
+            let value = match &analyzed_prefix {
+                _ if !is_text(self.context, field) => pattern.to_owned(),
+                Some(prefix) => return build_bool_prefix(self.context, field, prefix, &self.options()),
+                // Words of texts are in lower case, so what is looked for among them is, too.
+                None => pattern.to_lowercase(),
+            };
+            let query = PatternQuery { rewrite: self.query.rewrite, ..PatternQuery::new(field, value, PatternKind::Wildcard) };
+            query.build(self.context).map(Some)
+        })
+    }
+
     fn options(&self) -> MatchOptions {
         MatchOptions {
             all_words: self.query.all_words,
             analyzer: self.query.analyzer.clone(),
             lenient: self.lenient,
+            ignores_position_increments: !self.query.enable_position_increments,
+            fuzzy: self.query.fuzzy,
             ..MatchOptions::default()
         }
     }

@@ -70,6 +70,24 @@ pub(super) fn parse_syntax(text: &str, all_words: bool) -> Result<Vec<Clause>, S
     Ok(clauses)
 }
 
+/// The text with a backslash before each character of the syntax. As in Lucene, `AND`, `OR`, `NOT`, `<` and `>` keep their meaning.
+pub(super) fn escaped(text: &str) -> String {
+    text.chars().flat_map(|letter| r#"\+-!():^[]"{}~*?|&/"#.contains(letter).then_some('\\').into_iter().chain([letter])).collect()
+}
+
+/// What stands before the star of a pattern such as `wor*`, without escapes; `None` for other patterns.
+pub(super) fn prefix_of(pattern: &str) -> Option<String> {
+    let (mut letters, mut prefix) = (pattern.strip_suffix('*')?.chars(), String::new());
+    while let Some(letter) = letters.next() {
+        match letter {
+            '*' | '?' => return None,
+            '\\' => prefix.push(letters.next()?),
+            letter => prefix.push(letter),
+        }
+    }
+    Some(prefix).filter(|prefix| !prefix.is_empty())
+}
+
 struct Parser<'t> {
     letters: Vec<char>,
     at: usize,

@@ -174,16 +174,16 @@ fn json_of(kind: &Kind, boost: f32) -> Value {
                 ("default_operator", Some(if query.all_words { "and" } else { "or" }.into())),
                 ("analyzer", query.analyzer.clone().map(Value::from)),
                 ("max_determinized_states", Some(10_000.into())),
-                ("enable_position_increments", Some(true.into())),
+                ("enable_position_increments", Some(query.enable_position_increments.into())),
                 ("fuzziness", Some("AUTO".into())),
-                ("fuzzy_prefix_length", Some(0.into())),
-                ("fuzzy_max_expansions", Some(50.into())),
+                ("fuzzy_prefix_length", Some(query.fuzzy.prefix_length.into())),
+                ("fuzzy_max_expansions", Some(query.fuzzy.expansions_max.into())),
                 ("phrase_slop", Some(query.phrase_slop.into())),
                 ("minimum_should_match", query.minimum_should_match.as_ref().map(|minimum| minimum.0.clone().into())),
                 ("lenient", query.lenient.map(Value::from)),
-                ("escape", Some(false.into())),
+                ("escape", Some(query.escape.into())),
                 ("auto_generate_synonyms_phrase_query", Some(true.into())),
-                ("fuzzy_transpositions", Some(true.into())),
+                ("fuzzy_transpositions", Some(query.fuzzy.transpositions.into())),
             ];
             ("query_string", object(fields, boost))
         }

@@ -3,7 +3,8 @@
 use super::excluded::excluded;
 use super::field::FieldTarget;
 use super::fuzzy::{Fuzziness, FuzzyOptions, fuzzy_query};
-use super::match_::{MatchOptions, build_match};
+use super::match_::{MatchOptions, build_match, is_text};
+use super::match_bool_prefix::build_bool_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
 use super::multi_match::{expanded, field_and_boost, over_fields};
@@ -29,6 +30,7 @@ pub(super) struct SimpleQueryStringQuery {
     pub(super) quote_field_suffix: Option<String>,
     pub(super) minimum_should_match: Option<MinimumShouldMatch>,
     pub(super) fuzzy: FuzzyOptions,
+    analyze_wildcard: bool,
 }
 
 pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
@@ -45,6 +47,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         quote_field_suffix: None,
         minimum_should_match: None,
         fuzzy: FuzzyOptions::default(),
+        analyze_wildcard: false,
     };
     for field in body.fields() {
         let (key, value) = field?;
@@ -67,8 +70,9 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             "fuzzy_prefix_length" => drop(query.fuzzy.take("prefix_length", value)?),
             "fuzzy_max_expansions" => drop(query.fuzzy.take("max_expansions", value)?),
             "fuzzy_transpositions" => drop(query.fuzzy.take(key, value)?),
-            // They say how terms are expanded, which does not show in the hits.
-            "analyze_wildcard" | "auto_generate_synonyms_phrase_query" => {}
+            "analyze_wildcard" => query.analyze_wildcard = flag(value)?,
+            // Without effect: synonyms are searched term by term.
+            "auto_generate_synonyms_phrase_query" => {}
             _ if common.take(key, value)? => {}
             _ => return Err(parsing_at(value.place, format!("[{name}] unsupported field [{key}]"))),
         }
@@ -144,6 +148,10 @@ impl Builder<'_> {
                 })
             }
             Token::Prefix(text) => self.over_fields(1.0, |field| {
+                if self.query.analyze_wildcard && is_text(self.context, field) {
+                    let options = MatchOptions { all_words: false, ..self.options() };
+                    return Ok(Some(build_bool_prefix(self.context, field, &text.as_str().into(), &options)?.unwrap_or_else(nothing)));
+                }
                 let value = self.normalized(field, text);
                 PatternQuery::new(field, value, PatternKind::Prefix).build(self.context).map(Some)
             }),
@@ -162,8 +170,7 @@ impl Builder<'_> {
 
     /// Words of texts are in lower case, so what is looked for among them is, too.
     fn normalized(&self, field: &str, text: &str) -> String {
-        let is_text = self.context.shard.schema.mapping().field(field).is_some_and(|(_, leaf)| leaf.field_type.is_text());
-        if is_text { text.to_lowercase() } else { text.to_owned() }
+        if is_text(self.context, field) { text.to_lowercase() } else { text.to_owned() }
     }
 
     fn fuzzy(&self, field: &str, text: &str, edits: u8) -> Result<Built> {
