@@ -349,6 +349,7 @@ pub const INDEX_SETTINGS: &[Setting] = &[
         Kind::Time,
         "How often writes become searchable; when it is not set, as soon as that is cheap.",
     ),
+    setting("index.search.idle.after", "30s", Scope::IndexDynamic, Kind::Time, "How long after a search a shard still refreshes eagerly."),
     setting("index.max_result_window", "10000", Scope::IndexDynamic, int(1), "The highest from + size."),
     setting("index.max_inner_result_window", "100", Scope::IndexDynamic, int(1), "The same for inner hits."),
     setting("index.max_docvalue_fields_search", "100", Scope::IndexDynamic, int(0), "Fields asked for in docvalue_fields."),

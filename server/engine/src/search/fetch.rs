@@ -16,9 +16,12 @@ use serde_json::{Map, Value};
 use std::net::Ipv6Addr;
 use tandem_common::mapping::field_types::{DateFormat, GeoPoint, Moment, print_ip, split_flat_entry};
 use tandem_common::mapping::{FieldType, LeafField};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, Settings, pattern};
 use tantivy::DocAddress;
 use tantivy::columnar::{Column, DynamicColumn, HasAssociatedColumnType};
+
+/// `index.max_docvalue_fields_search` unless set.
+const DOCVALUE_FIELDS_DEFAULT: usize = 100;
 
 /// One document as a search shows it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -53,15 +56,48 @@ pub struct Hit {
 ///
 /// # Errors
 /// A winner that is not in this searcher, and formats that are none.
-pub fn fetch_phase(shard: &ShardSearcher, source: &SearchSource, winners: &[Winner], now_millis: i64) -> Result<Vec<Hit>> {
+pub fn fetch_phase(
+    shard: &ShardSearcher,
+    source: &SearchSource,
+    winners: &[Winner],
+    now_millis: i64,
+    settings: &Settings,
+) -> Result<Vec<Hit>> {
     let stored = StoredValues::of_search(shard, source.stored_fields.as_ref())?;
-    let columns = source.docvalue_fields.iter().map(|asked| ShownColumn::find(shard, asked)).collect::<Result<Vec<_>>>()?;
-    let named = matched(&QueryContext::of(shard, now_millis, source), source.query.as_ref(), winners, source.named_queries_score)?;
+    let context = QueryContext::of(shard, settings, now_millis, source);
+    let columns =
+        docvalue_fields(&context, source)?.into_iter().map(|asked| ShownColumn::find(shard, asked)).collect::<Result<Vec<_>>>()?;
+    let named = matched(&context, source.query.as_ref(), winners, source.named_queries_score)?;
     let hits = winners.iter().zip(named).map(|(winner, matched_queries)| {
         let hit = fetch(shard, source, winner, (&stored, columns.as_slice()))?;
         Ok(Hit { matched_queries, ..hit })
     });
     hits.collect()
+}
+
+/// The fields of `docvalue_fields` with their formats; a pattern stands for those that have doc values.
+///
+/// # Errors
+/// More of them than the index allows.
+pub(super) fn docvalue_fields<'s>(context: &QueryContext<'s>, source: &'s SearchSource) -> Result<Vec<(&'s str, Option<&'s str>)>> {
+    let mut fields = Vec::new();
+    for (name, format) in &source.docvalue_fields {
+        if name.contains('*') {
+            let matching = context.shard.schema.mapping().leaves().iter().filter(|leaf| pattern::matches(name, &leaf.path));
+            let shown = matching.filter(|leaf| !leaf.field_type.is_range() && no_columns(&leaf.path, leaf).is_none());
+            fields.extend(shown.map(|leaf| (&*leaf.path, format.as_deref())));
+        } else {
+            fields.push((name.as_str(), format.as_deref()));
+        }
+    }
+    let (count, limit) = (fields.len(), context.limit("index.max_docvalue_fields_search", DOCVALUE_FIELDS_DEFAULT));
+    if count > limit {
+        return Err(Error::illegal_argument(format!(
+            "Trying to retrieve too many docvalue_fields. Must be less than or equal to: [{limit}] but was [{count}]. \
+             This limit can be set by changing the [index.max_docvalue_fields_search] index level setting."
+        )));
+    }
+    Ok(fields)
 }
 
 fn fetch(
@@ -143,14 +179,14 @@ struct ShownColumn<'s> {
 }
 
 impl<'s> ShownColumn<'s> {
-    fn find(shard: &'s ShardSearcher, (field, format): &'s (String, Option<String>)) -> Result<Self> {
+    fn find(shard: &'s ShardSearcher, (field, format): (&'s str, Option<&str>)) -> Result<Self> {
         let mapping = shard.schema.mapping();
         let leaf = mapping.field(field).map(|(_, leaf)| leaf);
         if let Some(refusal) = leaf.and_then(|leaf| no_columns(field, leaf)) {
             return Err(refusal);
         }
         let below = mapping.flat_field(field).filter(|_| leaf.is_none()).map(|(_, flat, path)| (entries_name(&flat.path), path));
-        let format = match (leaf, format.as_deref()) {
+        let format = match (leaf, format) {
             (Some(leaf), Some(format)) if leaf.field_type.is_date() && format != "use_field_mapping" => Some(DateFormat::new(format)?),
             _ => None,
         };

@@ -43,7 +43,7 @@ fn run(shard: &ShardSearcher, body: &Value) -> Result<Value> {
     let source = SearchSource::parse(body)?;
     let found = query_phase(shard, &source, 0, &Settings::new())?;
     let reduced = reduce(vec![found], &source);
-    let hits = fetch_phase(shard, &source, &reduced.winners, 0)?;
+    let hits = fetch_phase(shard, &source, &reduced.winners, 0, &Settings::new())?;
     let shown = hits.into_iter().map(|hit| match (hit.fields, hit.sort.as_slice()) {
         (Some(fields), _) => json!([hit.id, fields]),
         (None, [value]) => json!([hit.id, value]),

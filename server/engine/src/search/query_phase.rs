@@ -4,6 +4,7 @@ use super::aggregate::aggregate;
 use super::aggregations::{Held, Limits, Partial};
 use super::collect::{Best, Candidate};
 use super::constant::same_score;
+use super::fetch::docvalue_fields;
 use super::filter::{Filter, Order, Place, Segment, count_matches};
 use super::first::first_sequenced;
 use super::key_reader::KeyReader;
@@ -125,7 +126,8 @@ pub fn query_phase_while(
     source.check()?;
     StoredValues::of_search(shard, source.stored_fields.as_ref())?;
     check_window(source, settings)?;
-    let context = QueryContext::of(shard, now_millis, source);
+    let context = QueryContext::of(shard, settings, now_millis, source);
+    docvalue_fields(&context, source)?;
     let all = Query::match_all();
     let matching = without_nested(&context, source.query.as_ref().unwrap_or(&all).build_on_shard(&context)?);
     let (aggregations, held) = aggregate(&context, &*matching, source, &limits.of_index(settings), wanted)?;
@@ -191,12 +193,13 @@ pub fn query_phase_while(
     })
 }
 
-/// How many documents match.
+/// How many documents match, in an index without settings.
 ///
 /// # Errors
 /// A query that does not fit the mapping.
 pub fn count(shard: &ShardSearcher, query: Option<&Query>, now_millis: i64) -> Result<u64> {
-    let context = QueryContext::new(shard, now_millis);
+    let settings = Settings::new();
+    let context = QueryContext::new(shard, &settings, now_millis);
     let all = Query::match_all();
     let built = without_nested(&context, query.unwrap_or(&all).build_on_shard(&context)?);
     let filter = Filter::of(shard, &*built)?;

@@ -90,7 +90,7 @@ fn run(shard: &ShardSearcher, body: &Value) -> Result<Value> {
     let source = SearchSource::parse(body)?;
     let found = query_phase(shard, &source, NOW, &Settings::new())?;
     let reduced = reduce(vec![found], &source);
-    let hits = fetch_phase(shard, &source, &reduced.winners, NOW)?;
+    let hits = fetch_phase(shard, &source, &reduced.winners, NOW, &Settings::new())?;
     let shown = hits.into_iter().map(|hit| {
         let mut row = vec![json!(hit.id), json!(hit.score)];
         if !hit.sort.is_empty() {
@@ -221,7 +221,7 @@ fn hits_show_what_was_asked_for() {
     let show = |body: Value| {
         let source = SearchSource::parse(&body).unwrap();
         let reduced = reduce(vec![query_phase(&shard, &source, NOW, &Settings::new()).unwrap()], &source);
-        serde_json::to_value(fetch_phase(&shard, &source, &reduced.winners, NOW).unwrap().remove(0)).unwrap()
+        serde_json::to_value(fetch_phase(&shard, &source, &reduced.winners, NOW, &Settings::new()).unwrap().remove(0)).unwrap()
     };
     let hit = show(json!({"query": {"ids": {"values": ["2"]}}, "version": true, "seq_no_primary_term": true, "_source": ["n", "tag"],
         "docvalue_fields": ["tag", {"field": "d", "format": "yyyy-MM-dd"}, "i", "b", "nothing"]}));
@@ -237,7 +237,7 @@ fn hits_show_what_was_asked_for() {
     assert_eq!((&hit["id"], &hit["source"], &hit["version"]), (&json!(""), &json!(null), &json!(null)));
     let error = SearchSource::parse(&json!({"docvalue_fields": ["title"]})).and_then(|source| {
         let found = query_phase(&shard, &source, NOW, &Settings::new())?;
-        fetch_phase(&shard, &source, &found.winners, NOW)
+        fetch_phase(&shard, &source, &found.winners, NOW, &Settings::new())
     });
     assert_eq!(error.unwrap_err().type_name(), "illegal_argument_exception");
 }

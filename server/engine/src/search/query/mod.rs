@@ -58,7 +58,7 @@ use std::sync::Arc;
 use tandem_common::json::{Node, Place, parse_tree};
 use tandem_common::mapping::FieldType;
 use tandem_common::settings::nearest;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, Settings};
 use tantivy::Term;
 use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, Query as IndexQuery, TermQuery, TermSetQuery};
 use tantivy::schema::IndexRecordOption;
@@ -134,6 +134,8 @@ const NAMES: [&str; 23] = [
 #[derive(Clone)]
 pub(super) struct QueryContext<'c> {
     pub(super) shard: &'c ShardSearcher,
+    /// Those of the index.
+    pub(super) settings: &'c Settings,
     /// What `now` means.
     pub(super) now_millis: i64,
     /// The nested object whose documents are looked at; none for the outermost ones.
@@ -153,13 +155,18 @@ pub(super) struct Leaves {
 }
 
 impl<'c> QueryContext<'c> {
-    pub(super) fn new(shard: &'c ShardSearcher, now_millis: i64) -> Self {
-        QueryContext { shard, now_millis, scope: None, clauses_max: CLAUSES_DEFAULT, leaves: Rc::default() }
+    pub(super) fn new(shard: &'c ShardSearcher, settings: &'c Settings, now_millis: i64) -> Self {
+        QueryContext { shard, settings, now_millis, scope: None, clauses_max: CLAUSES_DEFAULT, leaves: Rc::default() }
     }
 
     /// For a search that knows how many clauses a query may have.
-    pub(super) fn of(shard: &'c ShardSearcher, now_millis: i64, source: &SearchSource) -> Self {
-        QueryContext { clauses_max: source.clauses_max.unwrap_or(CLAUSES_DEFAULT), ..Self::new(shard, now_millis) }
+    pub(super) fn of(shard: &'c ShardSearcher, settings: &'c Settings, now_millis: i64, source: &SearchSource) -> Self {
+        QueryContext { clauses_max: source.clauses_max.unwrap_or(CLAUSES_DEFAULT), ..Self::new(shard, settings, now_millis) }
+    }
+
+    /// A limit that the index may set.
+    pub(super) fn limit(&self, key: &str, default: usize) -> usize {
+        self.settings.text(key).and_then(|text| text.trim().parse().ok()).unwrap_or(default)
     }
 
     /// Counts parts of the query that are no combination of others, and refuses it once it has too many of them altogether.

@@ -15,7 +15,7 @@ use tantivy::query::DisjunctionMaxQuery;
 #[derive(Clone, Debug)]
 pub(super) struct MultiMatchQuery {
     pub(super) text: Value,
-    /// Names or patterns, with their boosts; empty for every field.
+    /// Names or patterns, with their boosts; empty for the default fields of the index.
     pub(super) fields: Vec<(String, f32)>,
     pub(super) kind: MultiMatchKind,
     pub(super) tie_breaker: Option<f32>,
@@ -99,6 +99,19 @@ pub(super) fn field_and_boost(text: &str) -> Result<(String, f32)> {
     }
 }
 
+/// The fields that a query names, or else those of `index.query.default_field`; empty for every field.
+pub(super) fn or_default_fields(context: &QueryContext<'_>, fields: &[(String, f32)]) -> Result<Vec<(String, f32)>> {
+    if !fields.is_empty() {
+        return Ok(fields.to_vec());
+    }
+    match context.settings.list("index.query.default_field") {
+        // An empty list means no field, and none has this name.
+        Some(names) if names.is_empty() => Ok(vec![(String::new(), 1.0)]),
+        Some(names) if names != ["*"] => names.iter().map(|name| field_and_boost(name)).collect(),
+        _ => Ok(Vec::new()),
+    }
+}
+
 /// The fields that names and patterns stand for, with their boosts, and whether there were patterns. None stand for all.
 pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> Result<(Vec<(String, f32)>, bool)> {
     let mapping = context.shard.schema.mapping();
@@ -128,7 +141,7 @@ pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> 
 
 impl MultiMatchQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let (fields, has_patterns) = expanded(context, &self.fields)?;
+        let (fields, has_patterns) = expanded(context, &or_default_fields(context, &self.fields)?)?;
         let mut options = self.options.clone();
         // A pattern meets fields that nobody thought of; they do not fail the query.
         options.lenient |= has_patterns;

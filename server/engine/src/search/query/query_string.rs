@@ -6,7 +6,7 @@ use super::match_::{MatchOptions, build_match, is_text};
 use super::match_bool_prefix::build_bool_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
-use super::multi_match::{expanded, field_and_boost, is_mapped, over_fields};
+use super::multi_match::{expanded, field_and_boost, is_mapped, or_default_fields, over_fields};
 use super::pattern::{PatternKind, PatternQuery};
 use super::query_syntax::{Clause, Node, Occurs, Syntax, escaped, parse_syntax, prefix_of};
 use super::range::RangeQuery;
@@ -25,7 +25,7 @@ use tantivy::query::{BooleanQuery, Occur};
 #[derive(Clone, Debug)]
 pub(super) struct QueryStringQuery {
     pub(super) text: String,
-    /// Names or patterns, with their boosts; empty for every field.
+    /// Names or patterns, with their boosts; empty for the default fields of the index.
     pub(super) fields: Vec<(String, f32)>,
     pub(super) all_words: bool,
     pub(super) lenient: Option<bool>,
@@ -113,9 +113,10 @@ impl QueryStringQuery {
         };
         let escaped = self.escape.then(|| escaped(text));
         let clauses = parse_syntax(escaped.as_deref().unwrap_or(text), self.all_words).map_err(|Syntax(detail)| failed(detail))?;
-        let every = self.fields.is_empty() || self.fields.iter().any(|(field, _)| field == "*");
+        let fields = or_default_fields(context, &self.fields)?;
+        let every = fields.is_empty() || fields.iter().any(|(field, _)| field == "*");
         let lenient = self.lenient.unwrap_or(every);
-        let fields = if every { Vec::new() } else { self.fields.clone() };
+        let fields = if every { Vec::new() } else { fields };
         let builder = Builder { context, query: self, lenient };
         let built = builder.clauses(&clauses, &fields).map_err(|error| match error {
             Error::TooManyClauses { .. } => failed(format!("Cannot parse '{}': too many boolean clauses", self.text)),

@@ -7,7 +7,7 @@ use super::match_::{MatchOptions, build_match, is_text};
 use super::match_bool_prefix::build_bool_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
-use super::multi_match::{expanded, field_and_boost, over_fields};
+use super::multi_match::{expanded, field_and_boost, or_default_fields, over_fields};
 use super::pattern::{PatternKind, PatternQuery};
 use super::simple_syntax::{Flags, Join, Part, Token, parse_simple};
 use super::text::{scored, words};
@@ -20,7 +20,7 @@ use tantivy::query::{BooleanQuery, Occur};
 #[derive(Clone, Debug)]
 pub(super) struct SimpleQueryStringQuery {
     pub(super) text: String,
-    /// Names or patterns, with their boosts; empty for every field.
+    /// Names or patterns, with their boosts; empty for the default fields of the index.
     pub(super) fields: Vec<(String, f32)>,
     pub(super) flags: Flags,
     pub(super) all_words: bool,
@@ -97,8 +97,9 @@ impl SimpleQueryStringQuery {
             return Ok(everything());
         }
         let usual = if self.all_words { Join::All } else { Join::Any };
-        let every = self.fields.is_empty() || self.fields.iter().any(|(field, _)| field == "*");
-        let asked = if every { &[] } else { self.fields.as_slice() };
+        let fields = or_default_fields(context, &self.fields)?;
+        let every = fields.is_empty() || fields.iter().any(|(field, _)| field == "*");
+        let asked = if every { &[] } else { fields.as_slice() };
         let (fields, has_patterns) = expanded(context, asked)?;
         let builder = Builder { context, query: self, lenient: self.lenient.unwrap_or(every), has_patterns, fields };
         let Some(part) = parse_simple(&self.text, self.flags, usual, &|token| builder.token(&token))? else { return Ok(nothing()) };

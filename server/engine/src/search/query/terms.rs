@@ -7,8 +7,8 @@ use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Error, Result};
 use tantivy::query::BooleanQuery;
 
-/// `index.max_terms_count`
-const TERMS_MAX: usize = 65_536;
+/// `index.max_terms_count` unless set.
+const TERMS_DEFAULT: usize = 65_536;
 
 #[derive(Clone, Debug)]
 pub(super) struct TermsQuery {
@@ -54,15 +54,16 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
 
 impl TermsQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        if self.values.len() > TERMS_MAX {
+        let target = FieldTarget::find(context, &self.field);
+        let limit = context.limit("index.max_terms_count", TERMS_DEFAULT);
+        if self.values.len() > limit && !matches!(target, FieldTarget::Unmapped) {
             let count = self.values.len();
             let reason = format!(
-                "The number of terms [{count}] used in the Terms Query request has exceeded the allowed maximum of [{TERMS_MAX}]. \
+                "The number of terms [{count}] used in the Terms Query request has exceeded the allowed maximum of [{limit}]. \
                  This maximum can be set by changing the [index.max_terms_count] index level setting."
             );
             return Err(Error::illegal_argument(reason));
         }
-        let target = FieldTarget::find(context, &self.field);
         // One boolean is searched as a term, and scored as one.
         if let ([value], FieldTarget::Leaf(_, leaf)) = (self.values.as_slice(), target)
             && leaf.field_type == tandem_common::mapping::FieldType::Boolean

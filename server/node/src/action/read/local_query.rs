@@ -15,6 +15,10 @@ use tandem_engine::shard::{IndexShard, ShardSearcher};
 /// With more documents an aggregation is no light search: it may look at a whole segment before it asks whether it may go on.
 const AGGREGATED_DOCUMENTS_MAX: u64 = 200_000;
 
+/// Dynamic settings that change what a search answers, and so belong to its key in the request cache.
+const SEARCH_SETTINGS: [&str; 4] =
+    ["index.query.default_field", "index.max_terms_count", "index.max_docvalue_fields_search", "index.max_inner_result_window"];
+
 /// What a copy answers to the query phase.
 pub(super) type Answered = (QueryResult, Vec<Vec<Suggestion>>, Option<Checkpoint>, usize);
 
@@ -108,7 +112,7 @@ impl LocalQuery {
             return Ok(Vec::new());
         }
         let began = clock::now();
-        let hits = fetch_phase(searcher, &self.source, &winners, self.now_millis)?;
+        let hits = fetch_phase(searcher, &self.source, &winners, self.now_millis, &self.settings)?;
         self.shard.count_fetch(clock::now().saturating_duration_since(began), &self.source.stats_groups);
         Ok(hits)
     }
@@ -116,7 +120,8 @@ impl LocalQuery {
     /// What a search finds, or what the same one found before in the same state of the shard.
     fn cached(&self, searcher: &ShardSearcher, search: impl FnOnce() -> Result<QueryResult>) -> Result<QueryResult> {
         let enabled = self.settings.text("index.requests.cache.enable") != Some("false");
-        let Some(key) = self.source.cache_key(enabled) else { return search() };
+        let Some(mut key) = self.source.cache_key(enabled) else { return search() };
+        key.extend(tandem_common::json::to_bytes(&SEARCH_SETTINGS.map(|name| self.settings.get(name)))?);
         if let Some(known) = self.shard.request_cache().get(searcher, &key) {
             return Ok(known);
         }

@@ -135,7 +135,7 @@ pub(super) async fn fetch(
     now_millis: i64,
 ) -> Result<Vec<Hit>> {
     match snapshot {
-        Snapshot::Here { shard, searcher } => fetch_here(shard, searcher, Arc::clone(source), winners, now_millis).await,
+        Snapshot::Here { shard, searcher } => fetch_here(services, shard, searcher, Arc::clone(source), winners, now_millis).await,
         Snapshot::There { calls, context_id } => {
             let request = wire::FetchRequest { context_id, winners: to_bytes(&winners)?, source: to_bytes(&**source)?, now_millis };
             let fetched = services.cluster.while_member(calls.address(), calls.fetch(request, context.remaining())).await?;
@@ -147,15 +147,18 @@ pub(super) async fn fetch(
 }
 
 async fn fetch_here(
+    services: &Services,
     shard: Arc<IndexShard>,
     searcher: ShardSearcher,
     source: Arc<SearchSource>,
     winners: Vec<Winner>,
     now_millis: i64,
 ) -> Result<Vec<Hit>> {
+    let state = services.cluster.state();
+    let settings = state.indices.get(&searcher.shard.index).map(|index| Arc::clone(&index.settings)).unwrap_or_default();
     blocking::run(move || {
         let began = clock::now();
-        let found = fetch_phase(&searcher, &source, &winners, now_millis)?;
+        let found = fetch_phase(&searcher, &source, &winners, now_millis, &settings)?;
         shard.count_fetch(clock::now().saturating_duration_since(began), &source.stats_groups);
         Ok(found)
     })
@@ -206,6 +209,6 @@ pub async fn answer_fetch(services: &Services, request: wire::FetchRequest) -> R
         return Ok(wire::FetchResponse::default());
     }
     let source: Arc<SearchSource> = Arc::new(decode(&request.source)?);
-    let hits = fetch_here(shard, searcher, source, decode(&request.winners)?, request.now_millis).await?;
+    let hits = fetch_here(services, shard, searcher, source, decode(&request.winners)?, request.now_millis).await?;
     Ok(wire::FetchResponse { hits: to_bytes(&hits)? })
 }

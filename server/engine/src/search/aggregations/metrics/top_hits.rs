@@ -287,7 +287,7 @@ impl Collector for TopHitsCollector<'_> {
             None => winner.clone(),
         };
         let documents: Vec<Winner> = found.winners.iter().zip(&nested).map(whole).collect();
-        let hits = fetch_phase(self.context.shard, &self.asked.source, &documents, self.context.now_millis)?;
+        let hits = fetch_phase(self.context.shard, &self.asked.source, &documents, self.context.now_millis, self.context.settings)?;
         let shard = &self.context.shard.shard;
         let top = |((rank, hit), (winner, nested)): ((u32, &Hit), (&Winner, &Option<Located>))| {
             Ok(TopHit {
