@@ -1,5 +1,9 @@
 //! The catalogues of cluster and index settings, and the check of a request against them.
 
+mod time_bounds;
+
+pub use time_bounds::check_time_bounds;
+
 use tandem_common::settings::{SettingKind as Kind, SettingScope as Scope, SettingValue, find, near};
 use tandem_common::{Error, Result, Setting, Settings};
 
@@ -11,6 +15,10 @@ const MANY: i64 = i32::MAX as i64;
 
 const fn int(min: i64) -> Kind {
     Kind::Int { min, max: MANY }
+}
+
+const fn long(min: i64) -> Kind {
+    Kind::Int { min, max: i64::MAX }
 }
 
 /// Settings of the whole cluster.
@@ -394,7 +402,7 @@ pub const INDEX_SETTINGS: &[Setting] = &[
     setting("index.translog.retention.size", "-1", Scope::IndexDynamic, Kind::Bytes, "Accepted; leases hold history."),
     setting("index.translog.retention.age", "-1", Scope::IndexDynamic, Kind::Time, "Accepted; leases hold history."),
     setting("index.soft_deletes.enabled", "true", Scope::IndexFinal, Kind::OneOf(&["true"]), "Always on: the log keeps history."),
-    setting("index.soft_deletes.retention.operations", "0", Scope::IndexDynamic, int(0), "Operations kept without a lease."),
+    setting("index.soft_deletes.retention.operations", "0", Scope::IndexDynamic, long(0), "Operations kept without a lease."),
     setting(
         "index.soft_deletes.retention.max_bytes",
         "-1",
@@ -408,10 +416,10 @@ pub const INDEX_SETTINGS: &[Setting] = &[
     setting("index.blocks.read", "false", Scope::IndexDynamic, Kind::Bool, "Refuse reads."),
     setting("index.blocks.write", "false", Scope::IndexDynamic, Kind::Bool, "Refuse writes of documents."),
     setting("index.blocks.metadata", "false", Scope::IndexDynamic, Kind::Bool, "Refuse metadata calls."),
-    setting("index.mapping.total_fields.limit", "1000", Scope::IndexDynamic, int(0), "Fields of a mapping."),
+    setting("index.mapping.total_fields.limit", "1000", Scope::IndexDynamic, long(0), "Fields of a mapping."),
     setting("index.mapping.depth.limit", "20", Scope::IndexDynamic, int(1), "Depth of a mapping."),
-    setting("index.mapping.nested_fields.limit", "50", Scope::IndexDynamic, int(0), "Nested fields of a mapping."),
-    setting("index.mapping.nested_objects.limit", "10000", Scope::IndexDynamic, int(0), "Nested objects of a document."),
+    setting("index.mapping.nested_fields.limit", "50", Scope::IndexDynamic, long(0), "Nested fields of a mapping."),
+    setting("index.mapping.nested_objects.limit", "10000", Scope::IndexDynamic, long(0), "Nested objects of a document."),
     setting("index.mapping.field_name_length.limit", "50000", Scope::IndexDynamic, int(1), "Characters of a field's name."),
     setting("index.mapping.ignore_malformed", "false", Scope::IndexStatic, Kind::Bool, "Leave out values that do not fit."),
     setting("index.mapping.coerce", "true", Scope::IndexStatic, Kind::Bool, "Read numbers from texts."),
@@ -492,7 +500,7 @@ pub fn check_cluster(changes: &Settings, section: &str) -> Result<()> {
         };
         setting.check(key, value)?;
     }
-    Ok(())
+    check_time_bounds(changes, None)
 }
 
 /// Looks up an index setting and checks a value for it.

@@ -8,7 +8,7 @@ use std::time::Duration;
 /// Units: `nanos`, `micros`, `ms`, `s`, `m`, `h`, `d`. `-1` gives `None` (no limit).
 pub fn parse_time(text: &str, name: &str) -> Result<Option<Duration>> {
     let normal = text.trim().to_lowercase();
-    if normal == "-1" {
+    if normal == "-1" || normal == "-1ms" {
         return Ok(None);
     }
     if normal == "0" {

@@ -143,6 +143,7 @@ fn build(request: &CreateIndexRequest, templates: &Templates) -> Result<CreateIn
     let parts = Parts::of(&request.body)?;
     let own = Settings::from_json(parts.settings)?.with_index_prefix();
     settings::check_create(&own)?;
+    settings::check_time_bounds(&own, None)?;
     let mut layers = templates.layers(&request.index, own.text("index.hidden") == Some("true"));
     layers.settings.apply(&own);
     // A template may be older than a rule for settings.

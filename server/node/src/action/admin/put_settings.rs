@@ -40,6 +40,7 @@ pub async fn execute(
     let open = (!names.is_empty()).then(|| format!("[{}]", names.join(", ")));
     let first = found.first().map_or("index", |index| index.name.as_str());
     settings::check_update(&changes, open.as_deref(), first)?;
+    found.iter().try_for_each(|index| settings::check_time_bounds(&changes, Some(&index.settings)))?;
     resolve::refuse_read_only(&state)?;
     let lifts = lifts_blocks(&changes);
     for index in found.iter().filter(|_| !lifts) {

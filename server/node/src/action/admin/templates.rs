@@ -107,7 +107,23 @@ pub async fn put_legacy(
     put(services, context, PutTemplate { name: name.to_owned(), create, template: NewTemplate::Legacy(template) }).await
 }
 
+/// Checks what differs from the template that is replaced.
+fn check_time_bounds(present: &Templates, PutTemplate { name, template, .. }: &PutTemplate) -> Result<()> {
+    let (new, old) = match template {
+        NewTemplate::Component(new) => {
+            (new.template.settings.as_ref(), present.components.get(name).and_then(|old| old.template.settings.as_ref()))
+        }
+        NewTemplate::Composable(new) => (
+            new.template.as_ref().and_then(|parts| parts.settings.as_ref()),
+            present.composable.get(name).and_then(|old| old.template.as_ref()?.settings.as_ref()),
+        ),
+        NewTemplate::Legacy(new) => (Some(&new.settings), present.legacy.get(name).map(|old| &old.settings)),
+    };
+    new.map_or(Ok(()), |new| settings::check_time_bounds(new, old))
+}
+
 async fn put(services: &Services, context: &Context, command: PutTemplate) -> Result<Acknowledged> {
+    check_time_bounds(&services.cluster.state().templates, &command)?;
     resolve::refuse_read_only(&services.cluster.state())?;
     services.cluster.submit(context, Command::PutTemplate(command)).await?;
     Ok(Acknowledged { acknowledged: true })
