@@ -376,7 +376,7 @@ pub const INDEX_SETTINGS: &[Setting] = &[
     setting("index.final_pipeline", "_none", Scope::IndexDynamic, Kind::Text, "The pipeline of every write."),
     setting("index.priority", "1", Scope::IndexDynamic, int(0), "Which index recovers first."),
     setting("index.codec", "default", Scope::IndexStatic, Kind::Text, "How stored documents are compressed."),
-    setting("index.sort.*", "", Scope::IndexFinal, Kind::Text, "The order of documents in segments."),
+    setting("index.sort.*", "", Scope::IndexFinal, Kind::Text, "The order of equal hits, and of a sort by _doc."),
     setting("index.shard.check_on_startup", "false", Scope::IndexStatic, Kind::Text, "Check files on open."),
     setting("index.store.type", "", Scope::IndexStatic, Kind::Text, "Accepted."),
     setting("index.data_path", "", Scope::IndexFinal, Kind::Text, "Refused: data is where path.data says."),

@@ -3,6 +3,7 @@
 //! Texts become their place in the segment's dictionary, so that their keys mean nothing in another segment. Only the winners are
 //! turned back into values.
 
+use super::index_sort::DocNumbers;
 use super::sort::{SortMode, SortValue};
 use super::sort_columns::{Entries, IdOrder, Spot, pick_double, pick_end, pick_long, values};
 use super::sort_nested::Children;
@@ -39,6 +40,8 @@ pub(super) enum KeyReader {
         missing: u64,
     },
     Ids(IdOrder),
+    /// `_doc` in an index with a sort.
+    Docs(DocNumbers),
     Same(String),
     /// The values of the nested objects before a document stand for its own.
     Nested(Box<KeyReader>, Children),
@@ -160,6 +163,7 @@ impl KeyReader {
             KeyReader::Nested(..) => 0,
             KeyReader::Score => key_of_score(score),
             KeyReader::Same(_) => SAME,
+            KeyReader::Docs(numbers) => key_of_long(numbers.of(doc)),
             KeyReader::Ids(ids) => ids.key(doc),
             KeyReader::Number(numbers) => numbers.key(docs),
             KeyReader::Text { texts, mode, missing, entries } => {
@@ -198,6 +202,7 @@ impl KeyReader {
             KeyReader::Nested(..) => SortValue::Null,
             KeyReader::Score => SortValue::Float(score),
             KeyReader::Same(text) => SortValue::Text(text.clone()),
+            KeyReader::Docs(numbers) => SortValue::Long(numbers.of(doc)),
             KeyReader::Ids(ids) => ids.id(doc).map_or(SortValue::Null, SortValue::Text),
             KeyReader::Number(numbers) => numbers.value(numbers.key(docs)),
             KeyReader::Text { texts, mode, missing, entries } => {
@@ -227,7 +232,7 @@ impl KeyReader {
     fn has_value(&self, doc: DocId) -> bool {
         let has = |column: Option<&Arc<NumberColumn>>| column.is_some_and(|column| column.first(doc).is_some());
         match self {
-            KeyReader::Score | KeyReader::Ids(_) | KeyReader::Same(_) | KeyReader::Nested(..) => true,
+            KeyReader::Score | KeyReader::Ids(_) | KeyReader::Docs(_) | KeyReader::Same(_) | KeyReader::Nested(..) => true,
             KeyReader::Number(numbers) => has(numbers.column.as_ref()),
             KeyReader::Ip { column, .. } => has(column.as_ref()),
             KeyReader::Words { data, .. } => data.ends(doc).is_some(),

@@ -4,7 +4,7 @@
 //! those of several, [`fetch_phase`] loads what is shown of them. · *Types to know*: [`SearchSource`], [`Query`],
 //! [`QueryResult`], [`Winner`], [`Hit`], [`SourceFilter`]. · **Invariants**: everything here is synchronous and belongs on the
 //! blocking pool, but for [`reduce`], which is pure, and for searches that end sooner than threads change, within [`Wanted`]; a [`Winner`] means something only to the searcher that found it, so both
-//! phases must be given the same one; equal documents come in the order of shards, then of their sequence numbers. · *How it
+//! phases must be given the same one; equal documents come in the order of shards, then of the index sort, then of their sequence numbers. · *How it
 //! fails*: bad bodies as OpenSearch's parsers say it; what does not fit a shard's mapping as [`tandem_common::Error::QueryShard`]. ·
 //! *How it is tested*: `search_tests.rs` holds the hits and scores of OpenSearch 3.1 for the same documents.
 
@@ -15,6 +15,7 @@ mod constant;
 mod fetch;
 mod filter;
 mod first;
+mod index_sort;
 mod key_reader;
 mod matches;
 mod named;
@@ -43,6 +44,7 @@ pub use aggregations::{
     Partial as AggregationPartial, Rendered as RenderedAggregations, from_wire, to_wire,
 };
 pub use fetch::{Hit, fetch_phase};
+pub use index_sort::check_index_sort;
 pub use patience::Wanted;
 pub use query::Query;
 pub use query_phase::{QueryResult, TotalRelation, Winner, count, query_phase, query_phase_while};

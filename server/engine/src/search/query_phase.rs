@@ -7,6 +7,7 @@ use super::constant::same_score;
 use super::fetch::docvalue_fields;
 use super::filter::{Filter, Order, Place, Segment, count_matches};
 use super::first::first_sequenced;
+use super::index_sort::index_sort;
 use super::key_reader::KeyReader;
 use super::patience::{Patience, Wanted};
 use super::query::{Query, QueryContext, without_nested};
@@ -22,6 +23,7 @@ use super::threads::{Searching, score_all};
 use crate::shard::columns::{BLOCK, seq_no_of};
 use crate::shard::searcher::ShardSearcher;
 use serde::{Deserialize, Serialize};
+use std::cmp::Ordering;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result, Settings};
 use tantivy::query::{EnableScoring, Query as IndexQuery, Weight};
@@ -138,7 +140,8 @@ pub fn query_phase_while(
     let by_score = source.is_by_score();
     let best_score = SortSpec::by("_score");
     let specs: &[SortSpec] = if by_score { std::slice::from_ref(&best_score) } else { &source.sort };
-    let keys = specs.iter().map(|spec| SortKey::resolve(&context, spec)).collect::<Result<Vec<_>>>()?;
+    let index_sort = index_sort(&context);
+    let mut keys = specs.iter().map(|spec| SortKey::resolve(&context, spec)).collect::<Result<Vec<_>>>()?;
     if let Some(after) = &source.search_after {
         check_search_after(after, source, keys.len())?;
     }
@@ -146,13 +149,25 @@ pub fn query_phase_while(
     let shows_scores = (by_score && source.size() > 0) || source.track_scores || keys.iter().any(SortKey::needs_score);
     let needs_scores = (limit > 0 && shows_scores) || source.min_score.is_some();
     let same_score = if needs_scores { same_score(&*query) } else { Some(0.0) };
+    // Equal hits come in the order of the index sort, except where that would keep top docs by score from skipping documents.
+    let is_sorted = !index_sort.is_empty() && (!by_score || (same_score.is_some() && source.search_after.is_none()));
+    if is_sorted {
+        if by_score {
+            keys.clear();
+        }
+        // Behind other keys `_doc` only breaks ties, and stays the sequence number, which is the same on every copy.
+        keys.iter_mut().take(1).for_each(|first| first.follow(&index_sort));
+        for spec in index_sort.iter().filter(|spec| specs.iter().all(|asked| asked.field != spec.field)) {
+            keys.push(SortKey::resolve(&context, spec)?);
+        }
+    }
     let filter = Filter::of(shard, &*query)?;
     let best_value = if source.size() > 0 { best_value(&context, &source.sort)? } else { None };
     let mut search = Search {
         context,
         source,
         keys,
-        by_score,
+        by_score: by_score && !is_sorted,
         limit,
         needs_scores,
         count_limit: match source.track_total_hits() {
@@ -170,11 +185,9 @@ pub fn query_phase_while(
         None if search.is_plain() && by_score && source.search_after.is_none() && filter.is_known() => search.scored(&filter, &*query)?,
         _ => search.scan(&*query)?,
     };
-    sort_winners(specs, &mut winners);
+    sort_winners(search.keys.iter().map(SortKey::spec), &mut winners);
     winners.truncate(limit);
-    if by_score {
-        winners.iter_mut().for_each(|winner| winner.sort.clear());
-    }
+    winners.iter_mut().for_each(|winner| winner.sort.truncate(if by_score { 0 } else { specs.len() }));
     if !shows_scores {
         winners.iter_mut().for_each(|winner| winner.score = None);
     }
@@ -220,12 +233,16 @@ pub(super) fn counted(track: TrackTotalHits, total: u64) -> (Option<u64>, TotalR
     }
 }
 
-pub(super) fn sort_winners(specs: &[SortSpec], winners: &mut [Winner]) {
-    winners.sort_by(|a, b| {
-        let by_values = specs.iter().zip(a.sort.iter().zip(&b.sort)).map(|(spec, (a, b))| spec.compare(a, b));
-        let first = by_values.into_iter().find(|ordering| ordering.is_ne());
-        first.unwrap_or_else(|| (a.shard_position, a.seq_no, a.segment, a.doc).cmp(&(b.shard_position, b.seq_no, b.segment, b.doc)))
-    });
+/// Puts the winners of one shard in order.
+pub(super) fn sort_winners<'s>(specs: impl IntoIterator<Item = &'s SortSpec> + Clone, winners: &mut [Winner]) {
+    winners
+        .sort_by(|a, b| compare_winners(specs.clone(), a, b).then_with(|| (a.seq_no, a.segment, a.doc).cmp(&(b.seq_no, b.segment, b.doc))));
+}
+
+/// Compares by sort values alone.
+pub(super) fn compare_winners<'s>(specs: impl IntoIterator<Item = &'s SortSpec>, a: &Winner, b: &Winner) -> Ordering {
+    let mut by_values = specs.into_iter().zip(a.sort.iter().zip(&b.sort)).map(|(spec, (a, b))| spec.compare(a, b));
+    by_values.find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
 }
 
 fn check_window(source: &SearchSource, settings: &Settings) -> Result<()> {

@@ -1,6 +1,6 @@
 //! The results of several shards become one.
 
-use super::query_phase::{QueryResult, TotalRelation, Winner, counted, sort_winners};
+use super::query_phase::{QueryResult, TotalRelation, Winner, compare_winners, counted};
 use super::source::{SearchSource, TrackTotalHits};
 
 /// What all shards found together.
@@ -44,13 +44,11 @@ pub fn reduce(results: Vec<QueryResult>, source: &SearchSource) -> Reduced {
         let position = u32::try_from(position).unwrap_or(u32::MAX);
         reduced.winners.extend(result.winners.into_iter().map(|winner| Winner { shard_position: position, ..winner }));
     }
+    // The sorts are stable: equal hits stay in the order of the shards, and in that which their shard gave them.
     if source.is_by_score() {
-        reduced.winners.sort_by(|a, b| {
-            let by_score = b.score.unwrap_or(0.0).total_cmp(&a.score.unwrap_or(0.0));
-            by_score.then_with(|| (a.shard_position, a.seq_no, a.segment, a.doc).cmp(&(b.shard_position, b.seq_no, b.segment, b.doc)))
-        });
+        reduced.winners.sort_by(|a, b| b.score.unwrap_or(0.0).total_cmp(&a.score.unwrap_or(0.0)));
     } else {
-        sort_winners(&source.sort, &mut reduced.winners);
+        reduced.winners.sort_by(|a, b| compare_winners(&source.sort, a, b));
     }
     reduced.winners = reduced.winners.into_iter().skip(source.from()).take(source.size()).collect();
     (reduced.total, reduced.relation) = counted(source.track_total_hits(), total);

@@ -2,6 +2,7 @@
 //!
 //! Each thing that orders becomes a `u64` that is lower for what comes first, whichever way and wherever missing values go.
 
+use super::index_sort::DocNumbers;
 use super::key_reader::{BlockKeys, KeyReader, MissingText, NumberKind, Numbers, key_of_double, key_of_long, key_of_score};
 use super::query::{QueryContext, column_type};
 use super::sort::{Missing, SortMode, SortOrder, SortSpec};
@@ -29,6 +30,8 @@ enum KeySource<'s> {
     Score,
     /// The order of indexing.
     Doc,
+    /// The order of the index sort.
+    SortedDoc(&'s [SortSpec]),
     /// A column of whole numbers that is no field of the mapping.
     Metadata(&'static str),
     Leaf(&'s LeafField),
@@ -94,6 +97,17 @@ impl<'s> SortKey<'s> {
         Ok(SortKey { spec, source })
     }
 
+    /// Has `_doc` follow the sort of the index, if there is one.
+    pub(super) fn follow(&mut self, index_sort: &'s [SortSpec]) {
+        if matches!(self.source, KeySource::Doc) && !index_sort.is_empty() {
+            self.source = KeySource::SortedDoc(index_sort);
+        }
+    }
+
+    pub(super) fn spec(&self) -> &'s SortSpec {
+        self.spec
+    }
+
     /// Whether it needs scores.
     pub(super) fn needs_score(&self) -> bool {
         matches!(self.source, KeySource::Score)
@@ -135,6 +149,7 @@ impl<'s> SortKey<'s> {
         Ok(match &self.source {
             KeySource::Score => KeyReader::Score,
             KeySource::Doc => number(column("_seq_no")?, NumberKind::Long, key_of_long(0)),
+            KeySource::SortedDoc(sort) => KeyReader::Docs(DocNumbers::open(context, segment, sort)?),
             KeySource::Metadata(name) => number(column(name)?, NumberKind::Long, long(self.missing_long(i64::MIN, i64::MAX))?),
             KeySource::Id => KeyReader::Ids(IdOrder::read(segment, context.shard.schema.id())?),
             KeySource::Index => KeyReader::Same(context.shard.shard.index.clone()),
@@ -261,7 +276,7 @@ impl<'s> SortKey<'s> {
 
     /// Whether keys of different segments compare.
     pub(super) fn is_shared(&self, reader: &KeyReader) -> bool {
-        matches!(reader, KeyReader::Score | KeyReader::Number(_) | KeyReader::Same(_))
+        matches!(reader, KeyReader::Score | KeyReader::Number(_) | KeyReader::Docs(_) | KeyReader::Same(_))
     }
 
     /// The key of a value of `search_after` in this segment.
@@ -279,6 +294,7 @@ impl<'s> SortKey<'s> {
             KeyReader::Nested(inner, _) => return self.key_after(inner, value),
             KeyReader::Same(_) if value.is_null() => self.missing_code()?,
             KeyReader::Same(name) => KeyReader::key_beside(name, &text),
+            KeyReader::Docs(_) => key_of_long(self.whole_after(value, &text).map_err(failed)?),
             KeyReader::Ids(ids) => ids.key_of(&text)?,
             KeyReader::Text { missing, .. } | KeyReader::Words { missing, .. } if value.is_null() => missing.key,
             KeyReader::Words { data, missing, .. } => Spot::of(data.place_of(&text)?).key(missing.compared(&text)),
@@ -367,7 +383,7 @@ pub(super) fn no_columns(field: &str, leaf: &LeafField) -> Option<Error> {
     }
 }
 
-fn unsortable(field_type: FieldType) -> Error {
+pub(super) fn unsortable(field_type: FieldType) -> Error {
     Error::illegal_argument(match field_type {
         FieldType::GeoPoint => "can't sort on geo_point field without using specific sorting feature, like geo_distance".to_owned(),
         _ => format!("can't sort on {} field", field_type.name()),

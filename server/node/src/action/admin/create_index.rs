@@ -11,6 +11,7 @@ use tandem_common::env::clock;
 use tandem_common::mapping::Mapping;
 use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, Settings};
 use tandem_engine::analysis::AnalyzerRegistry;
+use tandem_engine::search::check_index_sort;
 
 /// What `index.version.created` says: the version whose interface is served, 3.1.0.
 const VERSION_CREATED: u32 = version_id(3, 1, 0);
@@ -150,6 +151,10 @@ fn build(request: &CreateIndexRequest, templates: &Templates) -> Result<CreateIn
     settings::check_create(&layers.settings)?;
     AnalyzerRegistry::new(&layers.settings)?;
     let mapping = templates::mapping_of(&layers, parts.mappings)?;
+    // A sort that comes from a template alone is not checked: stored templates must go on making indices.
+    if own.has_below("index.sort") {
+        check_index_sort(&layers.settings, &mapping)?;
+    }
     let mut aliases: BTreeMap<String, AliasMetadata> = BTreeMap::new();
     for (name, metadata) in std::mem::take(&mut layers.aliases) {
         let name = name.replace("{index}", &request.index);

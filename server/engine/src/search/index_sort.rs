@@ -1,0 +1,123 @@
+//! `index.sort.*`: the order of an index's documents.
+//!
+//! Segments are written in the order of sequence numbers, which replication and top docs count on. The index sort is applied where
+//! that order would show: among equal hits, and in a sort by `_doc`.
+
+use super::filter::Place;
+use super::query::QueryContext;
+use super::sort::{Missing, SortMode, SortOrder, SortSpec};
+use super::sort_keys::{SortKey, no_columns, unsortable};
+use crate::shard::columns::seq_no_of;
+use std::sync::Arc;
+use tandem_common::mapping::{FieldType, Mapping};
+use tandem_common::{Error, Result, Settings};
+use tantivy::{DocId, SegmentReader};
+
+/// Checks the sort of a new index.
+///
+/// # Errors
+/// Options that are none or do not go with the fields; a field that is not mapped or has no doc values.
+pub fn check_index_sort(settings: &Settings, mapping: &Mapping) -> Result<()> {
+    for SortSpec { field, .. } in read(settings)?.iter().filter(|spec| spec.field != "_seq_no") {
+        let Some((_, leaf)) = mapping.field(field) else {
+            let why = if field == "_id" { "invalid" } else { "unknown" };
+            return Err(Error::illegal_argument(format!("{why} index sort field:[{field}]")));
+        };
+        if let Some(cause) = no_columns(field, leaf) {
+            let reason = format!("docvalues not found for index sort field:[{field}]");
+            return Err(Error::IllegalArgument { reason, cause: Some(Box::new(cause)) });
+        }
+        match leaf.field_type {
+            FieldType::GeoPoint | FieldType::Binary => return Err(unsortable(leaf.field_type)),
+            range if range.is_range() => return Err(Error::illegal_argument(format!("invalid index sort field:[{field}]"))),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+fn read(settings: &Settings) -> Result<Vec<SortSpec>> {
+    let fields = settings.list("index.sort.field").unwrap_or_default();
+    let mut specs: Vec<SortSpec> = fields.iter().map(|field| SortSpec::by(field)).collect();
+    for (key, _) in settings.iter() {
+        let option = match key.strip_prefix("index.sort.") {
+            None | Some("field") => continue,
+            Some(option @ ("order" | "mode" | "missing")) => option,
+            Some(_) => return Err(Error::Settings { reason: format!("unknown setting [{key}]") }),
+        };
+        let Some(values) = settings.list(key) else { continue };
+        if values.len() != fields.len() {
+            let (fields, values) = (fields.join(", "), values.join(", "));
+            return Err(Error::illegal_argument(format!("index.sort.field:[{fields}] {key}:[{values}], size mismatch")));
+        }
+        specs.iter_mut().zip(&values).try_for_each(|(spec, value)| take(spec, option, value)).map_err(Error::illegal_argument)?;
+    }
+    Ok(specs)
+}
+
+fn take(spec: &mut SortSpec, option: &str, value: &str) -> Result<(), String> {
+    match (option, value.to_uppercase().as_str()) {
+        ("order", "ASC") => spec.order = SortOrder::Asc,
+        ("order", "DESC") => spec.order = SortOrder::Desc,
+        ("order", _) => return Err(format!("Illegal sort order:{value}")),
+        ("mode", "MIN") => spec.mode = Some(SortMode::Min),
+        ("mode", "MAX") => spec.mode = Some(SortMode::Max),
+        ("mode", mode) => return Err(format!("Illegal index sort mode:[{mode}], must be one of [MAX, MIN]")),
+        (_, "_FIRST") => spec.missing = Missing::First,
+        (_, "_LAST") => spec.missing = Missing::Last,
+        _ => return Err(format!("Illegal missing value:[{value}], must be one of [_last, _first]")),
+    }
+    Ok(())
+}
+
+/// The sort of an index. Earlier releases and templates take any; what cannot order documents is left out.
+pub(super) fn index_sort(context: &QueryContext<'_>) -> Vec<SortSpec> {
+    if !context.settings.has_below("index.sort") {
+        return Vec::new();
+    }
+    let mut specs = read(context.settings).unwrap_or_default();
+    specs.retain(|spec| SortKey::resolve(context, spec).is_ok_and(|key| !key.needs_score()));
+    specs
+}
+
+/// The numbers that the documents of a segment would have in Lucene: the oldest segment first, each in the order of the index sort.
+pub(super) struct DocNumbers {
+    base: i64,
+    ranks: Arc<Vec<u32>>,
+}
+
+impl DocNumbers {
+    /// # Errors
+    /// An index that cannot be read.
+    pub(super) fn open(context: &QueryContext<'_>, segment: &SegmentReader, sort: &[SortSpec]) -> Result<Self> {
+        let mut by_age = Vec::new();
+        for place in Place::all(context.shard) {
+            by_age.push((place.view.numbers(place.segment, "_seq_no")?.map(|seq_nos| seq_nos.least()), place.segment));
+        }
+        by_age.sort_by_key(|(first, _)| *first);
+        let older = by_age.iter().take_while(|(_, other)| other.segment_id() != segment.segment_id());
+        let base = older.map(|(_, other)| i64::from(other.max_doc())).sum();
+        let bytes = |ranks: &Vec<u32>| size_of_val(ranks.as_slice());
+        let ranks = context.shard.view(segment).derived.get("ranks in the index sort", bytes, || ranks(context, segment, sort))?;
+        Ok(DocNumbers { base, ranks })
+    }
+
+    pub(super) fn of(&self, doc: DocId) -> i64 {
+        self.base + i64::from(self.ranks.get(doc as usize).copied().unwrap_or(doc))
+    }
+}
+
+fn ranks(context: &QueryContext<'_>, segment: &SegmentReader, sort: &[SortSpec]) -> Result<Vec<u32>> {
+    let seq_nos = context.shard.view(segment).numbers(segment, "_seq_no")?;
+    let mut docs: Vec<DocId> = (0..segment.max_doc()).collect();
+    // Stable sorts from the last key to the first hold one key in memory at a time.
+    docs.sort_by_cached_key(|doc| seq_no_of(seq_nos.as_deref(), *doc));
+    for spec in sort.iter().rev() {
+        let key = SortKey::resolve(context, spec)?;
+        let reader = key.reader(context, segment)?;
+        docs.sort_by_cached_key(|doc| key.key(&reader, *doc, 0.0));
+    }
+    let mut ranks = vec![0; docs.len()];
+    (0..).zip(docs).for_each(|(rank, doc)| ranks[doc as usize] = rank);
+    Ok(ranks)
+}
