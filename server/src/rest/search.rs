@@ -16,7 +16,7 @@ use tandem_common::env::clock;
 use tandem_common::json::{self, Node, NodeValue};
 use tandem_common::settings::parse_bool;
 use tandem_common::{Action, Checkpoint, Error, Result};
-use tandem_engine::search::{Awaited, Hit, RenderedAggregations, SearchSource};
+use tandem_engine::search::{Awaited, Hit, RenderedAggregations, SearchSource, TrackTotalHits};
 use tandem_node::action::read::count::{self, CountRequest};
 use tandem_node::action::read::search::{self, SearchRequest, SearchResponse, SuggestedOption, SuggestionEntry, TotalHits};
 use tandem_node::action::{IndicesOptions, ShardsHeader};
@@ -75,13 +75,21 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn search(app: App, call: Call) -> Result<Answer> {
-    if call.params.text("scroll").is_some() {
-        return Err(Error::illegal_argument("scroll is not supported yet; page with search_after"));
-    }
     let mut source = SearchSource::parse_text(&call.body)?;
     let mut fields = parameters(&call.params)?;
     fields.extend(call.source_parameters().map(|source| ("_source".to_owned(), source)));
     source.merge(&fields)?;
+    if call.params.text("scroll").is_some() {
+        return Err(match source.track_total_hits {
+            None | Some(TrackTotalHits::Exact) => Error::illegal_argument("scroll is not supported yet; page with search_after"),
+            Some(_) => Error::invalid_request("disabling [track_total_hits] is not allowed in a scroll context"),
+        });
+    }
+    let total_as_number = call.params.bool("rest_total_hits_as_int", false)?;
+    if total_as_number {
+        // A bare number cannot say that there are more.
+        source.track_total_hits.get_or_insert(TrackTotalHits::Exact);
+    }
     check_search_type(call.params.text("search_type"))?;
     let named_scores = call.params.bool("include_named_queries_score", false)?;
     source.named_queries_score = named_scores;
@@ -104,11 +112,7 @@ async fn search(app: App, call: Call) -> Result<Answer> {
         let indices = request.indices.names.join(",");
         format!("indices[{indices}], search_type[QUERY_THEN_FETCH], source[{}]", request.source.to_json())
     });
-    let shape = Shape {
-        total_as_number: call.params.bool("rest_total_hits_as_int", false)?,
-        named_scores,
-        typed_keys: call.params.bool("typed_keys", false)?,
-    };
+    let shape = Shape { total_as_number, named_scores, typed_keys: call.params.bool("typed_keys", false)? };
     let found = search::execute(&app.services, &context, request).await?;
     Answer::ok(&Shown::of(&found, shape)?)
 }
@@ -413,7 +417,7 @@ impl<'a> Shown<'a> {
             timed_out: found.timed_out,
             terminated_early: found.terminated_early,
             _shards: shards_json(&found.shards),
-            hits: Hits { total: found.total.map(|total| total_json(total, shape.total_as_number)), max_score: found.max_score, hits },
+            hits: Hits { total: total_json(found.total, shape), max_score: found.max_score, hits },
             suggest: found.suggestions.iter().map(|entry| (entry.name.as_str(), [ShownEntry::of(entry)])).collect(),
             aggregations: found.aggregations.as_deref().map(|part| RenderedAggregations { part, typed_keys: shape.typed_keys }),
             tandem: published_json(&found.published),
@@ -421,8 +425,11 @@ impl<'a> Shown<'a> {
     }
 }
 
-fn total_json(total: TotalHits, as_number: bool) -> Value {
-    if as_number { total.value.into() } else { json!({"value": total.value, "relation": total.relation}) }
+fn total_json(total: Option<TotalHits>, shape: Shape) -> Option<Value> {
+    match total {
+        _ if shape.total_as_number => Some(total.map_or(json!(-1), |total| total.value.into())),
+        total => total.map(|total| json!({"value": total.value, "relation": total.relation})),
+    }
 }
 
 impl<'a> ShownHit<'a> {
