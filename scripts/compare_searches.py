@@ -32,7 +32,6 @@ ALLOWED = [
     ("doc_count_error_upper_bound", "", "OpenSearch takes an error of exactly one for an unknown one"),
     ("hits: order$", '"scaled_float"', "OpenSearch skips the highest numbers of scaled floats"),
     ("which buckets", '"hard_bounds"', "OpenSearch keeps or drops the interval that a hard bound lies in, depending on how it counts"),
-    ("Can't do sort across indices", "", "types that compare are compared"),
     ("Unsupported sort mode", '"size": 0', "OpenSearch notices it only when there is something to sort"),
     ("hits: (order|how many on the page|max_score)$", '"track_total_hits": ([0-9]|false)|"search_after": [^]]*(9223372036854775|null)',
      "OpenSearch leaves documents out where it need not count, and documents without a value where pages go on"),

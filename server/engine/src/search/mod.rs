@@ -49,7 +49,7 @@ pub use patience::Wanted;
 pub use query::Query;
 pub use query_phase::{QueryResult, TotalRelation, Winner, count, query_phase, query_phase_while};
 pub use reduce::{Reduced, reduce};
-pub use sort::{SortOrder, SortSpec, SortValue};
+pub use sort::{SortOrder, SortSpec, SortValue, check_sort_types};
 pub use source::{Awaited, SearchSource, TRACK_TOTAL_HITS_DEFAULT, TrackTotalHits};
 pub use source_filter::SourceFilter;
 pub use stored_fields::{StoredFields, StoredValues};

@@ -7,6 +7,7 @@ use std::cmp::Ordering;
 use std::net::Ipv6Addr;
 use tandem_common::json::{Node, NodeValue, Place, java_double};
 use tandem_common::mapping::field_types::print_ip;
+use tandem_common::mapping::{FieldType, Mapping};
 use tandem_common::settings::nearest;
 use tandem_common::{Error, Result};
 
@@ -236,6 +237,24 @@ impl SortSpec {
             }
         }
     }
+}
+
+/// Checks that the hits of indices with these mappings can be merged.
+///
+/// # Errors
+/// A sort field that is `unsigned_long` in only some of them: their ranges differ, and so does what stands for a missing value.
+pub fn check_sort_types<'m>(specs: &[SortSpec], mappings: impl Iterator<Item = &'m Mapping> + Clone) -> Result<()> {
+    for spec in specs {
+        let unmapped = spec.unmapped_type.as_deref().and_then(FieldType::from_name);
+        let types = mappings.clone().filter_map(|mapping| mapping.field(&spec.field).map(|(_, leaf)| leaf.field_type).or(unmapped));
+        let mut are_unsigned = types.map(|field_type| field_type == FieldType::UnsignedLong);
+        if are_unsigned.next().is_some_and(|first| are_unsigned.any(|other| other != first)) {
+            return Err(Error::illegal_argument(
+                "Can't do sort across indices, as a field has [unsigned_long] type in one index, and different type in another index!",
+            ));
+        }
+    }
+    Ok(())
 }
 
 fn parse_mode(text: &str) -> Result<SortMode> {

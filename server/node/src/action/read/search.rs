@@ -9,13 +9,14 @@ use super::shards::{self, Target};
 use crate::action::{IndexNames, Services, ShardsHeader};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_cluster::IndexMetadata;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::settings::Setting;
 use tandem_common::{Checkpoint, Context, Error, Result};
 use tandem_engine::search::{
-    AggregationAnswer, HeldMemory, QueryResult, Reduced, SuggestRequest, Suggestion, TotalRelation, Winner, compare_shards,
-    merge_suggestions, reduce,
+    AggregationAnswer, HeldMemory, QueryResult, Reduced, SuggestRequest, Suggestion, TotalRelation, Winner, check_sort_types,
+    compare_shards, merge_suggestions, reduce,
 };
 pub use tandem_engine::search::{Hit, SearchSource};
 
@@ -99,7 +100,7 @@ pub struct SuggestedOption {
 
 /// A shard that answered, with what it found.
 struct Answered {
-    index: String,
+    index: Arc<IndexMetadata>,
     number: u32,
     found: Found,
 }
@@ -178,12 +179,16 @@ async fn once(services: &Services, context: &Context, request: &SearchRequest, i
         let reason = "[wait_for_checkpoint] names an operation that none of the searched shards has or will have";
         return Err(Error::illegal_argument(reason));
     }
+    if request.source.size() > 0 {
+        check_sort_types(&request.source.sort, answered.iter().map(|answered| &*answered.index.mapping))
+            .map_err(|cause| Error::SearchPhaseFailed { phase: "fetch".into(), cause: Box::new(cause) })?;
+    }
     let nothing_asked = answered.is_empty();
     answered.sort_by(|a, b| compare_shards(&request.source.sort, a.found.result.best_value.as_ref(), b.found.result.best_value.as_ref()));
     let (mut places, mut results, mut suggested, mut published) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for Answered { index, number, found } in answered {
-        published.extend(found.published.map(|state| (index.clone(), number, state)));
-        places.push(Place { index, number, snapshot: found.snapshot });
+        published.extend(found.published.map(|state| (index.name.clone(), number, state)));
+        places.push(Place { index: index.name.clone(), number, snapshot: found.snapshot });
         results.push(found.result);
         suggested.push(found.suggested);
     }
@@ -282,7 +287,7 @@ fn empty_response(source: &SearchSource, reduced: &Reduced, shards: ShardsHeader
 
 async fn query(asking: &Asking<'_>, target: Target) -> Result<Answered, ShardFailure> {
     let found = phases::query_any(asking, &target).await?;
-    Ok(Answered { index: target.index.name.clone(), number: target.shard, found })
+    Ok(Answered { index: target.index, number: target.shard, found })
 }
 
 /// The hits with their indices, none where its shard failed, and the shards that did.
