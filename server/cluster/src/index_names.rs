@@ -26,6 +26,14 @@ pub struct NameOptions {
 }
 
 impl NameOptions {
+    /// Whether wildcards match an index in this state.
+    fn expands(self, state: IndexState) -> bool {
+        match state {
+            IndexState::Open => self.expand_open,
+            IndexState::Close => self.expand_closed,
+        }
+    }
+
     /// Whether an index that the expression names is among those that are meant.
     fn admits(self, index: &IndexMetadata) -> Result<bool> {
         if index.state == IndexState::Open || !self.forbid_closed {
@@ -48,21 +56,23 @@ pub fn resolve(state: &ClusterState, names: &[String], options: NameOptions) -> 
     let all = names.is_empty() || names.iter().all(|name| name == "_all");
     let everything = ["*".to_owned()];
     let parts: &[String] = if all { &everything } else { names };
+    // All indices are not all aliases: a visible one may cover a hidden index.
+    let options = NameOptions { resolve_aliases: options.resolve_aliases && parts != everything, ..options };
     let mut wildcard_seen = false;
     for part in parts {
         if let Some(excluded) = part.strip_prefix('-')
             && wildcard_seen
         {
-            found.retain(|name, _| !matches(excluded, name));
+            found.retain(|name, index| !(matches(excluded, name) || excluded.contains('*') && is_matched(index, excluded, options)));
             continue;
         }
         if part.contains('*') {
             wildcard_seen = true;
-            let before = found.len();
-            expand(state, part, options, &mut found);
-            if found.len() == before && !options.allow_no_indices {
+            let mut matched = state.indices.values().filter(|index| is_matched(index, part, options)).peekable();
+            if matched.peek().is_none() && !options.allow_no_indices {
                 return Err(Error::IndexNotFound { index: part.clone() });
             }
+            found.extend(matched.map(|index| (index.name.clone(), Arc::clone(index))));
             continue;
         }
         named(state, part, options, &mut found)?;
@@ -86,7 +96,7 @@ fn named(state: &ClusterState, name: &str, options: NameOptions, found: &mut BTr
         found.extend(aliased.into_iter().map(|index| (index.name.clone(), Arc::clone(index))));
         return Ok(());
     }
-    if !aliased.is_empty() {
+    if !aliased.is_empty() && !options.ignore_unavailable {
         return Err(Error::illegal_argument(format!(
             "The provided expression [{name}] matches an alias, specify the corresponding concrete indices instead."
         )));
@@ -104,24 +114,13 @@ fn starts_wrongly(name: &str) -> Option<String> {
     name.starts_with('_').then(|| "must not start with '_'.".to_owned())
 }
 
-fn expand(state: &ClusterState, pattern: &str, options: NameOptions, found: &mut BTreeMap<String, Arc<IndexMetadata>>) {
-    for index in state.indices.values() {
-        let aliases = index.aliases.keys().filter(|_| options.resolve_aliases && pattern != "*");
-        let names: Vec<&String> = aliases.chain([&index.name]).filter(|name| matches(pattern, name)).collect();
-        if names.is_empty() {
-            continue;
-        }
-        // A pattern that begins with a dot means what others pass over.
-        let by_dot = pattern.starts_with('.') && names.iter().any(|name| name.starts_with('.'));
-        let shown = !index.is_hidden() || options.expand_hidden || by_dot;
-        let state_fits = match index.state {
-            IndexState::Open => options.expand_open,
-            IndexState::Close => options.expand_closed,
-        };
-        if shown && state_fits {
-            found.insert(index.name.clone(), Arc::clone(index));
-        }
-    }
+/// Whether a wildcard matches an index by its name or by an alias. It is the matched name that is hidden or not.
+fn is_matched(index: &IndexMetadata, pattern: &str, options: NameOptions) -> bool {
+    // A pattern that begins with a dot means what others pass over.
+    let with_hidden = options.expand_hidden || pattern.starts_with('.');
+    let by_name = matches(pattern, &index.name) && (with_hidden || !index.is_hidden());
+    let by_alias = || index.aliases.iter().any(|(name, alias)| matches(pattern, name) && (with_hidden || alias.is_hidden != Some(true)));
+    options.expands(index.state) && (by_name || options.resolve_aliases && by_alias())
 }
 
 /// The one index that a write to `name` goes to: the index itself, an alias's only index, or its write index.

@@ -8,12 +8,13 @@ use super::{App, Call};
 use http::Method;
 use serde_json::{Map, Value};
 use tandem_common::{Action, Error, Result};
+use tandem_node::action::IndicesOptions;
 use tandem_node::action::admin::aliases::{self, AliasAction};
 
 const GET: &[&[&str]] = &[INDICES, &["local"]];
 const METHODS: &[Method] = &[Method::PUT, Method::POST];
-/// What an alias may be.
-const FIELDS: [&str; 6] = ["filter", "routing", "index_routing", "search_routing", "is_write_index", "is_hidden"];
+/// Aliases are looked up in hidden indices too.
+pub(super) const WITH_HIDDEN: IndicesOptions = IndicesOptions { expand_hidden: true, ..OPEN_AND_CLOSED };
 
 /// The routes of this family.
 pub(super) fn routes() -> Vec<Route> {
@@ -38,7 +39,7 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn get(app: App, call: Call) -> Result<Answer> {
-    let found = aliases::get(&app.services, call.indices(OPEN_AND_CLOSED)?, &split_list(call.value("name"))).await?;
+    let found = aliases::get(&app.services, call.indices(WITH_HIDDEN)?, &split_list(call.value("name"))).await?;
     let mut body = Map::new();
     let status = if found.missing.is_empty() { 200 } else { 404 };
     if !found.missing.is_empty() {
@@ -62,8 +63,8 @@ async fn put(app: App, call: Call) -> Result<Answer> {
             match (key.as_str(), &value) {
                 ("index", Value::String(text)) => indices = split_list(text),
                 ("alias", Value::String(text)) => alias.clone_from(text),
-                (known, _) if FIELDS.contains(&known) => {
-                    body.insert(key, value);
+                (known, _) if aliases::property(known).is_some() => {
+                    body.insert(key.clone(), coerced(known, &value));
                 }
                 (unknown, _) => return Err(Error::illegal_argument(format!("unknown field [{unknown}]"))),
             }
@@ -89,6 +90,16 @@ async fn update(app: App, call: Call) -> Result<Answer> {
     let body = call.required_json()?;
     let actions = actions(&body)?;
     Answer::acknowledged(aliases::update(&app.services, &call.context, &actions).await?.acknowledged)
+}
+
+/// These requests take a number for a routing and a string for a flag. In the body of an index or a template OpenSearch ignores both.
+fn coerced(key: &str, value: &Value) -> Value {
+    let is_routing = aliases::property(key).is_some_and(|name| name.ends_with("routing"));
+    match value {
+        Value::Number(_) | Value::Bool(_) if is_routing => value.to_string().into(),
+        Value::String(text) if !is_routing => text.parse().map_or_else(|_| value.clone(), Value::Bool),
+        _ => value.clone(),
+    }
 }
 
 fn x_content(reason: impl Into<String>, cause: Option<Error>) -> Error {
@@ -133,7 +144,7 @@ fn action(entry: &Value) -> Result<AliasAction> {
         "remove_index" => &["index", "indices"],
         unknown => return Err(x_content(format!("[alias_action] unknown field [{unknown}]"), None)),
     };
-    let known = |key: &&str| allowed.contains(key) || (kind == "add" && FIELDS.contains(key));
+    let known = |key: &&str| allowed.contains(key) || (kind == "add" && aliases::property(key).is_some());
     if let Some(unknown) = fields.keys().map(String::as_str).find(|key| !known(key)) {
         let cause = x_content(format!("[{kind}] unknown field [{unknown}]"), None);
         return Err(x_content(format!("[alias_action] failed to parse field [{kind}]"), Some(cause)));
@@ -150,10 +161,10 @@ fn action(entry: &Value) -> Result<AliasAction> {
         return Err(Error::illegal_argument("One of [alias] or [aliases] is required"));
     }
     if kind == "remove" {
-        let must_exist = fields.get("must_exist").and_then(Value::as_bool);
+        let must_exist = fields.get("must_exist").and_then(|value| coerced("must_exist", value).as_bool());
         return Ok(AliasAction::Remove { indices, aliases, must_exist });
     }
-    let body = fields.iter().filter(|(key, _)| FIELDS.contains(&key.as_str())).map(|(k, v)| (k.clone(), v.clone())).collect();
+    let body = fields.iter().filter(|(key, _)| aliases::property(key).is_some()).map(|(k, v)| (k.clone(), coerced(k, v))).collect();
     Ok(AliasAction::Add { indices, aliases, body: Value::Object(body) })
 }
 

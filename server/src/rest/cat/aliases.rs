@@ -1,7 +1,7 @@
 //! `_cat/aliases`: other names of indices.
 
 use super::{App, Call, Cell, Column, TABLE, Table, text, wants_help};
-use crate::rest::call::OPEN_AND_CLOSED;
+use crate::rest::aliases::WITH_HIDDEN;
 use crate::rest::params::split_list;
 use crate::rest::respond::Answer;
 use crate::rest::routes::Route;
@@ -29,7 +29,7 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }
-    let found = aliases::get(&app.services, call.indices(OPEN_AND_CLOSED)?, &split_list(call.value("name"))).await?;
+    let found = aliases::get(&app.services, call.indices(WITH_HIDDEN)?, &split_list(call.value("name"))).await?;
     let shown = |text: Option<String>| Cell::Text(text.unwrap_or_else(|| "-".to_owned()));
     let mut rows = Vec::new();
     for (index, aliases) in found.indices {

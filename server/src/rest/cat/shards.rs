@@ -66,7 +66,10 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     if wants_help(&call)? {
         return Ok(Table::help(&COLUMNS));
     }
-    let (_, indices) = stats::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, true, false).await?;
+    // Without a name it is the whole routing table.
+    let all = call.value("index").is_empty();
+    let named = call.indices(IndicesOptions { expand_hidden: all, expand_closed: all, ..IndicesOptions::default() })?;
+    let (_, indices) = stats::execute(&app.services, &call.context, named, !all, false).await?;
     let hosts = hosts(&app, &call).await?;
     let names = nodes::execute(&app.services, &call.context).await?.into_iter().map(|node| (node.id, node.name)).collect();
     let now = clock::wall_millis();

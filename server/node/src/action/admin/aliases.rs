@@ -3,7 +3,7 @@
 use super::Acknowledged;
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, IndicesOptions, Services};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_cluster::command::{AliasChange, UpdateAliases};
@@ -40,12 +40,23 @@ pub enum AliasAction {
     },
 }
 
+/// The property of an alias that a key of a body means, in any of its spellings.
+pub fn property(key: &str) -> Option<&str> {
+    match key {
+        "filter" | "routing" | "index_routing" | "search_routing" | "is_write_index" | "is_hidden" => Some(key),
+        "indexRouting" | "index-routing" => Some("index_routing"),
+        "searchRouting" | "search-routing" => Some("search_routing"),
+        _ => None,
+    }
+}
+
 /// What an alias is, from its body.
 ///
 /// # Errors
 /// A filter that is no query, a routing of several values for writes.
 pub(crate) fn read(alias: &str, body: &Value) -> Result<AliasMetadata> {
-    let metadata = AliasMetadata::from_json(body);
+    let given = body.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null() && **value != json!({}));
+    let metadata = AliasMetadata::from_json(&given.filter_map(|(key, value)| Some((property(key)?, value.clone()))).collect());
     if metadata.index_routing.as_deref().is_some_and(|routing| routing.contains(',')) {
         return Err(Error::illegal_argument(format!("alias [{alias}] has several index routing values associated with it")));
     }

@@ -1,7 +1,7 @@
 //! `indices:admin/resolve/index`: what names mean.
 
 use crate::action::resolve::{self, Purpose};
-use crate::action::{IndexNames, Services};
+use crate::action::{IndexNames, IndicesOptions, Services};
 use std::collections::BTreeMap;
 use tandem_cluster::state::IndexState;
 use tandem_common::{Context, Result, pattern};
@@ -36,15 +36,21 @@ pub async fn execute(services: &Services, _context: &Context, names: IndexNames)
     let mut options = names.options;
     (options.ignore_unavailable, options.allow_no_indices) = (true, true);
     let mut found = Resolved::default();
-    // An alias is answered as one, and not by its indices.
-    for index in resolve::indices(&state, &IndexNames { names: names.names.clone(), options }, Purpose::Metadata)? {
-        let aliases: Vec<String> = index.aliases.keys().cloned().collect();
-        for alias in aliases.iter().filter(|alias| names.names.iter().any(|name| pattern::matches(name, alias))) {
+    let is_named = |name: &str, is_hidden: bool| {
+        let sees = |part: &str| !is_hidden || options.expand_hidden || part.starts_with('.');
+        names.names.iter().any(|part| part == name || (part == "_all" || pattern::matches(part, name)) && sees(part))
+    };
+    // An alias is answered as one, and not by its indices, which may be hidden where it is not.
+    let candidates = IndexNames { names: names.names.clone(), options: IndicesOptions { expand_hidden: true, ..options } };
+    for index in resolve::indices(&state, &candidates, Purpose::Metadata)? {
+        for (alias, _) in index.aliases.iter().filter(|(name, alias)| is_named(name, alias.is_hidden == Some(true))) {
             found.aliases.entry(alias.clone()).or_insert_with(|| state.alias(alias).iter().map(|index| index.name.clone()).collect());
         }
-        if names.names.iter().any(|name| name == "_all" || pattern::matches(name, &index.name)) {
+        if is_named(&index.name, index.is_hidden()) {
+            let aliases = index.aliases.keys().cloned().collect();
             let mut attributes = vec![if index.state == IndexState::Open { "open" } else { "closed" }];
             attributes.extend(index.is_hidden().then_some("hidden"));
+            attributes.sort_unstable();
             found.indices.push(ResolvedIndex { name: index.name.clone(), aliases, attributes });
         }
     }
