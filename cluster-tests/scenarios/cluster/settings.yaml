@@ -80,3 +80,7 @@ scenarios:
       - {do: HEAD /auto-a, status: 404}
       - {do: PUT /_cluster/settings, body: {persistent: {action.auto_create_index: null}}, status: 200}
       - {do: PUT /auto-a/_doc/1, body: {a: 1}, status: 201}
+
+  - name: the default of a list is a list, also an empty one
+    steps:
+      - {do: 'GET /_cluster/settings?include_defaults=true', status: 200, types: {defaults.path.repo: array, defaults.path.data: array}, length: {defaults.node.roles: 4}, match: {defaults.cluster.routing.allocation.awareness.attributes: []}}

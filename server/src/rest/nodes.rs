@@ -11,6 +11,7 @@ use http::Method;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::settings::SettingValue;
 use tandem_common::units::format_time;
 use tandem_common::{Action, Result, SessionId, Settings};
 use tandem_node::action::monitor::hot_threads;
@@ -153,6 +154,11 @@ fn info_json(node: &NodeDescription, figures: &NodeFigures, content_bytes_max: u
 /// The settings of a node as they were set, and what clients expect to find among them.
 fn settings_of(node: &NodeDescription, figures: &NodeFigures) -> Settings {
     let mut settings = figures.settings.clone();
+    for key in ["path.data", "path.repo"] {
+        if let Some(paths) = settings.list(key) {
+            settings.insert(key, SettingValue::List(paths));
+        }
+    }
     settings.set("client.type", "node").set("node.name", node.name.as_str());
     settings.set("http.type.default", "netty4").set("transport.type.default", "netty4");
     settings

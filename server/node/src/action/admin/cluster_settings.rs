@@ -31,16 +31,9 @@ pub struct ClusterSettingsResponse {
 #[tandem_common::boxed]
 pub async fn get(services: &Services, _context: &Context) -> Result<ClusterSettingsResponse> {
     let state = services.cluster.state();
-    let is_set = |key: &str| state.transient.get(key).or_else(|| state.persistent.get(key)).is_some();
-    let mut defaults = Settings::new();
-    for setting in NODE_SETTINGS.iter().chain(CLUSTER_SETTINGS) {
-        if !setting.key.contains('*') && !setting.default.is_empty() && !is_set(setting.key) {
-            defaults.set(setting.key, setting.default);
-        }
-    }
-    for (key, value) in services.settings.iter().chain(state.configured.iter()).filter(|(key, _)| !is_set(key)) {
-        defaults.insert(key, value.clone());
-    }
+    let mut configured = Settings::clone(&services.settings);
+    configured.apply(&state.configured);
+    let defaults = super::defaults::of(CLUSTER_SETTINGS.iter().chain(NODE_SETTINGS), configured, &[&state.persistent, &state.transient]);
     Ok(ClusterSettingsResponse { persistent: state.persistent.clone(), transient: state.transient.clone(), defaults })
 }
 

@@ -5,7 +5,7 @@ use crate::action::{IndexNames, Services};
 use serde_json::{Map, Value};
 use tandem_cluster::IndexMetadata;
 use tandem_cluster::settings::INDEX_SETTINGS;
-use tandem_common::{Context, Error, Result, SettingScope, Settings};
+use tandem_common::{Context, Error, Result, Settings};
 
 /// One index, as its parts are shown.
 #[derive(Clone, Debug)]
@@ -38,19 +38,8 @@ fn describe(index: &IndexMetadata) -> IndexDescription {
         aliases: index.aliases_json(),
         mappings: index.mapping.to_json(),
         settings: Settings::clone(&index.settings),
-        defaults: defaults_of(index),
+        defaults: super::defaults::of(INDEX_SETTINGS, Settings::new(), &[&index.settings]),
     }
-}
-
-fn defaults_of(index: &IndexMetadata) -> Settings {
-    let mut defaults = Settings::new();
-    for setting in INDEX_SETTINGS {
-        let shown = !setting.key.contains('*') && !setting.default.is_empty() && setting.scope != SettingScope::IndexPrivate;
-        if shown && index.settings.get(setting.key).is_none() {
-            defaults.set(setting.key, setting.default);
-        }
-    }
-    defaults
 }
 
 /// The mappings of single fields, by index: those that are named or fit a pattern.

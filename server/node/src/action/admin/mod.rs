@@ -4,6 +4,7 @@ pub mod aliases;
 pub mod broadcast;
 pub mod cluster_settings;
 pub mod create_index;
+mod defaults;
 pub mod delete_index;
 pub mod get_index;
 pub mod open_close;

@@ -1,0 +1,39 @@
+//! The defaults of settings as they are shown: a list setting is a list, however it was written and also when it is empty.
+
+use tandem_common::Settings;
+use tandem_common::settings::{Setting, SettingKind, SettingScope, SettingValue};
+
+/// Lists in OpenSearch, of which Tandem takes one item.
+const LISTS_OF_ONE: [&str; 5] = ["path.data", "network.host", "http.host", "transport.host", "transport.publish_host"];
+
+/// The defaults of a catalogue, overridden by what the node was `configured` with, without the settings in `explicit`.
+pub(super) fn of<'a>(catalogue: impl IntoIterator<Item = &'a Setting>, configured: Settings, explicit: &[&Settings]) -> Settings {
+    let mut defaults = configured;
+    for setting in catalogue.into_iter().filter(|setting| !setting.key.contains('*') && setting.scope != SettingScope::IndexPrivate) {
+        if defaults.get(setting.key).is_none() && !setting.default.is_empty() {
+            defaults.set(setting.key, setting.default);
+        }
+        if matches!(setting.kind, SettingKind::List) || LISTS_OF_ONE.contains(&setting.key) {
+            defaults.insert(setting.key, SettingValue::List(defaults.list(setting.key).unwrap_or_default()));
+        }
+    }
+    for (key, _) in explicit.iter().flat_map(|settings| settings.iter()) {
+        defaults.remove(key);
+    }
+    defaults
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+    use tandem_common::config::NODE_SETTINGS;
+
+    #[test]
+    fn a_list_is_shown_as_one_however_it_was_configured() {
+        for (configured, shown) in [(json!("/a"), json!(["/a"])), (json!("/a,/b"), json!(["/a", "/b"])), (json!(["/a"]), json!(["/a"]))] {
+            let configured = Settings::from_json(&json!({"path.repo": configured})).unwrap();
+            assert_eq!(of(NODE_SETTINGS, configured, &[]).to_flat_json()["path.repo"], shown);
+        }
+    }
+}
