@@ -4,7 +4,7 @@ use super::respond::{Answer, Outcome};
 use super::{App, Call};
 use axum::Router;
 use axum::extract::{FromRef, OriginalUri, State};
-use axum::routing::{MethodFilter, MethodRouter};
+use axum::routing::{MethodFilter, MethodRouter, any};
 use http::header::ALLOW;
 use http::{Method, Uri};
 use std::collections::BTreeMap;
@@ -14,6 +14,25 @@ use tandem_common::{Action, Error, Result};
 
 /// What a client may cancel: it only reads, so that nothing is left half done.
 const CANCELLABLE: [&str; 1] = ["indices:data/read/search"];
+
+/// APIs of OpenSearch that Tandem lacks, and whose names a route would take for an index or a node. Whoever adds one takes it out here.
+const MISSING_APIS: &[&str] = &[
+    "/_dangling",
+    "/_data_stream",
+    "/_data_stream/_stats",
+    "/_field_caps",
+    "/_list",
+    "/_msearch",
+    "/_mtermvectors",
+    "/_nodes/reload_secure_settings",
+    "/_nodes/{first}/reload_secure_settings",
+    "/_rank_eval",
+    "/_reindex",
+    "/_script_context",
+    "/_script_language",
+    "/_snapshot",
+    "/_upgrade",
+];
 
 /// One entry of the route list. Without the name of its action none can be made.
 #[derive(Clone)]
@@ -97,7 +116,7 @@ pub(crate) fn router(app: &App, routes: Vec<Route>) -> Router {
         paths.entry(route.path).or_default().push(route);
     }
     let router = paths.into_iter().fold(Router::new(), |router, (path, routes)| router.route(path, methods(app, routes)));
-    router.fallback(no_route)
+    MISSING_APIS.iter().fold(router, |router, path| router.route(path, any(no_route))).fallback(no_route)
 }
 
 /// The routes of one path.
