@@ -99,6 +99,7 @@ impl Node {
             memory,
             contexts: Arc::default(),
             machine: Arc::default(),
+            requests: Arc::default(),
             connections: Arc::default(),
             response_times: Arc::default(),
             light_searches: Arc::default(),

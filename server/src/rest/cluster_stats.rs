@@ -2,17 +2,17 @@
 
 use super::node_stats::memory_json;
 use super::nodes::header_json;
+use super::params::split_list;
 use super::respond::Answer;
 use super::root::VERSION;
 use super::routes::Route;
-use super::stats;
 use super::{App, Call};
+use super::{index_features, stats};
 use http::Method;
 use serde_json::{Map, Value, json};
-use std::collections::BTreeMap;
 use tandem_cluster::ClusterState;
 use tandem_common::env::clock;
-use tandem_common::{Action, Result};
+use tandem_common::{Action, Error, Result};
 use tandem_node::action::monitor::health::{self, HealthRequest};
 use tandem_node::action::monitor::node_stats::{self, NodeAnswer, NodeFigures};
 use tandem_node::action::monitor::nodes;
@@ -20,28 +20,65 @@ use tandem_node::action::monitor::stats::{IndexStats, ShardCopy};
 
 /// The parts of `_stats` that are shown, in their order.
 const PARTS: [&str; 6] = ["docs", "store", "fielddata", "query_cache", "completion", "segments"];
+/// What can be asked for; all but the first are parts of `nodes`.
+const METRICS: [&str; 10] =
+    ["indices", "os", "process", "jvm", "fs", "plugins", "network_types", "discovery_types", "packaging_types", "ingest"];
 /// Every role that is counted.
 const ROLES: [&str; 6] = ["cluster_manager", "data", "ingest", "remote_cluster_client", "search", "warm"];
 
 /// The routes of this family.
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("cluster:monitor/stats");
-    ["/_cluster/stats", "/_cluster/stats/nodes/{node}"]
-        .into_iter()
-        .map(|path| Route::new(&[Method::GET], path, action, &[&["flat_settings", "timeout"]], cluster_stats))
-        .collect()
+    [
+        "/_cluster/stats",
+        "/_cluster/stats/nodes/{node}",
+        "/_cluster/stats/{metric}/nodes/{node}",
+        "/_cluster/stats/{metric}/{index_metric}/nodes/{node}",
+    ]
+    .into_iter()
+    .map(|path| Route::new(&[Method::GET], path, action, &[&["flat_settings", "timeout"]], cluster_stats))
+    .collect()
 }
 
 async fn cluster_stats(app: App, call: Call) -> Result<Answer> {
+    let (metrics, index_metrics) = wanted(&call)?;
     let answers = node_stats::execute(&app.services, &call.context, call.value("node")).await?;
     let indices = node_stats::all_indices(&app.services, &call.context).await?;
     let health = health::execute(&app.services, &call.context, HealthRequest::default()).await?;
     let (cluster, state) = (nodes::main(&app.services), app.services.cluster.state());
-    Answer::ok(&json!({
+    let mut body = json!({
         "_nodes": header_json(&answers), "cluster_name": cluster.cluster_name, "cluster_uuid": cluster.cluster_uuid,
         "timestamp": clock::wall_millis(), "status": health.status.as_str(),
-        "indices": indices_json(&call, &answers, &indices, &state), "nodes": nodes_json(&answers),
-    }))
+    });
+    if metrics.contains(&"indices") {
+        body["indices"] = only(indices_json(&call, &answers, &indices, &state), &index_metrics);
+    }
+    if metrics != ["indices"] {
+        body["nodes"] = only(nodes_json(&answers), &metrics);
+    }
+    Answer::ok(&body)
+}
+
+/// The metrics and the index metrics that a request asks for.
+fn wanted(call: &Call) -> Result<(Vec<&'static str>, Vec<&'static str>)> {
+    let (metric, index_metric) = (call.value("metric"), call.value("index_metric"));
+    let path = format!("/_cluster/stats/{metric}/{index_metric}/nodes/{}", call.value("node")).replace("//", "/");
+    let metrics = stats::chosen(&METRICS, &split_list(metric), &path, "metric")?;
+    if !index_metric.is_empty() && !metrics.contains(&"indices") {
+        return Err(Error::illegal_argument(format!(
+            "request [{path}] contains index metrics [{index_metric}] but indices stats not requested"
+        )));
+    }
+    let known = [PARTS.as_slice(), &["shards", "mappings", "analysis"]].concat();
+    Ok((metrics, stats::chosen(&known, &split_list(index_metric), &path, "index metric")?))
+}
+
+/// A section with these metrics and what it always has.
+fn only(mut section: Value, metrics: &[&str]) -> Value {
+    if let Value::Object(fields) = &mut section {
+        fields.retain(|name, _| name == "count" || name == "versions" || metrics.contains(&name.as_str()));
+    }
+    section
 }
 
 /// The lowest, the highest and the average.
@@ -60,15 +97,8 @@ fn indices_json(call: &Call, answers: &[NodeAnswer], indices: &[IndexStats], sta
         let mut sums = stats::sum_json(held.iter().flatten().copied(), &asked);
         body.extend(PARTS.iter().filter_map(|part| sums.remove(*part).map(|sum| ((*part).to_owned(), sum))));
     }
-    body.insert("mappings".into(), json!({"field_types": field_types_json(state)}));
-    let none = || json!([]);
-    let analysis = ["char_filter_types", "tokenizer_types", "filter_types", "analyzer_types"].into_iter().chain([
-        "built_in_char_filters",
-        "built_in_tokenizers",
-        "built_in_filters",
-        "built_in_analyzers",
-    ]);
-    body.insert("analysis".into(), Value::Object(analysis.map(|key| (key.to_owned(), none())).collect()));
+    body.insert("mappings".into(), index_features::mappings_json(state));
+    body.insert("analysis".into(), index_features::analysis_json(state));
     Value::Object(body)
 }
 
@@ -86,30 +116,6 @@ fn shards_json(held: &[Vec<&ShardCopy>]) -> Value {
         "replication": if primary > 0.0 { (all - primary) / primary } else { 0.0 },
         "index": {"shards": spread(&copies, true), "primaries": spread(&primaries, true), "replication": spread(&replication, false)},
     })
-}
-
-/// How many fields of each type there are, and in how many indices.
-fn field_types_json(state: &ClusterState) -> Value {
-    let mut types: BTreeMap<String, (u64, u64)> = BTreeMap::new();
-    for index in state.indices.values() {
-        let mut counts: BTreeMap<String, u64> = BTreeMap::new();
-        count_types(&index.mapping.to_json(), &mut counts);
-        for (name, count) in counts {
-            let entry = types.entry(name).or_default();
-            *entry = (entry.0 + count, entry.1 + 1);
-        }
-    }
-    types.into_iter().map(|(name, (count, indices))| json!({"name": name, "count": count, "index_count": indices})).collect()
-}
-
-fn count_types(mapping: &Value, counts: &mut BTreeMap<String, u64>) {
-    for part in ["properties", "fields"] {
-        for field in mapping.get(part).and_then(Value::as_object).into_iter().flat_map(Map::values) {
-            let name = field.get("type").and_then(Value::as_str).unwrap_or("object");
-            *counts.entry(name.to_owned()).or_default() += 1;
-            count_types(field, counts);
-        }
-    }
 }
 
 fn nodes_json(answers: &[NodeAnswer]) -> Value {
@@ -164,16 +170,6 @@ fn nodes_json(answers: &[NodeAnswer]) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn fields_are_counted_by_their_type_at_every_depth() {
-        let mapping = json!({"properties": {
-            "a": {"type": "text", "fields": {"k": {"type": "keyword"}}}, "o": {"properties": {"b": {"type": "text"}}},
-        }});
-        let mut counts = BTreeMap::new();
-        count_types(&mapping, &mut counts);
-        assert_eq!(counts.into_iter().collect::<Vec<_>>(), [("keyword".to_owned(), 1), ("object".to_owned(), 1), ("text".to_owned(), 2)]);
-    }
 
     #[test]
     fn a_spread_has_its_ends_and_its_middle() {

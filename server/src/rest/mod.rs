@@ -34,6 +34,7 @@ mod fields;
 mod filter_path;
 mod format;
 mod get;
+mod index_features;
 mod indices;
 mod listen;
 mod node_stats;

@@ -1,7 +1,7 @@
 //! `_nodes/stats`: what nodes are doing.
 
 use super::nodes::{answers_json, attributes_json};
-use super::params::{did_you_mean, split_list};
+use super::params::split_list;
 use super::respond::Answer;
 use super::routes::Route;
 use super::stats::{self, Asked};
@@ -13,14 +13,17 @@ use tandem_common::{Action, Error, Result};
 use tandem_node::action::memory::{MemoryUse, OVERHEAD};
 use tandem_node::action::monitor::node_stats::{self, NodeFigures};
 use tandem_node::action::monitor::nodes::{NodeDescription, host_of};
-use tandem_node::action::monitor::stats::{IndexStats, ShardCopy};
+use tandem_node::action::monitor::request_stats::RequestStats;
+use tandem_node::action::monitor::stats::{IndexStats, ShardCopy, ShardStats, sum_on};
+use tandem_node::action::monitor::stores;
+use tandem_node::action::monitor::volume::DeviceStats;
 use tandem_node::action::read::choice::Seen;
 
 const STATS: &[&[&str]] =
     &[&["level", "groups", "types", "fields", "fielddata_fields", "completion_fields", "include_segment_file_sizes", "timeout"]];
 
 /// What can be asked for, in the order in which it is shown.
-const METRICS: [&str; 26] = [
+const METRICS: [&str; 28] = [
     "indices",
     "os",
     "process",
@@ -47,6 +50,8 @@ const METRICS: [&str; 26] = [
     "segment_replication_backpressure",
     "repositories",
     "admission_control",
+    "caches",
+    "remote_store",
 ];
 
 /// The routes of this family.
@@ -85,18 +90,7 @@ fn wanted(call: &Call) -> Result<Wanted> {
     let named = split_list(call.value("metric"));
     let all = named.is_empty() || named.iter().any(|name| name == "_all");
     let parts = split_list(call.value("index_metric"));
-    if all && named.len() > 1 {
-        let list = call.value("metric");
-        return Err(Error::illegal_argument(format!("request [{path}] contains _all and individual metrics [{list}]")));
-    }
-    let mut unknown: Vec<&String> = named.iter().filter(|name| *name != "_all" && !METRICS.contains(&name.as_str())).collect();
-    unknown.sort_unstable();
-    if !unknown.is_empty() {
-        let named: Vec<String> = unknown.iter().map(|name| format!("[{name}]{}", did_you_mean(name, METRICS.into_iter()))).collect();
-        let plural = if unknown.len() > 1 { "s" } else { "" };
-        return Err(Error::illegal_argument(format!("request [{path}] contains unrecognized metric{plural}: {}", named.join(", "))));
-    }
-    let metrics: Vec<&'static str> = METRICS.into_iter().filter(|metric| all || named.iter().any(|name| name == metric)).collect();
+    let metrics = stats::chosen(&METRICS, &named, &path, "metric")?;
     if !parts.is_empty() && (all || !metrics.contains(&"indices")) {
         let why = if all { "all stats requested" } else { "indices stats not requested" };
         let list = call.value("index_metric");
@@ -126,7 +120,10 @@ fn path_of(call: &Call) -> String {
 async fn node_stats(app: App, call: Call) -> Result<Answer> {
     let wanted = wanted(&call)?;
     let answers = node_stats::execute(&app.services, &call.context, call.value("node")).await?;
-    let indices = node_stats::all_indices(&app.services, &call.context).await?;
+    let mut indices = node_stats::all_indices(&app.services, &call.context).await?;
+    if wanted.level == Level::Shards {
+        stores::describe(&app.services, &call.context, &mut indices).await;
+    }
     Answer::ok(&answers_json(&app, &answers, |node, figures| stats_json(node, figures, &indices, &wanted)))
 }
 
@@ -138,7 +135,9 @@ fn stats_json(node: &NodeDescription, figures: &NodeFigures, indices: &[IndexSta
     body["attributes"] = attributes_json(node).into();
     for metric in &wanted.metrics {
         let (key, part) = match *metric {
-            "indices" => ("indices", indices_json(node, indices, wanted)),
+            "indices" => ("indices", indices_json(node, &figures.requests, indices, wanted)),
+            "caches" => ("caches", caches_json(&sum_on(&node.id, indices))),
+            "resource_usage_stats" => (*metric, json!({node.id.as_str(): resource_usage_json(figures)})),
             "breaker" => ("breakers", breakers_json(figures)),
             other => (other, metric_json(other, figures)),
         };
@@ -149,13 +148,20 @@ fn stats_json(node: &NodeDescription, figures: &NodeFigures, indices: &[IndexSta
     body
 }
 
-fn indices_json(node: &NodeDescription, indices: &[IndexStats], wanted: &Wanted) -> Value {
+fn indices_json(node: &NodeDescription, requests: &RequestStats, indices: &[IndexStats], wanted: &Wanted) -> Value {
     let here = |index: &IndexStats| -> Vec<ShardCopy> {
         index.copies.iter().filter(|copy| copy.node.as_ref() == Some(&node.id)).cloned().collect()
     };
     let held: Vec<(&str, Vec<ShardCopy>)> =
         indices.iter().map(|index| (index.index.as_str(), here(index))).filter(|(_, copies)| !copies.is_empty()).collect();
     let mut body = stats::sum_json(held.iter().flat_map(|(_, copies)| copies), &wanted.asked);
+    if let Some(indexing) = body.get_mut("indexing") {
+        indexing["doc_status"] = requests.doc_status.iter().map(|(class, count)| (format!("{class}xx"), *count)).collect();
+    }
+    if let Some(search) = body.get_mut("search") {
+        let millis = u64::try_from(requests.search_time.as_millis()).unwrap_or(u64::MAX);
+        search["request"] = json!({"took": {"time_in_millis": millis, "current": requests.searches_running, "total": requests.searches}});
+    }
     match wanted.level {
         Level::Node => {}
         Level::Indices => {
@@ -225,16 +231,7 @@ fn metric_json(metric: &str, figures: &NodeFigures) -> Value {
             "buffer_pools": {}, "classes": {"current_loaded_count": 0, "total_loaded_count": 0, "total_unloaded_count": 0},
         }),
         "thread_pool" => thread_pools::stats_json(figures),
-        "fs" => {
-            let disk = &figures.disk;
-            let sizes = json!({
-                "total_in_bytes": disk.total, "free_in_bytes": disk.available, "available_in_bytes": disk.available,
-                "cache_reserved_in_bytes": 0,
-            });
-            let mut data = sizes.clone();
-            data["path"] = disk.path.as_str().into();
-            json!({"timestamp": now, "total": sizes, "data": [data], "io_stats": {}})
-        }
+        "fs" => fs_json(figures),
         "transport" => json!({
             "server_open": 0, "total_outbound_connections": 0, "rx_count": 0, "rx_size_in_bytes": 0, "tx_count": 0, "tx_size_in_bytes": 0,
         }),
@@ -251,8 +248,82 @@ fn metric_json(metric: &str, figures: &NodeFigures) -> Value {
             json!({"sum": {"compilations": 0, "cache_evictions": 0, "compilation_limit_triggered": 0}, "contexts": []})
         }
         "indexing_pressure" => indexing_pressure_json(&figures.writes),
+        other => absent_feature_json(other),
+    }
+}
+
+/// The part of a feature that Tandem lacks, as OpenSearch shows it while the feature is off.
+fn absent_feature_json(metric: &str) -> Value {
+    match metric {
+        "shard_indexing_pressure" => json!({
+            "stats": {}, "enabled": false, "enforced": false,
+            "total_rejections_breakup_shadow_mode": {"node_limits": 0, "no_successful_request_limits": 0, "throughput_degradation_limits": 0},
+        }),
+        "search_backpressure" => {
+            let none = json!({"resource_tracker_stats": {}, "cancellation_stats": {"cancellation_count": 0, "cancellation_limit_reached_count": 0}});
+            json!({"search_task": none, "search_shard_task": none, "mode": "disabled"})
+        }
+        "cluster_manager_throttling" => json!({"stats": {"total_throttled_tasks": 0, "throttled_tasks_per_task_type": {}}}),
+        "weighted_routing" => json!({"stats": {"fail_open_count": 0}}),
+        "task_cancellation" => {
+            let none = json!({"current_count_post_cancel": 0, "total_count_post_cancel": 0});
+            json!({"search_task": none, "search_shard_task": none})
+        }
+        "search_pipeline" => {
+            let none = json!({"count": 0, "time_in_millis": 0, "current": 0, "failed": 0});
+            json!({"total_request": none, "total_response": none, "pipelines": {}})
+        }
+        "segment_replication_backpressure" => json!({"total_rejected_requests": 0}),
+        "repositories" => json!([]),
+        "admission_control" => {
+            let none = json!({"transport": {"rejection_count": {}}});
+            json!({"global_io_usage": none, "global_cpu_usage": none})
+        }
+        "remote_store" => json!({"last_successful_fetch_of_pinned_timestamps": -1}),
         _ => Value::Null,
     }
+}
+
+fn fs_json(figures: &NodeFigures) -> Value {
+    let disk = &figures.disk;
+    let sizes = json!({
+        "total_in_bytes": disk.total, "free_in_bytes": disk.available, "available_in_bytes": disk.available, "cache_reserved_in_bytes": 0,
+    });
+    let mut data = sizes.clone();
+    data["path"] = disk.path.as_str().into();
+    if let Some(volume) = &figures.volume {
+        data["mount"] = volume.mount.as_str().into();
+        data["type"] = volume.kind.as_str().into();
+    }
+    let io_stats = figures.volume.as_ref().and_then(|volume| volume.device.as_ref()).map_or_else(|| json!({}), io_stats_json);
+    json!({"timestamp": figures.timestamp, "total": sizes, "data": [data], "io_stats": io_stats})
+}
+
+fn io_stats_json(DeviceStats { name, read, write, busy_millis, queue_millis }: &DeviceStats) -> Value {
+    let total = json!({
+        "operations": read.operations.saturating_add(write.operations),
+        "read_operations": read.operations, "write_operations": write.operations,
+        "read_kilobytes": read.kilobytes, "write_kilobytes": write.kilobytes, "read_time": read.millis, "write_time": write.millis,
+        "queue_size": queue_millis, "io_time_in_millis": busy_millis,
+    });
+    let mut device = total.clone();
+    device["device_name"] = name.as_str().into();
+    json!({"devices": [device], "total": total})
+}
+
+fn caches_json(stats: &ShardStats) -> Value {
+    let cache = stats.request_cache;
+    json!({"request_cache": {
+        "size_in_bytes": cache.bytes, "evictions": cache.evictions, "hit_count": cache.hits, "miss_count": cache.misses,
+    }})
+}
+
+fn resource_usage_json(figures: &NodeFigures) -> Value {
+    let memory = figures.machine.resident as f64 * 100.0 / figures.memory_max.max(1) as f64;
+    json!({
+        "timestamp": figures.timestamp, "cpu_utilization_percent": format!("{}.0", figures.machine.process_cpu_percent),
+        "memory_utilization_percent": format!("{memory:.1}"),
+    })
 }
 
 fn response_times_json(seen: &Seen) -> Value {

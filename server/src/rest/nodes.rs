@@ -36,17 +36,71 @@ const METRICS: [&str; 12] = [
     "search_pipelines",
 ];
 
+/// The aggregations other than pipelines, grouped by the kinds of values that they take.
+const AGGREGATIONS: &[(&[&str], &[&str])] = &[
+    (
+        &[
+            "adjacency_matrix",
+            "composite",
+            "filter",
+            "filters",
+            "global",
+            "matrix_stats",
+            "nested",
+            "reverse_nested",
+            "sampler",
+            "scripted_metric",
+            "significant_text",
+            "top_hits",
+        ],
+        &["other"],
+    ),
+    (
+        &[
+            "auto_date_histogram",
+            "avg",
+            "date_range",
+            "extended_stats",
+            "max",
+            "min",
+            "percentile_ranks",
+            "percentiles",
+            "range",
+            "stats",
+            "sum",
+        ],
+        &["boolean", "date", "numeric"],
+    ),
+    (&["cardinality", "missing", "value_count"], &["boolean", "bytes", "date", "geopoint", "ip", "numeric", "range"]),
+    (&["date_histogram", "histogram"], &["boolean", "date", "numeric", "range"]),
+    (&["diversified_sampler"], &["boolean", "bytes", "date", "numeric"]),
+    (&["geo_bounds", "geo_centroid", "geo_distance", "geohash_grid", "geotile_grid"], &["geopoint"]),
+    (&["ip_range"], &["ip"]),
+    (&["median_absolute_deviation", "variable_width_histogram", "weighted_avg"], &["numeric"]),
+    (&["multi_terms"], &["boolean", "bytes", "date", "ip", "numeric", "other"]),
+    (&["rare_terms", "significant_terms", "terms"], &["boolean", "bytes", "date", "ip", "numeric"]),
+];
+
 /// The routes of this family.
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("cluster:monitor/nodes/info");
-    let mut routes: Vec<Route> = ["/_nodes", "/_nodes/{first}", "/_nodes/{first}/{second}"]
+    let mut routes: Vec<Route> = ["/_nodes", "/_nodes/{first}", "/_nodes/{first}/{second}", "/_nodes/{first}/info/{second}"]
         .into_iter()
         .map(|path| Route::new(&[Method::GET], path, action, NODES, info))
         .collect();
-    for path in ["/_nodes/hot_threads", "/_nodes/hotthreads", "/_nodes/{first}/hot_threads", "/_nodes/{first}/hotthreads"] {
+    for path in [
+        "/_nodes/hot_threads",
+        "/_nodes/hotthreads",
+        "/_nodes/{first}/hot_threads",
+        "/_nodes/{first}/hotthreads",
+        "/_cluster/nodes/hot_threads",
+        "/_cluster/nodes/hotthreads",
+        "/_cluster/nodes/{first}/hot_threads",
+        "/_cluster/nodes/{first}/hotthreads",
+    ] {
         routes.push(Route::new(&[Method::GET], path, Action("cluster:monitor/nodes/hot_threads"), HOT_THREADS, hot_threads));
     }
-    for path in ["/_nodes/usage", "/_nodes/{first}/usage"] {
+    for path in ["/_nodes/usage", "/_nodes/{first}/usage", "/_nodes/usage/{metric}", "/_nodes/{first}/usage/{metric}"] {
         routes.push(Route::new(&[Method::GET], path, Action("cluster:monitor/nodes/usage"), &[&["timeout"]], usage));
     }
     routes
@@ -110,7 +164,7 @@ fn info_json(node: &NodeDescription, figures: &NodeFigures, content_bytes_max: u
             "os",
             json!({
                 "refresh_interval_in_millis": 1000, "name": "Linux", "pretty_name": "Linux", "arch": std::env::consts::ARCH,
-                "available_processors": processors, "allocated_processors": processors,
+                "version": figures.os_version, "available_processors": processors, "allocated_processors": processors,
             }),
         ),
         ("process", json!({"refresh_interval_in_millis": 1000, "id": figures.process_id, "mlockall": false})),
@@ -139,7 +193,7 @@ fn info_json(node: &NodeDescription, figures: &NodeFigures, content_bytes_max: u
         ),
         ("plugins", plugins_json()),
         ("ingest", json!({"processors": []})),
-        ("aggregations", json!({})),
+        ("aggregations", aggregations_json()),
         ("search_pipelines", json!({"request_processors": [], "response_processors": [], "phase_results_processors": []})),
     ];
     for (metric, part) in parts.into_iter().filter(|(metric, _)| wanted(metric)) {
@@ -149,6 +203,10 @@ fn info_json(node: &NodeDescription, figures: &NodeFigures, content_bytes_max: u
         }
     }
     body
+}
+
+fn aggregations_json() -> Value {
+    AGGREGATIONS.iter().flat_map(|(names, types)| names.iter().map(move |name| (*name, json!({"types": types})))).collect()
 }
 
 /// The settings of a node as they were set, and what clients expect to find among them.
@@ -220,7 +278,13 @@ async fn usage(app: App, call: Call) -> Result<Answer> {
     let answers = node_stats::execute(&app.services, &call.context, call.value("first")).await?;
     Answer::ok(&answers_json(&app, &answers, |_, figures| {
         let since = figures.timestamp - i64::try_from(figures.uptime_millis).unwrap_or(0);
-        json!({"timestamp": figures.timestamp, "since": since, "rest_actions": {}, "aggregations": {}})
+        let mut body = json!({"timestamp": figures.timestamp, "since": since});
+        for metric in ["rest_actions", "aggregations"] {
+            if call.value("metric").split(',').any(|named| ["", "_all", metric].contains(&named)) {
+                body[metric] = json!({});
+            }
+        }
+        body
     }))
 }
 

@@ -12,8 +12,9 @@ use std::pin::Pin;
 use std::sync::Arc;
 use tandem_common::{Action, Error, Result};
 
+const SEARCH: &str = "indices:data/read/search";
 /// What a client may cancel: it only reads, so that nothing is left half done.
-const CANCELLABLE: [&str; 1] = ["indices:data/read/search"];
+const CANCELLABLE: [&str; 1] = [SEARCH];
 
 /// APIs of OpenSearch that Tandem lacks, and whose names a route would take for an index or a node. Whoever adds one takes it out here.
 const MISSING_APIS: &[&str] = &[
@@ -92,8 +93,10 @@ type Handler = Arc<dyn Fn(App, Call) -> Pin<Box<dyn Future<Output = Result<Answe
 fn served(methods: &[Method], handler: Handler) -> MethodRouter<At> {
     let handler = move |State(app): State<App>, call: Call| {
         let task = app.services.task_manager.begin(&call.context, CANCELLABLE.contains(&call.context.action.0));
+        let counter = (call.context.action.0 == SEARCH).then(|| Arc::clone(&app.services.requests));
         let answer = handler(app, call);
         async move {
+            let _counted = counter.as_ref().map(|counter| counter.begin_search());
             tokio::select! {
                 answer = answer => Outcome(answer),
                 reason = task.cancelled() => Outcome(Err(Error::TaskCancelled { reason })),

@@ -15,6 +15,7 @@ use tandem_common::units::format_time;
 use tandem_common::{Action, Error, Result};
 use tandem_node::action::IndicesOptions;
 use tandem_node::action::monitor::stats::{self, IndexStats, SearchTotals, ShardCopy, ShardStats};
+use tandem_node::action::monitor::stores::{self, CommitStats};
 
 const STATS: &[&[&str]] = &[
     INDICES,
@@ -75,25 +76,33 @@ fn asked(call: &Call) -> Result<Asked> {
     asked_among(&split_list(call.value("metric")), call, &path_of(call), "metric")
 }
 
-/// What a list of names and the parameters of a call ask for; `kind` is what the request at `path` calls the names.
+/// The metrics among `known` that a request names, in the order of `known`; all when it names none. `kind` is what the request at
+/// `path` calls them.
 ///
 /// # Errors
 /// An unknown name, all and some at once.
-pub(super) fn asked_among(named: &[String], call: &Call, path: &str, kind: &str) -> Result<Asked> {
+pub(super) fn chosen(known: &[&'static str], named: &[String], path: &str, kind: &str) -> Result<Vec<&'static str>> {
     let all = named.is_empty() || named.iter().any(|name| name == "_all");
-    let mut unknown: Vec<&str> =
-        named.iter().map(String::as_str).filter(|name| *name != "_all" && !METRICS.iter().any(|(known, _)| known == name)).collect();
     if all && named.len() > 1 {
         return Err(Error::illegal_argument(format!("request [{path}] contains _all and individual {kind}s [{}]", named.join(","))));
     }
+    let mut unknown: Vec<&str> = named.iter().map(String::as_str).filter(|name| !all && !known.contains(name)).collect();
     if !unknown.is_empty() {
         unknown.sort_unstable();
-        let known = || METRICS.iter().map(|(known, _)| *known);
-        let named: Vec<String> = unknown.iter().map(|name| format!("[{name}]{}", did_you_mean(name, known()))).collect();
+        let named: Vec<String> = unknown.iter().map(|name| format!("[{name}]{}", did_you_mean(name, known.iter().copied()))).collect();
         let plural = if unknown.len() > 1 { "s" } else { "" };
         return Err(Error::illegal_argument(format!("request [{path}] contains unrecognized {kind}{plural}: {}", named.join(", "))));
     }
-    let metrics = (0..METRICS.len()).filter(|at| all || named.iter().any(|name| name == METRICS[*at].0)).collect();
+    Ok(known.iter().copied().filter(|metric| all || named.iter().any(|name| name == metric)).collect())
+}
+
+/// What a list of names and the parameters of a call ask for.
+///
+/// # Errors
+/// As [`chosen`].
+pub(super) fn asked_among(named: &[String], call: &Call, path: &str, kind: &str) -> Result<Asked> {
+    let names = chosen(&METRICS.map(|(name, _)| name), named, path, kind)?;
+    let metrics = (0..METRICS.len()).filter(|at| names.contains(&METRICS[*at].0)).collect();
     let fields = |own: &str| {
         let named = call.params.list(own);
         if named.is_empty() { call.params.list("fields") } else { named }
@@ -122,7 +131,10 @@ async fn index_stats(app: App, call: Call) -> Result<Answer> {
     let forbid_closed = call.params.bool("forbid_closed_indices", true)?;
     let with_unloaded = call.params.bool("include_unloaded_segments", false)?;
     let named = call.indices(IndicesOptions::default())?;
-    let (shards, indices) = stats::execute(&app.services, &call.context, named, forbid_closed, with_unloaded).await?;
+    let (shards, mut indices) = stats::execute(&app.services, &call.context, named, forbid_closed, with_unloaded).await?;
+    if level == "shards" {
+        stores::describe(&app.services, &call.context, &mut indices).await;
+    }
     let copies = || indices.iter().flat_map(|index| &index.copies);
     let mut body = json!({"_shards": CopiesJson(&shards), "_all": totals(copies(), &asked)});
     if level != "cluster" {
@@ -139,11 +151,7 @@ fn totals<'a>(copies: impl Iterator<Item = &'a ShardCopy> + Clone, asked: &Asked
 
 /// The sum over copies.
 pub(super) fn sum_json<'a>(copies: impl Iterator<Item = &'a ShardCopy>, asked: &Asked) -> Map<String, Value> {
-    let mut sum = ShardStats::default();
-    for stats in copies.filter_map(|copy| copy.stats.as_ref()) {
-        sum += stats;
-    }
-    figures(&sum, asked)
+    figures(&stats::sum_of(copies).unwrap_or_default(), asked)
 }
 
 fn figures(stats: &ShardStats, asked: &Asked) -> Map<String, Value> {
@@ -329,7 +337,8 @@ fn index_json(index: &IndexStats, asked: &Asked, with_shards: bool) -> Value {
 
 /// One copy with its place, its figures and its leases.
 pub(super) fn copy_json(copy: &ShardCopy, asked: &Asked) -> Value {
-    let mut body = json!({"routing": {"state": copy.state, "primary": copy.primary, "node": copy.node, "relocating_node": null}});
+    let mut body =
+        json!({"routing": {"state": copy.state, "primary": copy.primary, "node": copy.node, "relocating_node": copy.relocating_to}});
     if let (Value::Object(fields), Some(stats)) = (&mut body, &copy.stats) {
         fields.extend(figures(stats, asked));
         let seq_no = json!({
@@ -345,7 +354,22 @@ pub(super) fn copy_json(copy: &ShardCopy, asked: &Asked) -> Value {
         fields.insert("tandem".into(), json!({"history": history}));
         fields.insert("retention_leases".into(), json!({"primary_term": copy.primary_term, "version": leases.len(), "leases": leases}));
     }
+    if let Some(store) = &copy.store {
+        if let Some(commit) = &store.commit {
+            body["commit"] = commit_json(commit);
+        }
+        body["shard_path"] = json!({"state_path": store.data_path, "data_path": store.data_path, "is_custom_data_path": false});
+    }
     body
+}
+
+fn commit_json(commit: &CommitStats) -> Value {
+    let checkpoint = commit.checkpoint.to_string();
+    json!({
+        "id": format!("{:08x}", commit.id), "generation": commit.generation,
+        "user_data": {"history_uuid": commit.history, "local_checkpoint": checkpoint, "max_seq_no": checkpoint},
+        "num_docs": commit.docs,
+    })
 }
 
 #[cfg(test)]
@@ -367,6 +391,7 @@ mod tests {
             node_name: Some("n".into()),
             stats: Some(ShardStats { docs: 5, global_checkpoint: 4, ..ShardStats::default() }),
             leases: vec![stats::LeaseDescription { id: "replication:f".into(), retaining_seq_no: 3, timestamp: 1, source: "s".into() }],
+            store: None,
             primary_term: 1,
         };
         let index = IndexStats {

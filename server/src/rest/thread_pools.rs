@@ -36,7 +36,7 @@ const fn searching(name: &'static str, queue_size: i64) -> Pool {
 }
 
 /// Every pool, in the order of their names.
-pub(super) const POOLS: [Pool; 22] = [
+pub(super) const POOLS: [Pool; 28] = [
     fixed("analyze", 16),
     scaling("fetch_shard_started"),
     scaling("fetch_shard_store"),
@@ -48,6 +48,11 @@ pub(super) const POOLS: [Pool; 22] = [
     fixed("listener", -1),
     scaling("management"),
     scaling("refresh"),
+    scaling("remote_purge"),
+    scaling("remote_recovery"),
+    scaling("remote_refresh_retry"),
+    fixed("remote_state_checksum", 1000),
+    fixed("remote_state_read", 120_000),
     scaling("replication_follower"),
     fixed(LEADER, 1000),
     searching("search", 1000),
@@ -57,6 +62,7 @@ pub(super) const POOLS: [Pool; 22] = [
     fixed("system_read", 2000),
     fixed("system_write", 1000),
     fixed("translog_sync", 10_000),
+    scaling("translog_transfer"),
     scaling("warmer"),
     fixed("write", 10_000),
 ];

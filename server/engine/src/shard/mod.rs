@@ -16,6 +16,7 @@ mod background;
 mod backlog;
 mod checksum;
 pub(crate) mod columns;
+mod commit_stats;
 mod copied_log;
 mod copies;
 pub mod delta;
@@ -52,6 +53,7 @@ mod truncation;
 mod writes;
 
 pub use backlog::IndexBuffer;
+pub use commit_stats::CommitStats;
 pub use copied_log::CopiedLog;
 pub use files::{CommitFile, CommitLease, CopiedCommit};
 pub use history::HistoryState;

@@ -3,6 +3,7 @@
 use super::Services;
 use super::monitor::hot_threads::{self, BusyThreads};
 use super::monitor::node_stats::{NodeFigures, local_figures};
+use super::monitor::stores::{self, Store};
 use super::monitor::tasks::{self, Task, TaskInfo, TasksOrder};
 use super::write::wire::decode;
 use crate::indices::recovery::progress::Numbers;
@@ -49,6 +50,8 @@ pub enum Question {
     Tasks(TasksOrder),
     /// One request, which may have ended, and how long to wait for its end.
     Task(u64, Option<Duration>),
+    /// The stores of the copies of these indices.
+    Stores(Vec<IndexUuid>),
 }
 
 /// An answer.
@@ -74,6 +77,8 @@ pub enum Answer {
     Tasks(Vec<TaskInfo>),
     /// A request.
     Task(Box<Task>),
+    /// Stores, by copy.
+    Stores(Vec<(ShardKey, Store)>),
 }
 
 /// The figures of one copy.
@@ -201,6 +206,7 @@ pub async fn answer(services: &Services, context: &Context, question: Question) 
             let folder = services.indices.shard_folder(&(uuid, shard));
             return Ok(Answer::Flag(blocking::run(move || Ok(fs::exists(&folder))).await?));
         }
+        Question::Stores(uuids) => return Ok(Answer::Stores(stores::local(services, &uuids).await?)),
         Question::PendingChanges => return Ok(Answer::PendingChanges(services.cluster.pending_changes())),
         Question::HotThreads(interval) => return Ok(Answer::HotThreads(hot_threads::watch(interval).await?)),
         Question::Tasks(order) => return Ok(Answer::Tasks(tasks::obey(services, order).await?)),

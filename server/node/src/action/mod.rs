@@ -52,6 +52,8 @@ pub struct Services {
     pub light_searches: Arc<read::light::LightSearches>,
     /// What the machine is doing.
     pub machine: Arc<Machine>,
+    /// The requests that this node has coordinated.
+    pub requests: Arc<monitor::request_stats::RequestCounter>,
     /// Who is connected to the REST door.
     pub connections: Arc<ConnectionCounts>,
 }

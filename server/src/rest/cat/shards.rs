@@ -13,7 +13,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Action, NodeId, Result};
 use tandem_node::action::IndicesOptions;
-use tandem_node::action::monitor::{nodes, stats};
+use tandem_node::action::monitor::{nodes, stats, stores};
 
 const OF_COPY: &[Column] = &[
     text("index", &["i", "idx"], "index name"),
@@ -69,7 +69,11 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     // Without a name it is the whole routing table.
     let all = call.value("index").is_empty();
     let named = call.indices(IndicesOptions { expand_hidden: all, expand_closed: all, ..IndicesOptions::default() })?;
-    let (_, indices) = stats::execute(&app.services, &call.context, named, !all, false).await?;
+    let (_, mut indices) = stats::execute(&app.services, &call.context, named, !all, false).await?;
+    // Paths are not among the default columns.
+    if call.params.get("h").is_some() {
+        stores::describe(&app.services, &call.context, &mut indices).await;
+    }
     let hosts = hosts(&app, &call).await?;
     let names = nodes::execute(&app.services, &call.context).await?.into_iter().map(|node| (node.id, node.name)).collect();
     let now = clock::wall_millis();
@@ -101,7 +105,8 @@ fn row(index: &str, copy: &stats::ShardCopy, hosts: &HashMap<NodeId, String>, na
         if copy.routing.is_started() { Cell::None } else { source.into() },
     ];
     row.extend(FIGURES.into_iter().flat_map(|list| figures::cells(list, stats)));
-    row.extend([Cell::None, Cell::None, count(stats.map(|stats| stats.deleted_docs))]);
+    let path = copy.store.as_ref().map(|store| store.data_path.as_str());
+    row.extend([path.into(), path.into(), count(stats.map(|stats| stats.deleted_docs))]);
     row
 }
 
@@ -133,6 +138,7 @@ mod tests {
             node: None,
             node_name: None,
             stats: None,
+            store: None,
             leases: Vec::new(),
             primary_term: 1,
         };

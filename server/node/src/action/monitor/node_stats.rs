@@ -1,7 +1,9 @@
 //! `cluster:monitor/nodes/stats`: what nodes are doing.
 
 use super::nodes::{self, NodeDescription};
+use super::request_stats::RequestStats;
 use super::stats::{self, IndexStats};
+use super::volume::{self, Volume};
 use crate::action::ask::{self, Answer, Question};
 use crate::action::memory::MemoryUse;
 use crate::action::read::choice::Seen;
@@ -13,6 +15,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use tandem_common::env::machine::MachineFigures;
 use tandem_common::env::{clock, fs, memory};
+use tandem_common::settings::SettingValue;
 use tandem_common::{Context, Error, Result, blocking};
 
 /// The figures that a node tells of itself, but for those of its shards.
@@ -53,6 +56,15 @@ pub struct NodeFigures {
     /// How busy those are who read history for other clusters.
     #[serde(default)]
     pub leader_readers: Readers,
+    /// The requests that it has coordinated.
+    #[serde(default)]
+    pub requests: RequestStats,
+    /// The release of its kernel.
+    #[serde(default)]
+    pub os_version: String,
+    /// The volume of its data directory.
+    #[serde(default)]
+    pub volume: Option<Volume>,
 }
 
 /// The disk under a data directory.
@@ -97,11 +109,12 @@ pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, n
 /// A data directory whose disk cannot be looked at.
 #[tandem_common::boxed]
 pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
-    let path = services.settings.text("path.data").unwrap_or("./data").to_owned();
+    let path = data_path(services);
     let machine = services.machine.clone();
-    let (figures, disk) = blocking::run(move || {
+    let (figures, disk, volume, os_version) = blocking::run(move || {
         let space = fs::disk_space(Path::new(&path))?;
-        Ok((machine.figures(), Disk { path, total: space.total, available: space.available }))
+        let (volume, os_version) = (volume::of(Path::new(&path)), volume::kernel_text("/proc/sys/kernel/osrelease"));
+        Ok((machine.figures(), Disk { path, total: space.total, available: space.available }, volume, os_version))
     })
     .await?;
     let (in_flight, writes) = services.memory_use();
@@ -114,6 +127,9 @@ pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
         machine: figures,
         memory_max: total,
         disk,
+        volume,
+        os_version,
+        requests: services.requests.get(),
         in_flight,
         writes,
         aggregations: services.aggregations_memory(),
@@ -125,6 +141,16 @@ pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
         response_times: services.response_times.all(),
         leader_readers: services.indices.leader_reads().readers(&services.cluster.state()),
     })
+}
+
+/// The data directory of this node.
+pub(super) fn data_path(services: &Services) -> String {
+    let path = match services.settings.get("path.data") {
+        Some(SettingValue::One(path)) => path.clone(),
+        Some(SettingValue::List(parts)) => parts.join(","),
+        Some(SettingValue::Null) | None => "./data".to_owned(),
+    };
+    std::path::absolute(&path).map_or(path, |absolute| absolute.display().to_string())
 }
 
 /// The figures of every index there is, hidden and closed ones too.

@@ -44,6 +44,8 @@ pub struct ShardCopy {
     pub node_name: Option<String>,
     /// Its figures, when it is open.
     pub stats: Option<ShardStats>,
+    /// Its store, once [`super::stores::describe`] was asked.
+    pub store: Option<super::stores::Store>,
     /// Its leases (primaries only).
     pub leases: Vec<LeaseDescription>,
     /// The primary term of the shard.
@@ -69,6 +71,20 @@ pub struct IndexStats {
     pub creation_date: i64,
     /// Every copy, unassigned ones too.
     pub copies: Vec<ShardCopy>,
+}
+
+/// The sum over those of the copies that have figures; `None` when none has.
+pub fn sum_of<'a>(copies: impl IntoIterator<Item = &'a ShardCopy>) -> Option<ShardStats> {
+    let mut sum: Option<ShardStats> = None;
+    for stats in copies.into_iter().filter_map(|copy| copy.stats.as_ref()) {
+        *sum.get_or_insert_default() += stats;
+    }
+    sum
+}
+
+/// The sum over the copies on one node.
+pub fn sum_on(node: &NodeId, indices: &[IndexStats]) -> ShardStats {
+    sum_of(indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.node.as_ref() == Some(node))).unwrap_or_default()
 }
 
 /// The figures of the indices that the expression names, in the order of their names. The header counts copies. A closed index
@@ -164,6 +180,7 @@ fn copy_stats(
         node: copy.node.clone(),
         node_name: copy.node.as_ref().and_then(|node| state.nodes.get(node)).map(|node| node.name.clone()),
         stats,
+        store: None,
         leases: leases
             .into_iter()
             .map(|lease| LeaseDescription {

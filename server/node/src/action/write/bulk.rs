@@ -85,6 +85,7 @@ pub async fn execute(services: &Services, context: &Context, request: BulkReques
             item.outcome = outcome;
         }
     }
+    services.requests.count_writes(&items);
     Ok(BulkResponse { took: clock::now().saturating_duration_since(began), items })
 }
 
