@@ -28,7 +28,8 @@ pub(super) fn cells<'a>(figures: &'a [Figure], stats: Option<&'a ShardStats>) ->
     figures.iter().map(move |figure| stats.map_or(Cell::None, figure.value))
 }
 
-fn count(number: u64) -> Cell {
+/// A count as a value.
+pub(super) fn count(number: u64) -> Cell {
     Cell::Number(i64::try_from(number).unwrap_or(i64::MAX))
 }
 
@@ -50,21 +51,35 @@ fn no_time(_: &ShardStats) -> Cell {
 
 /// What caches hold.
 pub(super) const CACHES: [Figure; 5] = [
-    figure("completion.size", &["cs", "completionSize"], "size of completion", no_bytes),
-    figure("fielddata.memory_size", &["fm", "fielddataMemory"], "used fielddata cache", no_bytes),
+    figure("completion.size", &["cs", "completionSize"], "size of completion", |stats| Cell::Bytes(stats.completion.values().sum())),
+    figure("fielddata.memory_size", &["fm", "fielddataMemory"], "used fielddata cache", |stats| {
+        Cell::Bytes(stats.field_data.values().sum())
+    }),
     figure("fielddata.evictions", &["fe", "fielddataEvictions"], "fielddata evictions", no_count),
     figure("query_cache.memory_size", &["qcm", "queryCacheMemory"], "used query cache", no_bytes),
     figure("query_cache.evictions", &["qce", "queryCacheEvictions"], "query cache evictions", no_count),
 ];
 
 /// The caches that only nodes show.
-pub(super) const CACHES_OF_NODE: [Figure; 6] = [
+pub(super) const CACHES_OF_NODE: [Figure; 2] = [
     figure("query_cache.hit_count", &["qchc", "queryCacheHitCount"], "query cache hit counts", no_count),
     figure("query_cache.miss_count", &["qcmc", "queryCacheMissCount"], "query cache miss counts", no_count),
-    figure("request_cache.memory_size", &["rcm", "requestCacheMemory"], "used request cache", no_bytes),
-    figure("request_cache.evictions", &["rce", "requestCacheEvictions"], "request cache evictions", no_count),
-    figure("request_cache.hit_count", &["rchc", "requestCacheHitCount"], "request cache hit counts", no_count),
-    figure("request_cache.miss_count", &["rcmc", "requestCacheMissCount"], "request cache miss counts", no_count),
+];
+
+/// The request cache.
+pub(super) const REQUEST_CACHE: [Figure; 4] = [
+    figure("request_cache.memory_size", &["rcm", "requestCacheMemory"], "used request cache", |stats| {
+        Cell::Bytes(stats.request_cache.bytes)
+    }),
+    figure("request_cache.evictions", &["rce", "requestCacheEvictions"], "request cache evictions", |stats| {
+        count(stats.request_cache.evictions)
+    }),
+    figure("request_cache.hit_count", &["rchc", "requestCacheHitCount"], "request cache hit counts", |stats| {
+        count(stats.request_cache.hits)
+    }),
+    figure("request_cache.miss_count", &["rcmc", "requestCacheMissCount"], "request cache miss counts", |stats| {
+        count(stats.request_cache.misses)
+    }),
 ];
 
 /// Flushes, reads by id, writes, merges and refreshes.
@@ -133,7 +148,7 @@ pub(super) const SEARCHES: [Figure; 14] = [
     figure("search.scroll_total", &["scto", "searchScrollTotal"], "completed scroll contexts", no_count),
 ];
 
-/// Points in time, as nodes show them.
+/// Points in time, as nodes and indices show them.
 pub(super) const POINTS_OF_NODE: [Figure; 3] = [
     figure("search.point_in_time_current", &["scc", "searchPointInTimeCurrent"], "open point in time contexts", no_count),
     figure("search.point_in_time_time", &["scti", "searchPointInTimeTime"], "time point in time contexts held open", no_time),
@@ -167,7 +182,7 @@ pub(super) const SEGMENTS: [Figure; 5] = [
     ),
 ];
 
-/// Suggestions, which only nodes show.
+/// Suggestions.
 pub(super) const SUGGESTIONS: [Figure; 3] = [
     figure("suggest.current", &["suc", "suggestCurrent"], "number of current suggest ops", no_count),
     figure("suggest.time", &["suti", "suggestTime"], "time spend in suggest", no_time),
@@ -181,9 +196,13 @@ pub(super) const POSITIONS: [Figure; 3] = [
     figure("seq_no.global_checkpoint", &["sqg", "globalCheckpoint"], "global checkpoint", |stats| Cell::Number(stats.global_checkpoint)),
 ];
 
-/// Warmers, which only shards show.
+/// Warmers.
 pub(super) const WARMERS: [Figure; 3] = [
     figure("warmer.current", &["wc", "warmerCurrent"], "current warmer ops", no_count),
     figure("warmer.total", &["wto", "warmerTotal"], "total warmer ops", no_count),
     figure("warmer.total_time", &["wtt", "warmerTotalTime"], "time spent in warmers", no_time),
 ];
+
+/// The memory that is counted for an index.
+pub(super) const MEMORY: [Figure; 1] =
+    [figure("memory.total", &["tm", "memoryTotal"], "total used memory", |stats| Cell::Bytes(stats.field_data.values().sum()))];

@@ -1,15 +1,17 @@
 //! `_cat/indices`: the indices and how big they are.
 
+use super::figures::{self, Figure};
 use super::{App, Call, Cell, Column, TABLE, Table, number, on_demand, text, wants_help};
 use crate::rest::call::{INDICES, OPEN_AND_CLOSED};
 use crate::rest::render::iso_time;
 use crate::rest::respond::Answer;
 use crate::rest::routes::Route;
 use http::Method;
+use std::sync::LazyLock;
 use tandem_common::{Action, Error, Result};
-use tandem_node::action::monitor::stats::{self, IndexStats, ShardStats};
+use tandem_node::action::monitor::stats::{self, IndexStats};
 
-const COLUMNS: &[Column] = &[
+const OF_INDEX: &[Column] = &[
     text("health", &["h"], "current health status"),
     text("status", &["s"], "open/close status"),
     text("index", &["i", "idx"], "index name"),
@@ -22,9 +24,30 @@ const COLUMNS: &[Column] = &[
     on_demand(text("creation.date.string", &["cds"], "index creation date (as string)")),
     number("store.size", &["ss", "storeSize"], "store size of primaries & replicas"),
     number("pri.store.size", &[], "store size of primaries"),
-    on_demand(number("segments.count", &["sc", "segmentsCount"], "number of segments")),
-    on_demand(number("pri.segments.count", &[], "number of segments")),
 ];
+
+/// Each is shown for all copies and, as `pri.…`, for the primaries.
+const FIGURES: [&[Figure]; 9] = [
+    &figures::CACHES,
+    &figures::REQUEST_CACHE,
+    &figures::WORK,
+    &figures::SEARCHES,
+    &figures::POINTS_OF_NODE,
+    &figures::SEGMENTS,
+    &figures::WARMERS,
+    &figures::SUGGESTIONS,
+    &figures::MEMORY,
+];
+
+static PRIMARY_NAMES: LazyLock<Vec<String>> =
+    LazyLock::new(|| FIGURES.into_iter().flatten().map(|figure| format!("pri.{}", figure.column.name)).collect());
+
+static COLUMNS: LazyLock<Vec<Column>> = LazyLock::new(|| {
+    let named = FIGURES.into_iter().flatten().zip(&*PRIMARY_NAMES);
+    let pairs = named.flat_map(|(figure, name)| [figure.column, Column { name, aliases: &[], ..figure.column }]);
+    let throttled = on_demand(text("search.throttled", &["sth"], "whether searches of the index are throttled"));
+    OF_INDEX.iter().copied().chain(pairs).chain([throttled]).collect()
+});
 
 /// The routes of this table.
 pub(super) fn routes() -> Vec<Route> {
@@ -35,41 +58,37 @@ pub(super) fn routes() -> Vec<Route> {
 
 async fn table(app: App, call: Call) -> Result<Answer> {
     if wants_help(&call)? {
-        return Ok(Table::help(COLUMNS));
+        return Ok(Table::help(&COLUMNS));
     }
     let health = call.params.text("health").map(str::to_ascii_lowercase);
     if let Some(unknown) = health.as_deref().filter(|word| !["green", "yellow", "red"].contains(word)) {
         return Err(Error::illegal_argument(format!("unknown cluster health status [{unknown}]")));
     }
-    let only_primaries = call.params.bool("pri", false)?;
     let (_, indices) = stats::execute(&app.services, &call.context, call.indices(OPEN_AND_CLOSED)?, false, false).await?;
     let wanted = |index: &&IndexStats| health.as_deref().is_none_or(|word| word == index.health.as_str());
-    let rows = indices.iter().filter(wanted).map(|index| row(index, only_primaries)).collect();
-    Table::new(COLUMNS, rows).answer(&call, &[])
+    let rows = indices.iter().filter(wanted).map(row).collect();
+    Table::new(&COLUMNS, rows).answer(&call, &[])
 }
 
-fn row(index: &IndexStats, only_primaries: bool) -> Vec<Cell> {
-    let sum = |primaries: bool, figure: fn(&ShardStats) -> u64| {
-        let open = index.copies.iter().filter(|copy| copy.primary || !primaries).filter_map(|copy| copy.stats.as_ref());
-        open.map(figure).reduce(|a, b| a + b)
-    };
+fn row(index: &IndexStats) -> Vec<Cell> {
+    let (total, primaries) = (stats::sum_of(&index.copies), stats::sum_of(index.copies.iter().filter(|copy| copy.primary)));
+    let (total, primaries) = (total.as_ref(), primaries.as_ref());
     let count = |number: u32| Cell::Number(i64::from(number));
-    let figure = |number: Option<u64>| number.map_or(Cell::None, |number| Cell::Number(i64::try_from(number).unwrap_or(i64::MAX)));
-    let bytes = |number: Option<u64>| number.map_or(Cell::None, Cell::Bytes);
-    vec![
+    let mut row = vec![
         index.health.as_str().into(),
         if index.open { "open".into() } else { "close".into() },
         index.index.as_str().into(),
         index.uuid.as_str().into(),
         count(index.number_of_shards),
         count(index.number_of_replicas),
-        figure(sum(true, |stats| stats.docs)),
-        figure(sum(true, |stats| stats.deleted_docs)),
+        primaries.map(|stats| figures::count(stats.docs)).into(),
+        primaries.map(|stats| figures::count(stats.deleted_docs)).into(),
         Cell::Number(index.creation_date),
         Cell::Text(iso_time(index.creation_date)),
-        bytes(sum(only_primaries, |stats| stats.store_bytes)),
-        bytes(sum(true, |stats| stats.store_bytes)),
-        figure(sum(only_primaries, |stats| stats.segments)),
-        figure(sum(true, |stats| stats.segments)),
-    ]
+        total.map(|stats| Cell::Bytes(stats.store_bytes)).into(),
+        primaries.map(|stats| Cell::Bytes(stats.store_bytes)).into(),
+    ];
+    row.extend(FIGURES.into_iter().flatten().flat_map(|figure| [total, primaries].map(|stats| stats.map_or(Cell::None, figure.value))));
+    row.push("false".into());
+    row
 }

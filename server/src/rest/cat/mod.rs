@@ -8,6 +8,7 @@ mod aliases;
 mod allocation;
 mod cluster_manager;
 mod count;
+mod fielddata;
 mod figures;
 mod health;
 mod indices;
@@ -48,6 +49,7 @@ pub(super) fn routes() -> Vec<Route> {
     for more in [
         allocation::routes,
         cluster_manager::routes,
+        fielddata::routes,
         nodeattrs::routes,
         pending_tasks::routes,
         plugins::routes,

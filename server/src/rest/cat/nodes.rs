@@ -49,9 +49,10 @@ const OF_NODE: &[Column] = &[
 ];
 
 /// What the copies on a node did.
-const FIGURES: [&[Figure]; 8] = [
+const FIGURES: [&[Figure]; 9] = [
     &figures::CACHES,
     &figures::CACHES_OF_NODE,
+    &figures::REQUEST_CACHE,
     &figures::WORK,
     &figures::SCRIPTS,
     &figures::SEARCHES,

@@ -61,7 +61,7 @@ fn row(shard: &ShardSegments, segment: &SegmentStats, hosts: &HashMap<NodeId, St
         count(segment.docs),
         count(segment.deleted_docs),
         Cell::Bytes(segment.bytes),
-        Cell::Bytes(0),
+        Cell::Number(0),
         flag(segment.committed),
         flag(true),
         LUCENE_VERSION.into(),

@@ -92,7 +92,10 @@ impl Table {
     /// An unknown sort key, a parameter that is no boolean.
     pub(super) fn answer(mut self, call: &Call, hidden: &[&str]) -> Result<Answer> {
         self.sort(&call.params.list("s"))?;
-        let shown = self.chosen(call.params.text("h"), hidden);
+        let mut shown = self.chosen(call.params.text("h"), hidden);
+        if call.params.bool("pri", false)? {
+            shown = self.with_primaries(&shown);
+        }
         let format = call.params.text("format").map(str::to_ascii_lowercase);
         let exact = call.accept.as_deref().map(str::trim);
         let as_json = match format.as_deref() {
@@ -140,6 +143,15 @@ impl Table {
             }
         }
         chosen
+    }
+
+    /// Puts behind each column its twin for the primaries, unless that is shown anyway.
+    fn with_primaries(&self, shown: &[Shown]) -> Vec<Shown> {
+        let twin = |(at, name): &Shown| {
+            let twin = self.position(&format!("pri.{}", self.columns[*at].name))?;
+            shown.iter().all(|(other, _)| *other != twin).then(|| (twin, format!("pri.{name}")))
+        };
+        shown.iter().flat_map(|column| [Some(column.clone()), twin(column)]).flatten().collect()
     }
 
     fn sort(&mut self, keys: &[String]) -> Result<()> {
@@ -246,6 +258,7 @@ impl Units {
                     Some("m") => (seconds / 60).to_string(),
                     Some("h") => (seconds / 3_600).to_string(),
                     Some("d") => (seconds / 86_400).to_string(),
+                    _ if time.is_zero() => "0s".to_owned(),
                     _ => format_time(*time),
                 }
             }
