@@ -98,3 +98,10 @@ scenarios:
         body: {query: {ids: {values: ['7']}}, docvalue_fields: [{field: w, format: date}]}
         status: 200
         match: {hits.hits.0.fields.w: ['2027-01-03', '2027-01-05']}
+
+  - name: an aggregation takes an offset without a colon
+    steps:
+      - do: POST /zones/_search
+        body: {size: 0, aggs: {years: {date_histogram: {field: d, calendar_interval: year, time_zone: '+0530'}}}}
+        status: 200
+        match: {aggregations.years.buckets.0.key_as_string: '2026-01-01T00:00:00.000+05:30'}

@@ -368,10 +368,16 @@ impl Scanner<'_> {
     }
 
     fn zone_name(&mut self) -> Option<TimeZone> {
+        let precedes_offset =
+            |prefix: &&str| self.rest().strip_prefix(*prefix).is_some_and(|rest| rest.len() > 2 && rest.starts_with(['+', '-']));
+        if let Some(prefix) = ["UTC", "GMT", "UT"].into_iter().find(precedes_offset) {
+            self.at += prefix.len();
+            return self.offset();
+        }
         let length =
             self.rest().bytes().take_while(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'/' | b'_' | b'-' | b'+')).count();
         let name = self.rest().get(..length).filter(|name| !name.is_empty())?;
-        let zone = if name == "UTC" || name == "GMT" { TimeZone::UTC } else { TimeZone::get(name).ok()? };
+        let zone = if matches!(name, "UTC" | "GMT" | "UT") { TimeZone::UTC } else { TimeZone::get(name).ok()? };
         self.at += length;
         Some(zone)
     }
@@ -450,11 +456,9 @@ pub(super) fn offset_millis(utc_millis: i64, zone: &TimeZone) -> i64 {
 /// # Errors
 /// A zone that is not known.
 pub fn parse_zone(text: &str) -> Result<TimeZone> {
-    let offset = ["UTC", "GMT", "UT"].iter().find_map(|prefix| text.strip_prefix(prefix)).filter(|rest| rest.starts_with(['+', '-']));
-    let name = offset.unwrap_or(text);
-    let padded = match name.split_at_checked(1) {
-        Some((sign @ ("+" | "-"), hour)) if hour.len() == 1 => format!("{sign}0{hour}"),
-        _ => name.to_owned(),
+    let padded = match text.split_at_checked(text.len().saturating_sub(1)) {
+        Some((start, hour)) if start.ends_with(['+', '-']) && !start.contains('/') => format!("{start}0{hour}"),
+        _ => text.to_owned(),
     };
     let mut scanner = Scanner { text: &padded, at: 0 };
     match scanner.offset() {

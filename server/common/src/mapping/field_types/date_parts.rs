@@ -103,11 +103,13 @@ impl Parts {
         let week_of = |week: i64| valid(week, (1, 54), "WeekOfWeekBasedYear (valid values 1 - 52/54)");
         let day_of = |day: i64| valid(day, (1, 7), "DayOfWeek (valid values 1 - 7)");
         match (self.iso_week, self.week) {
-            ((Some(year), Some(week), Some(day)), _) => {
-                let week = valid(week, (1, 53), "WeekOfWeekBasedYear (valid values 1 - 52/53)")?;
-                return Ok(first_week(year_of(year)?) + week * 7 - 7 + day_of(day)? - 1);
+            ((Some(year), week, day), _) => {
+                let week = valid(week.unwrap_or(1), (1, 53), "WeekOfWeekBasedYear (valid values 1 - 52/53)")?;
+                return Ok(first_week(year_of(year)?) + week * 7 - 7 + day_of(day.unwrap_or(1))? - 1);
             }
             ((None, None, None), (Some(year), week, day)) => {
+                // A weekday says nothing without its week.
+                let day = week.and(day);
                 return Ok(first_week(year_of(year)?) + week_of(week.unwrap_or(1))? * 7 - 7 + day_of(day.unwrap_or(1))? - 1);
             }
             ((None, None, None), _) => {}

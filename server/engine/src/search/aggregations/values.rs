@@ -87,9 +87,10 @@ impl ValuesParams {
         if let Some(unknown) = value_type.as_deref().filter(|name| !VALUE_TYPES.contains(name)) {
             return Err(params.refused("value_type", Error::illegal_argument(format!("Unknown value type [{unknown}]"))));
         }
-        // A number is a number of hours.
+        // A number is a number of hours; `+0530` is none.
         let zone = params.text_or_number("time_zone")?;
-        let zone = zone.map(|zone| zone.parse::<i32>().map_or(zone, |hours| format!("{hours:+03}:00")));
+        let zone =
+            zone.map(|zone| zone.parse::<i32>().ok().filter(|_| zone.len() <= "+18".len()).map_or(zone, |hours| format!("{hours:+03}:00")));
         let (field, missing, format) = (params.text("field")?, params.value("missing")?, params.text("format")?);
         Ok(ValuesParams { field, missing, format, zone, value_type })
     }
