@@ -5,7 +5,7 @@ use regex_automata::dfa::{Automaton as _, StartKind, dense};
 use regex_automata::util::primitives::StateID;
 use regex_automata::util::start;
 use regex_automata::{Anchored, MatchKind};
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use tantivy::query::{AutomatonWeight, EnableScoring, Query as IndexQuery, Weight};
 use tantivy::schema::Field;
@@ -13,6 +13,28 @@ use tantivy::{Searcher, Term};
 
 /// How much memory an automaton may take, and as much again while it is built.
 const BYTES_MAX: usize = 16 << 20;
+
+/// How much those of one query may take together.
+const QUERY_BYTES_MAX: usize = 4 * BYTES_MAX;
+
+/// The automata of one query: a query string asks for the same one in each of its fields.
+#[derive(Default)]
+pub(in crate::search) struct Automata {
+    by_regex: HashMap<String, Option<Arc<TermAutomaton>>>,
+    bytes: usize,
+}
+
+impl Automata {
+    /// `None` for an expression that is too complex, alone or with those before it.
+    pub(super) fn get(&mut self, regex: String) -> Option<Arc<TermAutomaton>> {
+        let build = |regex: &String| {
+            let automaton = if self.bytes < QUERY_BYTES_MAX { TermAutomaton::new(regex) } else { None };
+            self.bytes += automaton.as_ref().map_or(BYTES_MAX, |automaton| automaton.dfa.memory_usage());
+            automaton.map(Arc::new)
+        };
+        self.by_regex.entry(regex).or_insert_with_key(build).clone()
+    }
+}
 
 /// A deterministic automaton for whole terms.
 #[derive(Debug)]
@@ -23,7 +45,7 @@ pub(super) struct TermAutomaton {
 
 impl TermAutomaton {
     /// `None` for an expression that is too complex.
-    pub(super) fn new(regex: &str) -> Option<Self> {
+    fn new(regex: &str) -> Option<Self> {
         let config = dense::Config::new()
             .match_kind(MatchKind::All)
             .start_kind(StartKind::Anchored)
@@ -81,5 +103,18 @@ impl AutomatonQuery {
 impl IndexQuery for AutomatonQuery {
     fn weight(&self, _scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         Ok(Box::new(AutomatonWeight::<TermAutomaton>::new(self.field, Arc::clone(&self.automaton))))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_query_builds_an_automaton_once_and_none_beyond_its_memory() {
+        let mut automata = Automata { bytes: QUERY_BYTES_MAX - 1, ..Automata::default() };
+        let first = automata.get("a.*".to_owned()).unwrap();
+        assert!(Arc::ptr_eq(&first, &automata.get("a.*".to_owned()).unwrap()));
+        assert!(automata.get("b.*".to_owned()).is_none());
     }
 }

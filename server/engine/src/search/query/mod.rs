@@ -144,6 +144,7 @@ pub(super) struct QueryContext<'c> {
     pub(super) clauses_max: usize,
     /// What the query has so far of parts that are no combination of others.
     pub(super) leaves: Rc<Leaves>,
+    pub(super) automata: Rc<RefCell<automaton::Automata>>,
 }
 
 /// How many parts of a query were counted.
@@ -156,7 +157,15 @@ pub(super) struct Leaves {
 
 impl<'c> QueryContext<'c> {
     pub(super) fn new(shard: &'c ShardSearcher, settings: &'c Settings, now_millis: i64) -> Self {
-        QueryContext { shard, settings, now_millis, scope: None, clauses_max: CLAUSES_DEFAULT, leaves: Rc::default() }
+        QueryContext {
+            shard,
+            settings,
+            now_millis,
+            scope: None,
+            clauses_max: CLAUSES_DEFAULT,
+            leaves: Rc::default(),
+            automata: Rc::default(),
+        }
     }
 
     /// For a search that knows how many clauses a query may have.

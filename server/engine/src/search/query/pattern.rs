@@ -1,6 +1,6 @@
 //! `prefix`, `wildcard`, and terms whatever their case: terms that fit a pattern.
 
-use super::automaton::{AutomatonQuery, TermAutomaton};
+use super::automaton::AutomatonQuery;
 use super::exists::scored_by_field_names;
 use super::field::{FieldTarget, normalized, not_searchable};
 use super::flat_object::takes_patterns;
@@ -129,10 +129,10 @@ impl PatternQuery {
             FieldTarget::Leaf(_, leaf) => return Err(self.wrong_type(context, leaf.field_type.name())),
             FieldTarget::Column(_) => return Err(self.wrong_type(context, &self.field)),
         };
-        let automaton = TermAutomaton::new(&regex).ok_or_else(|| {
+        let automaton = context.automata.borrow_mut().get(regex).ok_or_else(|| {
             Error::illegal_argument(format!("[{}] cannot be searched for: the pattern is too complex to determinize", self.value))
         })?;
-        let query = AutomatonQuery { field, automaton: Arc::new(automaton) };
+        let query = AutomatonQuery { field, automaton };
         if let (Some(rewrite), FieldTarget::Leaf(_, leaf)) = (self.rewrite, target)
             && rewrite != Rewrite::ConstantScore
             && (leaf.field_type.is_text() || leaf.field_type == FieldType::Keyword)
