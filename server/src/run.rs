@@ -17,13 +17,14 @@ pub fn main() -> ExitCode {
     let arguments = Arguments::parse();
     // Before there are other threads.
     memory::use_ordinary_pages();
-    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            complain(&format!("the threads cannot be started: {error}"));
-            return ExitCode::FAILURE;
-        }
-    };
+    let runtime =
+        match tokio::runtime::Builder::new_multi_thread().thread_stack_size(tandem_engine::search::STACK_BYTES).enable_all().build() {
+            Ok(runtime) => runtime,
+            Err(error) => {
+                complain(&format!("the threads cannot be started: {error}"));
+                return ExitCode::FAILURE;
+            }
+        };
     let code = runtime.block_on(async {
         if let Some(verb) = &arguments.verb {
             return arguments.run(verb).await;

@@ -54,6 +54,7 @@ pub use source::{Awaited, SearchSource, TRACK_TOTAL_HITS_DEFAULT, TrackTotalHits
 pub use source_filter::SourceFilter;
 pub use stored_fields::{StoredFields, StoredValues};
 pub use suggest::{SuggestRequest, Suggestion, merge_suggestions, suggest_phase};
+pub use threads::STACK_BYTES;
 
 pub use shard_order::compare_shards;
 use sort_keys::index_error;

@@ -18,6 +18,10 @@ use tantivy::query::{BooleanQuery, EnableScoring, Occur, PhraseQuery, Query as I
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocId, DocSet, Score, SeekDangerResult};
 
+/// The stack of a thread that searches. tantivy takes some 25 KB for each level of boolean queries, and a query string within nested
+/// queries may have 350 levels. Only what is used of it is memory.
+pub const STACK_BYTES: usize = 16 << 20;
+
 /// With fewer documents a second thread costs more than it saves. Tests have few, and two threads all the same.
 const LARGE: u32 = if cfg!(test) { 50 } else { 200_000 };
 
@@ -106,12 +110,12 @@ pub(super) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: us
     let Some(helper) = helper else { return score_some(&mine, query, limit, patience) };
     let their_patience = patience.share();
     let (first, second) = std::thread::scope(|scope| {
-        let other = scope.spawn(move || {
+        let other = std::thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, move || {
             let _helper = helper;
             score_some(&theirs, query, limit, &their_patience.patience())
         });
-        (score_some(&mine, query, limit, patience), other.join())
-    });
+        other.map(|other| (score_some(&mine, query, limit, patience), other.join()))
+    })?;
     let (mut first, second) = (first?, second.map_err(|_| Error::internal("a search ended in the middle"))??);
     first.total += second.total;
     first.max_score = first.max_score.into_iter().chain(second.max_score).reduce(Score::max);

@@ -124,7 +124,7 @@ impl Builder<'_> {
         let clauses = match part {
             Part::Leaf(built) => return Ok(built),
             Part::Not(inner) => vec![(Occur::MustNot, excluded(self.part(*inner)?)), (Occur::Should, constant(everything()))],
-            Part::Group(parts) => {
+            Part::Group(parts, _) => {
                 self.context.check_clauses(parts.len())?;
                 let mut clauses = Vec::with_capacity(parts.len());
                 for (join, part) in parts {

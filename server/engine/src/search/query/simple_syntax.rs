@@ -8,6 +8,9 @@ use tandem_common::{Error, Result};
 /// How deep parentheses may nest, which bounds recursion.
 const DEPTH_MAX: usize = 50;
 
+/// How deep the query may nest that a text makes: each change of operator adds a level.
+const LEVELS_MAX: usize = 250;
+
 /// The most changes of a fuzzy word.
 const EDITS_MAX: u32 = 2;
 
@@ -91,8 +94,18 @@ pub(super) enum Part<L> {
     Leaf(L),
     /// Everything that this is not.
     Not(Box<Part<L>>),
-    /// Parts with how each is joined.
-    Group(Vec<(Join, Part<L>)>),
+    /// Parts with how each is joined, and how many levels that makes.
+    Group(Vec<(Join, Part<L>)>, usize),
+}
+
+impl<L> Part<L> {
+    fn levels(&self) -> usize {
+        match self {
+            Part::Leaf(_) => 0,
+            Part::Not(inner) => inner.levels() + 1,
+            Part::Group(_, levels) => *levels,
+        }
+    }
 }
 
 /// Makes a query of a token; `None` for one without terms, which is read as if it were not there.
@@ -101,7 +114,7 @@ type MakeLeaf<'m, L> = &'m dyn Fn(Token) -> Result<Option<L>>;
 /// Reads a text; `None` when nothing is looked for.
 ///
 /// # Errors
-/// Parentheses that nest too deep, and what `leaf` says.
+/// Parentheses or operators that nest too deep, and what `leaf` says.
 pub(super) fn parse_simple<L>(text: &str, flags: Flags, usual: Join, leaf: MakeLeaf<'_, L>) -> Result<Option<Part<L>>> {
     let letters: Vec<char> = text.chars().collect();
     let closing = closing(&letters, flags);
@@ -160,13 +173,14 @@ impl<L> Level<L> {
             None => part,
             Some(before) => {
                 let join = self.join.unwrap_or(usual);
-                let mut parts = match before {
-                    Part::Group(parts) if self.last_join == Some(join) => parts,
-                    before => vec![(join, before)],
+                let (levels, mut parts) = match before {
+                    Part::Group(parts, levels) if self.last_join == Some(join) => (levels, parts),
+                    before => (before.levels() + 1, vec![(join, before)]),
                 };
+                let levels = levels.max(part.levels() + 1);
                 parts.push((join, part));
                 self.last_join = Some(join);
-                Part::Group(parts)
+                Part::Group(parts, levels)
             }
         });
         self.negations = 0;
@@ -196,6 +210,9 @@ impl<L> Reader<'_, L> {
                 _ => self.add(Self::token, &mut level)?,
             }
             level.negations = 0;
+            if level.top.as_ref().is_some_and(|top| top.levels() > LEVELS_MAX) {
+                return Err(Error::illegal_argument(format!("[simple_query_string] operators nest more than [{LEVELS_MAX}] levels deep")));
+            }
         }
         Ok(level.top)
     }
@@ -351,7 +368,7 @@ mod tests {
             Part::Leaf(Token::Fuzzy(text, edits)) => format!("{text}~{edits}"),
             Part::Leaf(Token::Phrase(text, slop)) => format!("\"{text}\"~{slop}"),
             Part::Not(part) => format!("-{}", shown(part)),
-            Part::Group(parts) => {
+            Part::Group(parts, _) => {
                 let sign = |join: &Join| if *join == Join::All { "+" } else { "" };
                 let parts: Vec<String> = parts.iter().map(|(join, part)| format!("{}{}", sign(join), shown(part))).collect();
                 format!("({})", parts.join(" "))
