@@ -46,6 +46,7 @@ pub fn main() -> ExitCode {
 async fn run(arguments: &Arguments) -> Result<()> {
     logging::start();
     let config = arguments.config()?;
+    tandem_engine::analysis::set_config_folder(&config.folder())?;
     for warning in &config.warnings {
         tracing::warn!("{warning}");
     }

@@ -1,5 +1,7 @@
 //! The life of one process.
 
+mod word_files;
+
 use crate::NODE;
 use serde_json::json;
 use std::process::Command;

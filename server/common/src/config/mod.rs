@@ -68,6 +68,8 @@ pub struct PortRange {
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     entries: BTreeMap<String, (SettingValue, Origin)>,
+    /// The file that was read.
+    file: Option<PathBuf>,
     /// Whether the node may listen beyond loopback without TLS and authentication.
     pub insecure: bool,
     /// What an operator should know: variables that look like settings but are none.
@@ -135,6 +137,7 @@ impl Config {
     }
 
     fn read_file(&mut self, path: &Path) -> Result<()> {
+        self.file = Some(path.to_owned());
         let bytes = fs::read(path)?;
         let text = std::str::from_utf8(&bytes).map_err(|_| Error::Settings { reason: format!("[{}] is not UTF-8", path.display()) })?;
         for (key, value, line) in yaml::parse(text)? {
@@ -232,6 +235,11 @@ impl Config {
     /// The labels under `node.attr.`, without that prefix.
     pub fn node_attributes(&self) -> BTreeMap<String, String> {
         self.entries.keys().filter_map(|key| Some((key.strip_prefix("node.attr.")?.to_owned(), self.text(key)))).collect()
+    }
+
+    /// The configuration folder: that of the file, or `config` in the working directory where there is no file.
+    pub fn folder(&self) -> PathBuf {
+        Path::new(".").join(self.file.as_deref().and_then(Path::parent).unwrap_or(Path::new("config")))
     }
 
     /// `path.data`.

@@ -2,7 +2,7 @@
 //!
 //! *What it is*: the analyzers of one index; a text goes through char filters, a tokenizer and token filters, word by word. ·
 //! *Types to know*: [`AnalyzerRegistry`], [`Analyzer`], [`Token`], [`AnalyzeRequest`]. · **Invariants**: built from settings
-//! alone; the same text gives the same tokens when it is indexed and when it is searched for; a token that is left out leaves
+//! and the files that they name; the same text gives the same tokens when it is indexed and when it is searched for; a token that is left out leaves
 //! its place empty; a text never makes an analyzer fail, and takes time linear in it and in the tokens it gives. · *How it
 //! fails*: an unknown or badly made analyzer is an error when the settings are read. · *How it is tested*: tables beside the
 //! code, compared with what OpenSearch's `_analyze` answers.
@@ -24,6 +24,7 @@ mod section;
 mod similarity;
 mod token;
 mod tokenizers;
+mod word_files;
 mod workshop;
 
 pub use analyze::{AnalyzeDetail, AnalyzeOutcome, AnalyzeRequest, ComponentRef, FieldAnalysis, StageTokens};
@@ -32,6 +33,7 @@ pub use registry::AnalyzerRegistry;
 pub use scoring::{Model, WordStatistics};
 pub use similarity::{Similarities, Similarity};
 pub use token::{Token, TokenKind};
+pub use word_files::{has_word_file, set_config_folder};
 
 #[cfg(test)]
 mod learnt_tests;

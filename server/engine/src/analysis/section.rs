@@ -1,5 +1,6 @@
 //! The settings below one name, such as those of `index.analysis.filter.my_stop`, read with OpenSearch's errors.
 
+use super::word_files::read_lines;
 use tandem_common::settings::parse_bool;
 use tandem_common::{Error, Result, Settings};
 
@@ -74,17 +75,19 @@ impl<'s> Section<'s> {
         self.text(key).map_or(Ok(default), parse_bool)
     }
 
-    /// A list of words that may also be meant to come from a file, of which there are none.
-    pub(super) fn words(&self, key: &str) -> Result<Option<Vec<String>>> {
-        let path = format!("{key}_path");
-        if self.has(&path) {
-            return Err(self.unreadable_path(&path));
+    /// The lines of the file under `<key>_path`, or else the list under `key`.
+    pub(super) fn lines(&self, key: &str) -> Result<Option<Vec<String>>> {
+        let path_key = format!("{key}_path");
+        match self.text(&path_key) {
+            Some(path) => read_lines(&path_key, path).map(Some),
+            None if self.has(&path_key) => Err(Error::illegal_argument(format!("[{path_key}] must be one path, not a list"))),
+            None => Ok(self.list(key)),
         }
-        Ok(self.list(key))
     }
 
-    /// The refusal of a setting that names a file: analyzers are made of settings alone, so that every node has the same.
-    pub(super) fn unreadable_path(&self, key: &str) -> Error {
-        Error::illegal_argument(format!("IOException while reading {key}: file not readable"))
+    /// As [`Section::lines`], without the comments of a file.
+    pub(super) fn words(&self, key: &str) -> Result<Option<Vec<String>>> {
+        let is_file = self.has(&format!("{key}_path"));
+        Ok(self.lines(key)?.map(|lines| lines.into_iter().filter(|line| !is_file || !line.starts_with('#')).collect()))
     }
 }

@@ -103,7 +103,9 @@ impl<'m> StoredValues<'m> {
             fields.extend(number.filter(is_own_name).map(|number| (number, name.clone())));
         }
         let tokenizers = TokenizerManager::default();
-        if !fields.is_empty() {
+        // Making analyzers may read files, and few stored values need one.
+        let mut leaves = fields.iter().filter_map(|(number, _)| mapping.leaf(*number));
+        if leaves.any(|leaf| leaf.field_type == FieldType::TokenCount || leaf.options().normalizer.is_some()) {
             AnalyzerRegistry::new(settings)?.register(&tokenizers);
         }
         Ok(StoredValues { mapping, fields, tokenizers })

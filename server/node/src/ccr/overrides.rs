@@ -4,6 +4,7 @@ use tandem_cluster::IndexMetadata;
 use tandem_cluster::command::LEADER_INDEX_SETTING;
 use tandem_cluster::settings as index_settings;
 use tandem_common::{Error, Result, Settings};
+use tandem_engine::analysis::has_word_file;
 
 /// The settings by which a document finds its shard.
 pub(super) const ROUTING: &[&str] = &["index.number_of_shards", "index.number_of_routing_shards", "index.routing_partition_size"];
@@ -18,7 +19,7 @@ pub(super) fn check(overrides: &Settings) -> Result<()> {
     index_settings::check_create(&own)
 }
 
-/// Checks that none names a file: data is where the node has it, and analyzers are made of settings alone.
+/// Checks that none names a place for data, or a file for an analyzer that this node lacks.
 ///
 /// # Errors
 /// `validation_exception` for data, `resource_not_found_exception` for analyzers.
@@ -26,7 +27,7 @@ pub(super) fn refuse_files(overrides: &Settings) -> Result<()> {
     index_settings::check_data_path(overrides)?;
     let names_file = |key: &&str| key.starts_with("index.analysis.") && key.ends_with("path");
     let mut files = overrides.iter().map(|(key, _)| key).filter(names_file).filter_map(|key| Some((key, overrides.text(key)?)));
-    match files.next() {
+    match files.find(|(_, path)| !has_word_file(path)) {
         Some((key, path)) => Err(Error::ResourceNotFound { reason: format!("IOException while reading {key}: {path}") }),
         None => Ok(()),
     }

@@ -61,12 +61,11 @@ pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Arc
     Ok(Some(match type_name {
         "html_strip" => Arc::new(html_strip::HtmlStrip::new(section.list("escaped_tags").unwrap_or_default())),
         "mapping" => {
-            if section.has("mappings_path") {
-                return Err(section.unreadable_path("mappings_path"));
-            }
-            let rules = section
-                .list("mappings")
+            let mut rules = section
+                .lines("mappings")?
                 .ok_or_else(|| Error::illegal_argument("mapping requires either `mappings` or `mappings_path` to be configured"))?;
+            // `# => x` is a rule and no comment.
+            rules.retain(|rule| !rule.starts_with('#') || rule.contains("=>"));
             Arc::new(mapping::Mapping::new(&rules)?)
         }
         "pattern_replace" => Arc::new(pattern_replace::PatternReplace::new(section)?),

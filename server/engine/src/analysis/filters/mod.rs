@@ -281,7 +281,9 @@ fn script(section: &Section<'_>) -> Result<Predicate> {
 
 /// `stopwords`: words, or lists by the name of their language.
 pub(super) fn stop_words(section: &Section<'_>, default: &str) -> Result<Vec<String>> {
-    let Some(words) = section.words("stopwords")? else { return Ok(languages::stop_words(default).map(str::to_owned).collect()) };
+    // Unlike other lists, one in the settings wins over a file.
+    let words = if section.has("stopwords") { section.list("stopwords") } else { section.words("stopwords")? };
+    let Some(words) = words else { return Ok(languages::stop_words(default).map(str::to_owned).collect()) };
     if words == ["_none_"] {
         return Ok(Vec::new());
     }
