@@ -5,7 +5,7 @@
 
 use super::index_sort::DocNumbers;
 use super::sort::{SortMode, SortValue};
-use super::sort_columns::{Entries, IdOrder, Spot, pick_double, pick_end, pick_long, values};
+use super::sort_columns::{Entries, IdOrder, Spot, pick_double, pick_end, pick_long, pick_unsigned, values};
 use super::sort_nested::Children;
 use crate::shard::columns::{BLOCK, NumberColumn, places};
 use crate::shard::field_data::FieldData;
@@ -121,8 +121,7 @@ impl Numbers {
             NumberKind::Scaled { inverse } => {
                 pick_double(numbers.map(|number| tantivy::u64_to_i64(number) as f64 * inverse), self.mode).map(key_of_double)
             }
-            NumberKind::Unsigned if matches!(self.mode, SortMode::Min | SortMode::Max) => pick_end(numbers, self.mode),
-            NumberKind::Unsigned => pick_double(numbers.map(|number| number as f64), self.mode).map(|number| number as u64),
+            NumberKind::Unsigned => pick_unsigned(numbers, self.mode),
         };
         key.unwrap_or(self.missing)
     }

@@ -138,6 +138,18 @@ pub(super) fn pick_long(values: impl Iterator<Item = i64>, mode: SortMode) -> Op
     }
 }
 
+/// One of several unsigned numbers, to the last digit. As in OpenSearch, sums wrap and halves are rounded up.
+pub(super) fn pick_unsigned(values: impl Iterator<Item = u64>, mode: SortMode) -> Option<u64> {
+    if matches!(mode, SortMode::Min | SortMode::Max) {
+        return pick_end(values, mode);
+    }
+    let mut values: Vec<u64> = values.collect();
+    values.sort_unstable();
+    let counted = if mode == SortMode::Median { values.get(values.len().checked_sub(1)? / 2..=values.len() / 2)? } else { &values };
+    let (sum, count) = (counted.iter().copied().reduce(u64::wrapping_add)?, counted.len() as u64);
+    Some(if mode == SortMode::Sum { sum } else { sum / count + u64::from(sum % count * 2 >= count) })
+}
+
 pub(super) fn pick_double(values: impl Iterator<Item = f64>, mode: SortMode) -> Option<f64> {
     let mut values: Vec<f64> = values.collect();
     values.sort_by(f64::total_cmp);
@@ -209,5 +221,16 @@ mod tests {
         }
         assert_eq!(pick_long([i64::MAX, 1].into_iter(), SortMode::Avg), Some(-4_611_686_018_427_387_904));
         assert_eq!(pick_long([i64::MAX, 1].into_iter(), SortMode::Median), Some(4_611_686_018_427_387_904));
+    }
+
+    #[test]
+    fn unsigned_values_keep_their_digits() {
+        let large = (1 << 53) + 1;
+        for (values, expected) in
+            [(vec![large], [large; 3]), (vec![1, 2], [3, 2, 2]), (vec![1, 2, 1], [4, 1, 1]), (vec![u64::MAX, 3], [2, 1, 1])]
+        {
+            let picked = [SortMode::Sum, SortMode::Avg, SortMode::Median].map(|mode| pick_unsigned(values.iter().copied(), mode));
+            assert_eq!(picked, expected.map(Some), "{values:?}");
+        }
     }
 }
