@@ -55,3 +55,7 @@ scenarios:
       - {do: GET /_cluster/stats/indices/docs/nodes/_all, status: 200, keys: {indices: [count, docs]}, absent: [nodes]}
       - {do: GET /_cluster/stats/fs/nodes/_all, status: 200, keys: {nodes: [count, versions, fs]}, absent: [indices]}
       - {do: GET /_cluster/stats/nope/nodes/_all, status: 400, error: {type: illegal_argument_exception, reason: 'request [/_cluster/stats/nope/nodes/_all] contains unrecognized metric: [nope]'}}
+
+  - name: for people a start is a date, and a task has its running time
+    steps:
+      - {do: 'GET /_tasks?human&group_by=none', status: 200, regex: {tasks.0.start_time: '^20[0-9-]{8}T', tasks.0.running_time: '^[0-9.]+[a-z]+$'}}

@@ -195,6 +195,13 @@ fn human_twin(name: &str, node: &Node<'_>) -> Option<(String, String)> {
         return None;
     }
     let value = node.to_value().ok()?;
+    match name {
+        "start_time_in_millis" => return Some(("start_time".to_owned(), iso_time(value.as_i64()?))),
+        "running_time_in_nanos" | "total_wait_time_in_nanos" => {
+            return Some((name.replace("_in_nanos", ""), format_time(Duration::from_nanos(value.as_u64()?))));
+        }
+        _ => {}
+    }
     if let Some(base) = name.strip_suffix("_in_bytes") {
         return Some((base.to_owned(), format_bytes(value.as_u64()?)));
     }
