@@ -57,3 +57,13 @@ fn a_node_does_not_listen_beyond_loopback_unless_told_so() {
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(errors.contains("--insecure"), "{errors}");
 }
+
+#[test]
+fn request_targets_are_taken_as_clients_send_them() {
+    let node = TestNode::start(NODE, "targets");
+    node.must(201, "PUT", "a/_doc/1?refresh", Some(&json!({"n": 2, "t": "x y"})));
+    assert_eq!(node.must(200, "GET", "_cat/nodes?h=name&format=json", None), json!([{"name": "targets-1"}]));
+    for target in ["_count", "/a/_count?q=n:>1", "/a/_count?q=t:\"x+y\"", "/<a>/_count"] {
+        assert_eq!(node.must(200, "GET", target, None)["count"], 1, "{target}");
+    }
+}

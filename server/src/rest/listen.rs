@@ -1,6 +1,7 @@
 //! The listener: connections with limits in number, in silence and in slow heads, and an orderly end.
 
 use super::dispatch::Door;
+use super::request_target::TargetRepair;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
@@ -73,7 +74,7 @@ async fn serve_connection(stream: TcpStream, door: Door, head_bytes_max: usize, 
         return;
     }
     let activity = Arc::new(Mutex::new(Activity::new()));
-    let watched = Watched { stream, activity: activity.clone() };
+    let socket = Socket { watched: Watched { stream, activity: activity.clone() }, repair: TargetRepair::default() };
     let service = service_fn(|request| {
         let (door, activity) = (door.clone(), activity.clone());
         async move {
@@ -91,7 +92,7 @@ async fn serve_connection(stream: TcpStream, door: Door, head_bytes_max: usize, 
         .timer(TokioTimer::new())
         .max_concurrent_streams(STREAMS_MAX)
         .max_header_list_size(u32::try_from(head_bytes_max).unwrap_or(16 << 10));
-    let mut connection = pin!(builder.serve_connection(TokioIo::new(watched), service));
+    let mut connection = pin!(builder.serve_connection(TokioIo::new(socket), service));
     let mut stopping = pin!(stopping);
     let mut ending = false;
     loop {
@@ -228,29 +229,42 @@ impl AsyncRead for Watched {
     }
 }
 
-impl AsyncWrite for Watched {
+/// The connection as hyper sees it. The watch is below the repair, which holds incomplete heads back.
+struct Socket {
+    watched: Watched,
+    repair: TargetRepair,
+}
+
+impl AsyncRead for Socket {
+    fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let Self { watched, repair } = self.get_mut();
+        repair.poll_read(watched, context, buffer)
+    }
+}
+
+impl AsyncWrite for Socket {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        let polled = Pin::new(&mut self.stream).poll_write(context, bytes);
-        self.wrote(&polled);
+        let polled = Pin::new(&mut self.watched.stream).poll_write(context, bytes);
+        self.watched.wrote(&polled);
         polled
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(context)
+        Pin::new(&mut self.watched.stream).poll_flush(context)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(context)
+        Pin::new(&mut self.watched.stream).poll_shutdown(context)
     }
 
     fn poll_write_vectored(mut self: Pin<&mut Self>, context: &mut Context<'_>, parts: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
-        let polled = Pin::new(&mut self.stream).poll_write_vectored(context, parts);
-        self.wrote(&polled);
+        let polled = Pin::new(&mut self.watched.stream).poll_write_vectored(context, parts);
+        self.watched.wrote(&polled);
         polled
     }
 
     fn is_write_vectored(&self) -> bool {
-        self.stream.is_write_vectored()
+        self.watched.stream.is_write_vectored()
     }
 }
 

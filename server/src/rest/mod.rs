@@ -42,6 +42,7 @@ mod nodes;
 mod params;
 mod recovery;
 mod render;
+mod request_target;
 mod reroute_body;
 mod respond;
 mod root;
