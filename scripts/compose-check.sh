@@ -39,6 +39,7 @@ scripts/image.sh
 # The binary itself must work; an engine that cannot run it is not ours to mend.
 dist/tandem --version
 docker run --rm tandem:latest --version || skip "the container engine here cannot run containers"
+scripts/container-check.sh
 if docker compose version > /dev/null 2>&1; then compose="docker compose"; else compose=docker-compose; fi
 $compose up -d
 for port in 9200 9201 9202 9210 9211 9212; do

@@ -3,22 +3,24 @@
 #
 # The binary is linked statically against the C library of this machine, for the machine's own architecture, so that no
 # compiler has to be installed beside Rust and a C compiler. The image is made by a container engine's `docker build`.
+# $STATIC_TANDEM names a static binary to use instead of building one.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 
 name=${1:-tandem:latest}
-binary=$(cargo_binary rustc --profile dist -- -C target-feature=+crt-static)
+binary=${STATIC_TANDEM:-$(cargo_binary rustc --profile dist -- -C target-feature=+crt-static)}
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
-mkdir -p "$context/data" dist
-cp "$binary" "$context/tandem"
-cp "$binary" dist/tandem
+mkdir -p dist
+# A new volume gets the mode of /data, and any --user must be able to write there.
+install -d -m 777 "$context/root/data"
+install -m 755 "$binary" "$context/root/tandem"
+cp "$context/root/tandem" dist/tandem
 cat > "$context/Dockerfile" <<'DOCKERFILE'
 FROM scratch
-COPY tandem /tandem
-COPY data /data
-ENV path.data=/data
+COPY root /
+ENV path.data=/data node.run_as=1000:1000
 EXPOSE 9200 9300
 ENTRYPOINT ["/tandem"]
 DOCKERFILE

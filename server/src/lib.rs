@@ -7,6 +7,7 @@
 
 mod addresses;
 pub mod cli;
+mod container;
 pub mod grpc;
 pub mod logging;
 pub mod rest;

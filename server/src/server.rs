@@ -1,8 +1,8 @@
 //! A node with its doors.
 
 use crate::addresses::{listen, published};
-use crate::grpc;
 use crate::rest::{self, App, Door};
+use crate::{container, grpc};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,6 +35,9 @@ impl Server {
         let transport = listen(&config.transport_host(), config.transport_ports()?, config.insecure).await?;
         let (http_bound, transport_bound) = (http.local_addr()?, transport.local_addr()?);
         let addresses = Addresses { http: published(http_bound, &config).await?, transport: published(transport_bound, &config).await? };
+        container::explain_loopback(&config, http_bound);
+        // After the ports, which may be privileged ones.
+        container::leave_root(&config).await?;
         let node = Node::open(config.clone(), addresses).await?;
         let doors = Tasks::new();
         let (services, stopping) = (node.services().clone(), doors.cancellation());

@@ -4,6 +4,7 @@ mod word_files;
 
 use crate::NODE;
 use serde_json::json;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::process::Command;
 use std::time::Duration;
 use tandem_cluster_tests::process::TestNode;
@@ -66,4 +67,24 @@ fn request_targets_are_taken_as_clients_send_them() {
     for target in ["_count", "/a/_count?q=n:>1", "/a/_count?q=t:\"x+y\"", "/<a>/_count"] {
         assert_eq!(node.must(200, "GET", target, None)["count"], 1, "{target}");
     }
+}
+
+#[test]
+fn root_hands_its_data_to_the_user_that_it_runs_as() {
+    let mut node = TestNode::start(NODE, "run-as");
+    node.must(201, "PUT", "/a/_doc/1", Some(&json!({"n": 1})));
+    node.kill();
+    let outside = node.data().parent().unwrap().to_owned();
+    std::fs::set_permissions(&outside, std::fs::Permissions::from_mode(0o755)).unwrap();
+    std::os::unix::fs::symlink(&outside, node.data().join("link")).unwrap();
+    let tester = outside.metadata().unwrap().uid();
+    node.configure(["node.run_as=4321:4321".to_owned()]);
+    node.restart();
+
+    node.must(200, "PUT", "/a/_doc/1", Some(&json!({"n": 2})));
+    // Anybody but root stays who they are.
+    let uid = if tester == 0 { 4321 } else { tester };
+    let status = std::fs::read_to_string(format!("/proc/{}/status", node.process_id().unwrap())).unwrap();
+    assert!(status.contains(&format!("Uid:\t{uid}\t{uid}\t{uid}\t{uid}")), "{status}");
+    assert_eq!(outside.metadata().unwrap().uid(), tester, "a link is not followed");
 }

@@ -21,6 +21,7 @@ pub const NODE_SETTINGS: &[Setting] = &[
     node("cluster.name", "tandem", Text, "Nodes join only a cluster of this name."),
     node("node.name", "", Text, "What people call this node; the host's name, else the start of the node's id."),
     node("node.roles", "cluster_manager,data,ingest,remote_cluster_client", List, "What this node does in its cluster."),
+    node("node.run_as", "", Text, "UID:GID. A node started as root gives path.data to this user and runs as that user."),
     node("node.attr.*", "", Text, "A label of this node that allocation rules may use."),
     node("path.data", "./data", Text, "Where everything is stored that must survive a restart."),
     node("path.repo", "", List, "Accepted for compatibility; there are no snapshots."),

@@ -15,3 +15,4 @@ pub mod memory;
 pub mod net;
 pub mod rng;
 pub mod simulation;
+pub mod user;

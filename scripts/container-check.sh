@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# One container of the image that scripts/image.sh has built, in the ways that docs/containers.md describes.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/lib.sh
+
+name=tandem-check-$$
+remove() { docker rm --force "$name" > /dev/null 2>&1 || true; }
+finish() { remove; docker volume rm --force "$name-old" "$name-new" "$name-confined" > /dev/null; }
+trap finish EXIT
+
+# start ARGUMENT...: replaces the container with one of these arguments of `docker run`.
+start() {
+  remove
+  docker run --detach --name "$name" "$@" > /dev/null
+  docker exec "$name" /tandem health --wait yellow > /dev/null || die "no node with $*: $(docker logs "$name" 2>&1)"
+}
+# publish VOLUME [OPTION...]: the documented line, on a free port.
+publish() {
+  start -p 127.0.0.1::9200 -v "$name-$1:/data" "${@:2}" tandem:latest --insecure -E http.host=0.0.0.0
+  url=http://$(docker port "$name" 9200)
+}
+write() { dist/tandem req PUT /kept/_doc/1 --body '{}' --url "$url" --expect "$1" --quiet; }
+runs_as() { [[ $(docker top "$name" -o uid,pid | awk 'NR == 2 { print $1 }') == "$1" ]] || die "the node does not run as $1"; }
+
+start tandem:latest
+documented=$(grep -m 1 '^docker run' docs/containers.md)
+[[ $(docker logs "$name" 2>&1) == *"$documented"* ]] || die "the log does not advise: $documented"
+
+# A volume that root has written, as earlier images did.
+publish old -e node.run_as=
+runs_as 0
+write 201
+publish old
+runs_as 1000
+write 200
+
+publish new --user 4321
+runs_as 4321
+write 201
+
+publish confined --cap-drop ALL
+write 201
+echo "container: every way to run it works"

@@ -1,0 +1,48 @@
+//! What a node does at its start for the sake of containers.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use tandem_common::config::Config;
+use tandem_common::env::fs;
+use tandem_common::env::user::{self, User};
+use tandem_common::{Error, Result, blocking};
+
+/// Docker and Podman put one of these into each container.
+const MARKERS: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
+
+/// Obeys `node.run_as`, which the image sets.
+///
+/// # Errors
+/// A value that is no user; a process that is not root and cannot write its data directory.
+pub(crate) async fn leave_root(config: &Config) -> Result<()> {
+    let (run_as, data) = (config.text("node.run_as"), config.data_path());
+    if run_as.is_empty() {
+        return Ok(());
+    }
+    let malformed = || Error::Settings { reason: format!("[node.run_as] takes UID:GID, such as 1000:1000, not [{run_as}]") };
+    let wanted = User::parse(&run_as).ok_or_else(malformed)?;
+    if user::is_root() {
+        match blocking::run(move || Ok(wanted.take_over(&data)?)).await {
+            Ok(()) => tracing::info!(user = run_as, "root is given up"),
+            // A container without these capabilities has always started.
+            Err(error) => tracing::warn!(user = run_as, %error, "cannot change to node.run_as, so the node runs as root"),
+        }
+    } else if fs::exists(&data) && !user::may_write(&data) {
+        let advice = "Start without --user and with -E node.run_as=UID:GID, which hands the directory to that user";
+        return Err(Error::Io { reason: format!("this user cannot write to [{}]. {advice}", data.display()) });
+    }
+    Ok(())
+}
+
+/// Says how to publish a REST port that is on the loopback of a container only by default.
+pub(crate) fn explain_loopback(config: &Config, http: SocketAddr) {
+    let settings = config.settings();
+    let is_chosen = ["network.host", "http.host"].iter().any(|key| settings.get(key).is_some());
+    if !is_chosen && MARKERS.iter().any(|marker| fs::exists(Path::new(marker))) {
+        let port = http.port();
+        tracing::warn!(
+            "listening on the container's loopback, which published ports do not reach; to publish on the host's loopback: \
+             docker run -p 127.0.0.1:{port}:{port} -v tandem-data:/data tandem:latest --insecure -E http.host=0.0.0.0"
+        );
+    }
+}
