@@ -94,3 +94,28 @@ fn a_second_start_of_the_dev_cluster_keeps_track_of_the_first() {
         assert!(std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default().is_empty(), "{pid} still runs");
     }
 }
+
+/// A shell that runs `commands`, in which `tandem` is the program under test.
+fn shell(commands: &str) -> Command {
+    let mut shell = Command::new("bash");
+    shell.args(["-euo", "pipefail", "-c", &format!("tandem() {{ \"$NODE\" \"$@\"; }}\n{commands}")]).env("NODE", NODE);
+    shell
+}
+
+#[test]
+fn req_reads_a_piped_body_and_leaves_other_input_alone() {
+    let (node, folder) = (TestNode::start(NODE, "piped"), tempfile::tempdir().unwrap());
+    let commands = r#"
+        echo '{"t": "from a pipe"}' | tandem req PUT /a/_doc/1 --quiet
+        echo '{"t": "from a file"}' > body
+        tandem req PUT /a/_doc/2?refresh --quiet < body
+        printf 'b\nc\n' | while read -r name; do tandem req PUT "/$name" --quiet; done
+        tandem req GET '/_cat/indices?h=index&s=index'
+        tandem req GET '/a/_count?q=t:"from a"&filter_path=count'
+        mkfifo silent
+        tandem req HEAD /a <> silent
+    "#;
+    let (printed, errors) = run(shell(commands).env("TANDEM_URL", node.url()).current_dir(folder.path()), 0);
+    assert_eq!(printed, "a\nb\nc\n{\"count\":2}\n");
+    assert!(errors.contains("standard input was silent"), "{errors}");
+}

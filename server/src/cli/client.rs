@@ -1,5 +1,6 @@
 //! A client of our own: one HTTP/1.1 request on one connection.
 
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use std::time::Duration;
 use tandem_common::env::{clock, net};
 use tandem_common::{Error, Result};
@@ -7,6 +8,8 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 /// The largest answer that is taken; it is held in memory.
 const ANSWER_BYTES_MAX: u64 = 1 << 30;
+/// What would end a request target.
+const ESCAPED: &AsciiSet = &CONTROLS.add(b' ');
 
 /// What to send.
 #[derive(Debug, Default)]
@@ -28,8 +31,21 @@ pub(super) struct Request {
 pub(super) struct Response {
     /// The HTTP status.
     pub(super) status: u16,
+    /// The status line and the headers.
+    head: String,
     /// The body.
     pub(super) body: Vec<u8>,
+}
+
+impl Response {
+    /// The value of a header.
+    pub(super) fn header(&self, name: &str) -> Option<&str> {
+        self.head
+            .lines()
+            .filter_map(|line| line.split_once(':'))
+            .find(|(key, _)| key.eq_ignore_ascii_case(name))
+            .map(|(_, value)| value.trim())
+    }
 }
 
 /// Sends `request` and waits for the whole answer.
@@ -42,7 +58,11 @@ pub(super) async fn send(request: &Request, limit: Duration) -> Result<Response>
         let unreachable = |error: std::io::Error| Error::unreachable(error.to_string());
         let mut stream = net::connect(&authority).await.map_err(unreachable)?;
         let path = if request.path.starts_with('/') { request.path.clone() } else { format!("/{}", request.path) };
-        let mut head = format!("{} {prefix}{path} HTTP/1.1\r\nhost: {authority}\r\nconnection: close\r\n", request.method);
+        if [&request.method, &request.content_type].iter().any(|text| text.contains(char::is_control)) {
+            return Err(Error::illegal_argument("a method or content type must not contain control characters"));
+        }
+        let target = utf8_percent_encode(&(prefix + &path), ESCAPED).to_string();
+        let mut head = format!("{} {target} HTTP/1.1\r\nhost: {authority}\r\nconnection: close\r\n", request.method);
         if !request.body.is_empty() {
             head.push_str(&format!("content-type: {}\r\n", request.content_type));
         }
@@ -83,26 +103,23 @@ fn parse(bytes: &[u8], is_head: bool) -> Result<Response> {
     let end = bytes.windows(4).position(|window| window == b"\r\n\r\n").ok_or_else(broken)?;
     let head = std::str::from_utf8(&bytes[..end]).map_err(|_| broken())?;
     let rest = &bytes[end + 4..];
-    let mut lines = head.split("\r\n");
-    let status = lines.next().and_then(|line| line.split(' ').nth(1)?.parse().ok()).ok_or_else(broken)?;
-    let header = |name: &str| {
-        lines.clone().find_map(|line| line.split_once(':').filter(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim()))
-    };
+    let status = head.split_whitespace().nth(1).and_then(|status| status.parse().ok()).ok_or_else(broken)?;
+    let empty = Response { status, head: head.to_owned(), body: Vec::new() };
     if status == 100 {
         return parse(rest, is_head);
     }
     if is_head {
-        return Ok(Response { status, body: Vec::new() });
+        return Ok(empty);
     }
-    if header("transfer-encoding").is_some_and(|coding| coding.eq_ignore_ascii_case("chunked")) {
-        return Ok(Response { status, body: unchunk(rest).ok_or_else(broken)? });
+    if empty.header("transfer-encoding").is_some_and(|coding| coding.eq_ignore_ascii_case("chunked")) {
+        return Ok(Response { body: unchunk(rest).ok_or_else(broken)?, ..empty });
     }
     let cut_off = || Error::unreachable("the answer breaks off");
-    let body = match header("content-length") {
+    let body = match empty.header("content-length") {
         Some(length) => rest.get(..length.parse().map_err(|_| broken())?).ok_or_else(cut_off)?,
         None => rest,
     };
-    Ok(Response { status, body: body.to_vec() })
+    Ok(Response { body: body.to_vec(), ..empty })
 }
 
 fn unchunk(mut rest: &[u8]) -> Option<Vec<u8>> {
@@ -139,13 +156,12 @@ mod tests {
 
     #[test]
     fn answers_are_read_by_length_by_chunks_and_to_the_end() {
-        let ok = |body: &str| Response { status: 200, body: body.into() };
-        assert_eq!(parse(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nokxx", false).unwrap(), ok("ok"));
+        assert_eq!(parse(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nokxx", false).unwrap().body, b"ok");
         assert_eq!(
-            parse(b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n2\r\nok\r\n1\r\n!\r\n0\r\n\r\n", false).unwrap(),
-            ok("ok!")
+            parse(b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n2\r\nok\r\n1\r\n!\r\n0\r\n\r\n", false).unwrap().body,
+            b"ok!"
         );
-        assert_eq!(parse(b"HTTP/1.1 200 OK\r\n\r\nall", false).unwrap(), ok("all"));
+        assert_eq!(parse(b"HTTP/1.1 200 OK\r\n\r\nall", false).unwrap().body, b"all");
         assert_eq!(parse(b"HTTP/1.1 404 No\r\ncontent-length: 9\r\n\r\n", true).unwrap().status, 404);
         for broken in [&b"nonsense"[..], b"HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nshort"] {
             assert!(parse(broken, false).is_err());

@@ -9,6 +9,7 @@ mod client;
 mod config;
 mod health;
 mod req;
+mod stdin;
 
 use clap::{Args, Parser, Subcommand};
 use std::io::Write as _;

@@ -1,17 +1,21 @@
 //! `tandem req`: one request, its answer on standard output.
 
 use super::client::{Request, send};
-use super::{complain, say, url_or_default};
+use super::{complain, say, stdin, url_or_default};
 use flate2::read::MultiGzDecoder;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
-use tandem_common::env::fs;
+use tandem_common::env::{clock, fs};
 use tandem_common::{Error, Result, blocking};
 
 /// The longest wait for an answer.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(600);
+/// How long a pipe may be silent before it counts as inherited, as under `ssh`, and not as a body: for a PUT or POST …
+const PIPE_WAIT_WRITE: Duration = Duration::from_secs(5);
+/// … and for other methods.
+const PIPE_WAIT_READ: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
@@ -19,7 +23,7 @@ pub struct Arguments {
     method: String,
     /// The path with its query, such as /_cat/indices?v
     path: String,
-    /// `-` reads the body from standard input
+    /// `-` reads the body from standard input, whatever it is and however long it takes; piped JSON is read without it
     #[arg(value_parser = ["-"], conflicts_with_all = ["body", "body_file", "gzip_file"])]
     stdin: Option<String>,
     /// Where the cluster is
@@ -43,15 +47,25 @@ pub struct Arguments {
     /// Print the status on a line of its own before the answer
     #[arg(long)]
     with_status: bool,
+    /// Print the value of this header of the answer instead of its body
+    #[arg(long, value_name = "NAME", conflicts_with = "quiet")]
+    print_header: Option<String>,
     /// The one status that counts as success; without it every status below 400
     #[arg(long, value_name = "STATUS")]
     expect: Option<u16>,
 }
 
+impl Arguments {
+    /// Whether the request needs a body of JSON lines.
+    fn takes_lines(&self) -> bool {
+        let path = self.path.split('?').next().unwrap_or_default();
+        path.ends_with("_bulk") || path.ends_with("_msearch")
+    }
+}
+
 /// Sends the request.
 pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode> {
-    let path = arguments.path.split('?').next().unwrap_or_default();
-    let default_type = if path.ends_with("_bulk") || path.ends_with("_msearch") { "application/x-ndjson" } else { "application/json" };
+    let default_type = if arguments.takes_lines() { "application/x-ndjson" } else { "application/json" };
     let request = Request {
         method: arguments.method.to_ascii_uppercase(),
         url: url_or_default(arguments.url.as_deref()),
@@ -64,7 +78,10 @@ pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode> {
     if arguments.with_status {
         say(format!("{}\n", response.status).as_bytes());
     }
-    if !arguments.quiet || !succeeded {
+    if let Some(name) = arguments.print_header.as_ref().filter(|_| succeeded) {
+        let value = response.header(name).ok_or_else(|| Error::illegal_argument(format!("the answer has no header [{name}]")))?;
+        say(format!("{value}\n").as_bytes());
+    } else if !arguments.quiet || !succeeded {
         say(&response.body);
         if !response.body.is_empty() && !response.body.ends_with(b"\n") {
             say(b"\n");
@@ -76,11 +93,28 @@ pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode> {
     Ok(if succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
+/// Whether standard input holds the body although no argument says so.
+async fn is_piped(arguments: &Arguments) -> Result<bool> {
+    if arguments.body_file.is_some() || arguments.gzip_file.is_some() {
+        return Ok(false);
+    }
+    let wait = match arguments.method.to_ascii_uppercase().as_str() {
+        _ if arguments.takes_lines() => ANSWER_WAIT_MAX,
+        "PUT" | "POST" => PIPE_WAIT_WRITE,
+        _ => PIPE_WAIT_READ,
+    };
+    let Some(first) = clock::timeout(wait, blocking::run(|| Ok(stdin::peek()?))).await.transpose()? else {
+        complain(&format!("standard input was silent for {wait:?}, so no body is sent; `-` waits for one, `</dev/null` for none"));
+        return Ok(false);
+    };
+    Ok(first.trim_ascii_start().starts_with(b"{") || (arguments.content_type.is_some() && !first.is_empty()))
+}
+
 async fn body(arguments: &Arguments) -> Result<Vec<u8>> {
     if let Some(text) = &arguments.body {
         return Ok(text.clone().into_bytes());
     }
-    let from_stdin = arguments.stdin.is_some() || arguments.body_file.as_deref() == Some(Path::new("-"));
+    let from_stdin = arguments.stdin.is_some() || arguments.body_file.as_deref() == Some(Path::new("-")) || is_piped(arguments).await?;
     let (plain, gzipped) = (arguments.body_file.clone(), arguments.gzip_file.clone());
     blocking::run(move || {
         if from_stdin {
