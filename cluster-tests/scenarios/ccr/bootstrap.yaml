@@ -26,6 +26,7 @@ scenarios:
       - {do: 'GET /_cat/recovery/slow-follower?h=type,repository,snapshot,bytes_per_second,time_left', on: follower, within_seconds: 10, status: 200, raw: ['^snapshot +replication-remote-repo-upstream +replication-remote-snapshot +[0-9.]+[kmg]?b ']}
       - {do: GET /metrics, on: follower, within_seconds: 10, status: 200, raw: ['tandem_replication_bootstrap_bytes\{index="slow-follower",leader_alias="upstream"\} [1-9]']}
       - {do: GET /slow-follower/_doc/1, on: follower, status: 503, error: {type: no_shard_available_action_exception}}
+      - {do: PUT /_cluster/settings, on: follower, body: {persistent: {indices.recovery.max_bytes_per_sec: 1b}}, status: 200}
       - {do: POST /_plugins/_replication/slow-follower/_pause, on: follower, status: 400, error: {type: illegal_argument_exception, reason: 'Index is in restore phase currently for index: slow-follower. You can pause after restore completes.'}}
       - {do: POST /_plugins/_replication/slow-follower/_stop, on: follower, body: {}, status: 200}
       - {do: HEAD /slow-follower, on: follower, within_seconds: 2, status: 404}
