@@ -21,7 +21,7 @@ pub enum Variant {
     NamesOnly,
     /// Every byte, but only synced names.
     BytesOnly,
-    /// Every name and length; bytes that were not synced are zero.
+    /// Every name and length, but only synced bytes: where a file has grown it holds zeroes.
     Zeroes,
     /// Everything but the end of the last write, torn at a multiple of so many bytes.
     Torn(u64),
@@ -293,7 +293,7 @@ impl Content {
                 Variant::Everything | Variant::OldestNameLost | Variant::BytesOnly | Variant::NamePrefix(_) => {
                     changed(&mut bytes, &pending.change)
                 }
-                Variant::Zeroes => changed(&mut bytes, &zeroed(&pending.change)),
+                Variant::Zeroes => change_length_only(&mut bytes, &pending.change),
                 Variant::Torn(unit) if is_last => changed(&mut bytes, &torn(&pending.change, unit, true)),
                 Variant::Headless(unit) if is_last => changed(&mut bytes, &torn(&pending.change, unit, false)),
                 Variant::Torn(_) | Variant::Headless(_) => changed(&mut bytes, &pending.change),
@@ -313,11 +313,13 @@ impl Content {
     }
 }
 
-fn zeroed(change: &Change) -> Change {
-    match change {
-        Change::Write(offset, data) => Change::Write(*offset, vec![0; data.len()].into()),
-        Change::SetLength(length) => Change::SetLength(*length),
-    }
+/// A write whose data never reached the disk leaves what was there before: a sector holds its old bytes or its new ones.
+fn change_length_only(bytes: &mut Vec<u8>, change: &Change) {
+    let length = match change {
+        Change::Write(offset, data) => (offset + data.len() as u64).max(bytes.len() as u64),
+        Change::SetLength(length) => *length,
+    };
+    changed(bytes, &Change::SetLength(length));
 }
 
 /// The first part of a write, or with `head` false the second, cut in its middle at a multiple of `unit` in the file.
@@ -481,5 +483,20 @@ mod tests {
         assert_eq!((start % 512, first.len() + second.len()), (0, 2000));
         let Change::Write(_, tiny) = torn(&Change::Write(10, vec![1; 20].into()), 512, true) else { panic!() };
         assert!(tiny.len() <= 20);
+    }
+
+    #[test]
+    fn synced_bytes_that_are_written_again_survive_every_crash() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("a");
+        fs::write_durably(&path, b"kept").unwrap();
+        let disk = TestDisk::install(folder.path()).unwrap();
+        fs::File::open(&path).unwrap().write_all_at(b"kept, new", 0).unwrap();
+        let mut replay = disk.replay();
+        replay.advance(replay.len());
+        for variant in Variant::all(1) {
+            assert!(bytes_of(&replay.state(variant), "a").unwrap().starts_with(b"kept"), "{variant:?}");
+        }
+        assert_eq!(bytes_of(&replay.state(Variant::Zeroes), "a").unwrap(), b"kept\0\0\0\0\0");
     }
 }
