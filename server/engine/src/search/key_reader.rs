@@ -295,10 +295,17 @@ impl<'r> BlockKeys<'r> {
 
     /// The lowest and the highest key that a document of a block may have.
     pub(super) fn bounds(&self, block: usize) -> (u64, u64) {
+        self.keys_between(self.column.map(|column| column.document_bounds(block)))
+    }
+
+    /// The same for a group of blocks.
+    pub(super) fn group_bounds(&self, group: usize) -> (u64, u64) {
+        self.keys_between(self.column.map(|column| column.group_bounds(group)))
+    }
+
+    fn keys_between(&self, bounds: Option<(Option<(u64, u64)>, bool)>) -> (u64, u64) {
         let missing = self.turned(self.missing);
-        let Some(column) = self.column else { return (missing, missing) };
-        let (bounds, all_present) = column.document_bounds(block);
-        let Some((low, high)) = bounds else { return (missing, missing) };
+        let Some((Some((low, high)), all_present)) = bounds else { return (missing, missing) };
         let (low, high) = (self.key_of(low), self.key_of(high));
         let (low, high) = (low.min(high), low.max(high));
         if all_present { (low, high) } else { (low.min(missing), high.max(missing)) }

@@ -1,7 +1,8 @@
 //! The best documents by a sort, without looking at most of the others.
 //!
 //! Between which keys the documents of a block lie is known without reading it. So the block that may have the best one comes first,
-//! and once the best of those that are left cannot beat the worst that is kept, nothing else can.
+//! and once the best of those that are left cannot beat the worst that is kept, nothing else can. Blocks are queued by groups first, so
+//! that most of them are never seen one by one.
 
 use super::collect::{Best, Candidate};
 use super::filter::{self, NO_BLOCK};
@@ -10,15 +11,14 @@ use super::patience::Patience;
 use super::query::QueryContext;
 use super::search_after::keys_after;
 use super::sort_keys::SortKey;
-use crate::shard::columns::{BLOCK, NumberColumn, first_bits, places};
+use crate::shard::columns::{BLOCK, GROUP, NumberColumn, first_bits, places};
 use serde_json::Value;
 use smallvec::SmallVec;
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 use std::sync::Arc;
 use tandem_common::Result;
 use tantivy::DocId;
-
-/// How many blocks are put in order at first. Mostly these are enough.
-const BLOCKS_AT_FIRST: usize = 64;
 
 /// With fewer matches than one in so many documents, nearly each block has one that may be the best, and few have two.
 const RARE: u64 = 100;
@@ -32,13 +32,30 @@ struct Segment<'m, 's> {
     seq_nos: Option<Arc<NumberColumn>>,
 }
 
-/// A block that is still to be looked at.
+impl Segment<'_, '_> {
+    fn block_count(&self) -> u32 {
+        self.found.place.segment.max_doc().div_ceil(BLOCK as u32)
+    }
+
+    fn first_key_after(&self) -> u64 {
+        self.after.as_ref().and_then(|after| after.first().copied()).unwrap_or(0)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Level {
+    Group,
+    Block,
+}
+
+/// A block, or the group that begins with it, that is still to be looked at.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Promise {
     /// No document of it has a lower key.
     low: u64,
     segment: u32,
     block: u32,
+    level: Level,
 }
 
 /// What hits are ordered by.
@@ -112,51 +129,45 @@ impl Sorting<'_, '_> {
     }
 
     fn best_first(&self, segments: &mut [Segment<'_, '_>], best: &mut Best, patience: &Patience<'_>) -> Result<()> {
-        let (mut done, mut count) = (None, BLOCKS_AT_FIRST);
-        let mut keys = Box::new([0; BLOCK]);
-        loop {
-            let promises = self.next_promises(segments, done, count);
-            for promise in &promises {
-                if best.refuses(promise.low) || patience.ends() {
-                    return Ok(());
-                }
-                if let Some(segment) = segments.get_mut(promise.segment as usize) {
-                    self.look_at(segment, promise, &mut keys, best)?;
-                }
-            }
-            if promises.len() < count {
-                return Ok(());
-            }
-            done = promises.last().copied();
-            count *= 8;
+        let mut groups = Vec::new();
+        for (ord, segment) in (0..).zip(segments.iter()) {
+            groups.extend(self.promises(segment, ord, Level::Group, (0..segment.block_count()).step_by(GROUP)));
         }
+        let mut queue = BinaryHeap::from(groups);
+        let mut keys = Box::new([0; BLOCK]);
+        while let Some(Reverse(promise)) = queue.pop() {
+            if best.refuses(promise.low) || patience.ends() {
+                break;
+            }
+            let Some(segment) = segments.get_mut(promise.segment as usize) else { continue };
+            match promise.level {
+                Level::Group => {
+                    let blocks = (promise.block..segment.block_count()).take(GROUP);
+                    let promises = self.promises(segment, promise.segment, Level::Block, blocks);
+                    queue.extend(promises.filter(|Reverse(block)| !best.refuses(block.low)));
+                }
+                Level::Block => self.look_at(segment, &promise, &mut keys, best)?,
+            }
+        }
+        Ok(())
     }
 
-    /// The first `count` blocks behind `done`, in order. All others are passed over without being put in order, because mostly nobody
-    /// asks for them.
-    fn next_promises(&self, segments: &[Segment<'_, '_>], done: Option<Promise>, count: usize) -> Vec<Promise> {
-        let mut first: Vec<Promise> = Vec::new();
-        // None of the first comes behind this one.
-        let mut end = None;
-        for (at, segment) in (0..).zip(segments) {
-            let Some(blocks) = self.blocks(segment) else { continue };
-            let after = segment.after.as_ref().and_then(|after| after.first().copied()).unwrap_or(0);
-            for (block, number) in (0_u32..).zip(0..(segment.found.place.segment.max_doc() as usize).div_ceil(BLOCK)) {
-                let (low, high) = blocks.bounds(number);
-                let promise = Promise { low: low.max(after), segment: at, block };
-                if high < after || end.is_some_and(|end| promise >= end) || done.is_some_and(|done| promise <= done) {
-                    continue;
-                }
-                first.push(promise);
-                if first.len() > 2 * count {
-                    end = Some(*first.select_nth_unstable(count).1);
-                    first.truncate(count);
-                }
-            }
-        }
-        first.sort_unstable();
-        first.truncate(count);
-        first
+    /// The blocks, or the groups that begin with them, less those that lie wholly before `search_after`.
+    fn promises(
+        &self,
+        segment: &Segment<'_, '_>,
+        ord: u32,
+        level: Level,
+        blocks: impl Iterator<Item = u32>,
+    ) -> impl Iterator<Item = Reverse<Promise>> {
+        let (keys, after) = (self.blocks(segment), segment.first_key_after());
+        blocks.filter_map(move |block| {
+            let (low, high) = match level {
+                Level::Group => keys.as_ref()?.group_bounds(block as usize / GROUP),
+                Level::Block => keys.as_ref()?.bounds(block as usize),
+            };
+            (high >= after).then_some(Reverse(Promise { low: low.max(after), segment: ord, block, level }))
+        })
     }
 
     fn look_at(&self, segment: &mut Segment<'_, '_>, promise: &Promise, keys: &mut [u64; BLOCK], best: &mut Best) -> Result<()> {
@@ -170,7 +181,7 @@ impl Sorting<'_, '_> {
         }
         let Some(blocks) = self.blocks(segment) else { return Ok(()) };
         blocks.read(block, keys);
-        let after = segment.after.as_ref().and_then(|after| after.first().copied()).unwrap_or(0);
+        let after = segment.first_key_after();
         let worst = best.worst_key();
         let mut bits = first_bits((segment.found.place.segment.max_doc() as usize).saturating_sub(block * BLOCK).min(BLOCK));
         for (word, part) in bits.iter_mut().zip(keys.chunks(64)) {

@@ -16,7 +16,7 @@ mod tests;
 
 pub(crate) use derived::Derived;
 pub(crate) use kept::{Asked, KeptFilters, KeptMatches};
-pub(crate) use numbers::{BlockBits, NumberColumn, first_bits, places};
+pub(crate) use numbers::{BlockBits, GROUP, NumberColumn, first_bits, places};
 pub(crate) use packed::{BLOCK, Steps};
 pub(crate) use runs::Run;
 

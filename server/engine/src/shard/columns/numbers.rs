@@ -15,6 +15,9 @@ use tantivy::directory::OwnedBytes;
 /// A bit for each document of a block.
 pub(crate) type BlockBits = [u64; BLOCK / 64];
 
+/// Blocks in a group: the upper level of a column's skip index. Few in tests, so that their small segments have several groups.
+pub(crate) const GROUP: usize = if cfg!(test) { 2 } else { 32 };
+
 /// A column of one segment. Rows are its values one behind the other; where each document has one, they are the documents.
 pub(crate) struct NumberColumn {
     index: ColumnIndex,
@@ -23,9 +26,10 @@ pub(crate) struct NumberColumn {
     /// A bit for each document that has a value, where not all have one.
     present: OnceLock<Box<[u64]>>,
     document_bounds: OnceLock<Box<[DocumentBounds]>>,
+    group_bounds: OnceLock<Box<[DocumentBounds]>>,
 }
 
-/// Of the values of a block's documents.
+/// Of the values of the documents in a block, or in a group of blocks.
 struct DocumentBounds {
     ends: Option<(u64, u64)>,
     all_present: bool,
@@ -61,8 +65,16 @@ fn numbers_of(handle: &DynamicColumnHandle) -> io::Result<Option<(OwnedBytes, bo
 impl NumberColumn {
     /// Opens a column of a segment with so many documents; `None` where it has no numbers.
     pub(super) fn open(handle: &DynamicColumnHandle, documents: u32) -> io::Result<Option<NumberColumn>> {
-        let new =
-            |index, values| Ok(Some(NumberColumn { index, values, documents, present: OnceLock::new(), document_bounds: OnceLock::new() }));
+        let new = |index, values| {
+            Ok(Some(NumberColumn {
+                index,
+                values,
+                documents,
+                present: OnceLock::new(),
+                document_bounds: OnceLock::new(),
+                group_bounds: OnceLock::new(),
+            }))
+        };
         let (packed, is_full) = match numbers_of(handle)? {
             Some((numbers, is_full)) => (Packed::open(&numbers), is_full),
             None => (None, false),
@@ -212,6 +224,19 @@ impl NumberColumn {
         }
         let bounds = self.document_bounds.get_or_init(|| self.read_document_bounds());
         bounds.get(block).map_or((None, false), |bounds| (bounds.ends, bounds.all_present))
+    }
+
+    /// [`Self::document_bounds`] of a group of [`GROUP`] blocks.
+    pub(crate) fn group_bounds(&self, group: usize) -> (Option<(u64, u64)>, bool) {
+        let bounds = self.group_bounds.get_or_init(|| {
+            let blocks: Vec<_> = (0..(self.documents as usize).div_ceil(BLOCK)).map(|block| self.document_bounds(block)).collect();
+            let groups = blocks.chunks(GROUP).map(|blocks| DocumentBounds {
+                ends: blocks.iter().filter_map(|(ends, _)| *ends).reduce(|all, one| (all.0.min(one.0), all.1.max(one.1))),
+                all_present: blocks.iter().all(|(_, all_present)| *all_present),
+            });
+            groups.collect()
+        });
+        bounds.get(group).map_or((None, false), |bounds| (bounds.ends, bounds.all_present))
     }
 
     fn read_document_bounds(&self) -> Box<[DocumentBounds]> {
