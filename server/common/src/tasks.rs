@@ -1,10 +1,11 @@
 //! Background tasks: each has a name, ends on cancellation, and is waited for when the node stops.
 
-use parking_lot::Mutex;
+use futures::FutureExt as _;
+use std::panic::AssertUnwindSafe;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::JoinSet;
+use tokio::sync::watch;
 pub use tokio_util::sync::CancellationToken;
 
 type Boxed = Pin<Box<dyn Future<Output = ()> + Send>>;
@@ -18,7 +19,10 @@ pub struct Tasks {
 #[derive(Debug, Default)]
 struct Inner {
     cancelled: CancellationToken,
-    running: Mutex<JoinSet<()>>,
+    /// Cancelled when the time for a graceful stop is over.
+    aborted: CancellationToken,
+    /// Each running task holds a receiver.
+    running: watch::Sender<()>,
 }
 
 impl Tasks {
@@ -32,26 +36,7 @@ impl Tasks {
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        self.spawn_boxed(name, Box::pin(task));
-    }
-
-    /// Tasks go in a box, so that tokio's code around a task is compiled once and not for each.
-    #[allow(clippy::disallowed_methods, reason = "this is the one place that may spawn")]
-    fn spawn_boxed(&self, name: &'static str, task: Boxed) {
-        let cancelled = self.inner.cancelled.clone();
-        let mut running = self.inner.running.lock();
-        while running.try_join_next().is_some() {}
-        running.spawn(async move {
-            tokio::select! {
-                biased;
-                () = cancelled.cancelled() => {}
-                outcome = tokio::spawn(task) => {
-                    if let Err(error) = outcome {
-                        tracing::error!(task = name, %error, "task panicked");
-                    }
-                }
-            }
-        });
+        self.start(name, Box::pin(task), self.cancellation());
     }
 
     /// Runs `task` and lets it see the cancellation itself, for a task that must finish what it holds.
@@ -59,16 +44,23 @@ impl Tasks {
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        self.spawn_graceful_boxed(name, Box::pin(task));
+        self.start(name, Box::pin(task), self.inner.aborted.clone());
     }
 
+    /// Tasks go in a box, so that tokio's code around a task is compiled once and not for each.
     #[allow(clippy::disallowed_methods, reason = "this is the one place that may spawn")]
-    fn spawn_graceful_boxed(&self, name: &'static str, task: Boxed) {
-        let mut running = self.inner.running.lock();
-        while running.try_join_next().is_some() {}
-        running.spawn(async move {
-            if let Err(error) = tokio::spawn(task).await {
-                tracing::error!(task = name, %error, "task panicked");
+    fn start(&self, name: &'static str, task: Boxed, end: CancellationToken) {
+        let running = self.inner.running.subscribe();
+        tokio::spawn(async move {
+            let _running = running;
+            tokio::select! {
+                biased;
+                () = end.cancelled() => {}
+                outcome = AssertUnwindSafe(task).catch_unwind() => {
+                    if outcome.is_err() {
+                        tracing::error!(task = name, "task panicked");
+                    }
+                }
             }
         });
     }
@@ -78,13 +70,12 @@ impl Tasks {
         self.inner.cancelled.clone()
     }
 
-    /// Cancels every task and waits for them, at most `limit`.
+    /// Cancels every task and waits for them, at most `limit`. Graceful tasks that still run then are aborted.
     pub async fn stop(&self, limit: Duration) {
         self.inner.cancelled.cancel();
-        let mut running = std::mem::take(&mut *self.inner.running.lock());
-        let all = async { while running.join_next().await.is_some() {} };
-        if tokio::time::timeout(limit, all).await.is_err() {
-            tracing::warn!("tasks did not end in time");
+        if tokio::time::timeout(limit, self.inner.running.closed()).await.is_err() {
+            tracing::warn!(tasks = self.inner.running.receiver_count(), "tasks did not end in time");
+            self.inner.aborted.cancel();
         }
     }
 }
@@ -92,11 +83,48 @@ impl Tasks {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tokio::sync::oneshot::{self, error::TryRecvError};
+
+    const LIMIT: Duration = Duration::from_secs(30);
+
+    async fn hold_for_ever(_held: oneshot::Sender<()>) {
+        std::future::pending().await
+    }
 
     #[tokio::test]
-    async fn stopping_ends_a_task_that_waits_for_ever() {
+    async fn a_cancelled_task_is_gone_when_stop_returns() {
         let tasks = Tasks::new();
-        tasks.spawn("waits", std::future::pending());
-        tasks.stop(Duration::from_secs(5)).await;
+        let (held, mut dropped) = oneshot::channel();
+        tasks.spawn("waits", hold_for_ever(held));
+        tokio::task::yield_now().await;
+        tasks.stop(LIMIT).await;
+        assert_eq!(dropped.try_recv(), Err(TryRecvError::Closed));
+    }
+
+    #[tokio::test]
+    async fn stop_waits_for_a_graceful_task_that_begins_meanwhile() {
+        let tasks = Tasks::new();
+        let (done, mut is_done) = oneshot::channel();
+        let spawner = tasks.clone();
+        tasks.spawn_graceful("first", async move {
+            spawner.cancellation().cancelled().await;
+            spawner.spawn_graceful("second", async move {
+                for _ in 0..100 {
+                    tokio::task::yield_now().await;
+                }
+                done.send(()).unwrap();
+            });
+        });
+        tasks.stop(LIMIT).await;
+        assert_eq!(is_done.try_recv(), Ok(()));
+    }
+
+    #[tokio::test]
+    async fn a_graceful_task_is_aborted_at_the_limit() {
+        let tasks = Tasks::new();
+        let (held, dropped) = oneshot::channel();
+        tasks.spawn_graceful("waits", hold_for_ever(held));
+        tasks.stop(Duration::ZERO).await;
+        assert!(tokio::time::timeout(LIMIT, dropped).await.is_ok());
     }
 }
