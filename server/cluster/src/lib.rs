@@ -7,6 +7,7 @@ pub mod allocation;
 pub mod command;
 mod coordination;
 pub mod index_names;
+mod nesting;
 mod raft;
 pub mod service;
 pub mod settings;

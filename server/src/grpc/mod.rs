@@ -1,7 +1,7 @@
 //! The face for other nodes and for other clusters: unwrap, call, wrap.
 //!
 //! *What it is*: one listener with one file per service. · *Types to know*: [`serve`]. · **Invariants**: every RPC names its
-//! OpenSearch action; nothing is decided here; an error travels whole. · *How it fails*: a status with the error inside. ·
+//! OpenSearch action; nothing is decided here; an error keeps its type. · *How it fails*: a status with the error inside. ·
 //! *How it is tested*: two clusters in `cluster-tests`.
 
 mod cluster;

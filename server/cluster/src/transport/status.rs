@@ -1,8 +1,17 @@
 //! Errors on the wire: the enum itself travels inside the gRPC status, so that the caller sees the real variant.
+//!
+//! A status travels in HTTP/2 headers, which peers limit to 16 KB; far above that they close the connection. So an error that quotes
+//! much of a request is abridged. It keeps its type and its status.
 
-use bytes::Bytes;
+use crate::nesting;
+use serde_json::Value;
 use tandem_common::Error;
 use tonic::{Code, Status, TimeoutExpired};
+
+/// In base64 and with the other headers this stays below 16 KB.
+const DETAILS_BYTES_MAX: usize = 11 << 10;
+/// Texts are not abridged to less than this.
+const LENGTH_MIN: usize = 100;
 
 /// The status that carries `error`.
 pub fn from_error(error: &Error) -> Status {
@@ -17,8 +26,46 @@ pub fn from_error(error: &Error) -> Status {
         _ => Code::Internal,
     };
     // The details hold everything; the message is for people who read a packet trace.
-    let details = serde_json::to_vec(error).map(Bytes::from).unwrap_or_default();
-    Status::with_details(code, error.type_name(), details)
+    Status::with_details(code, error.type_name(), details(error).into())
+}
+
+/// The error as JSON of at most [`DETAILS_BYTES_MAX`], abridged no more than it takes.
+fn details(error: &Error) -> Vec<u8> {
+    let mut value = serde_json::to_value(error).unwrap_or_default();
+    let mut length_max = DETAILS_BYTES_MAX;
+    while length_max >= LENGTH_MIN {
+        let details = value.to_string();
+        if details.len() <= DETAILS_BYTES_MAX && nesting::depth(&details) <= nesting::DEPTH_MAX {
+            return details.into_bytes();
+        }
+        length_max = length_max * 3 / 4;
+        abridge(&mut value, length_max);
+    }
+    // A long chain of causes: only the outermost reason is told.
+    let mut reason = error.to_string();
+    abridge_text(&mut reason, DETAILS_BYTES_MAX / 8);
+    let plain = if error.status() == 400 { Error::illegal_argument(reason) } else { Error::internal(reason) };
+    serde_json::to_vec(&plain).unwrap_or_default()
+}
+
+/// Shortens every text to about `length_max` bytes, and every list in proportion.
+fn abridge(value: &mut Value, length_max: usize) {
+    match value {
+        Value::String(text) => abridge_text(text, length_max),
+        Value::Array(items) => {
+            items.truncate(length_max / 16);
+            items.iter_mut().for_each(|item| abridge(item, length_max));
+        }
+        Value::Object(fields) => fields.values_mut().for_each(|field| abridge(field, length_max)),
+        Value::Null | Value::Bool(_) | Value::Number(_) => {}
+    }
+}
+
+/// Takes out the middle: a reason tends to begin with what failed and to end with why.
+fn abridge_text(text: &mut String, length_max: usize) {
+    if text.len() > length_max {
+        text.replace_range(text.floor_char_boundary(length_max / 2)..text.ceil_char_boundary(text.len() - length_max / 2), "...");
+    }
 }
 
 /// The error that `status` carries; a status that is not ours becomes a transport error about `address`.
@@ -51,5 +98,21 @@ mod tests {
         assert!(matches!(to_error(&foreign, "h:1"), Error::ConnectTransport { .. }));
         assert!(matches!(to_error(&Status::cancelled("operation was canceled"), "h:1"), Error::ConnectTransport { .. }));
         assert!(matches!(to_error(&Status::from_error(TimeoutExpired(()).into()), "h:1"), Error::Timeout { .. }));
+    }
+
+    #[test]
+    fn a_large_error_fits_the_headers_and_keeps_its_type() {
+        let caused = |cause| Error::IllegalArgument { reason: format!("failed{}", "\u{1}".repeat(99)), cause: Some(Box::new(cause)) };
+        for error in [
+            Error::Parsing { reason: format!("failed [{}] here", "é\u{1}".repeat(50_000)), position: Some((1, 2)), cause: None },
+            Error::Validation { reasons: vec!["failed".into(); 50_000] },
+            (0..25).fold(Error::illegal_argument("at last"), |cause, _| caused(cause)),
+        ] {
+            let status = from_error(&error);
+            assert!(status.details().len() <= DETAILS_BYTES_MAX);
+            let arrived = to_error(&status, "h:1");
+            assert_eq!((arrived.type_name(), arrived.status()), (error.type_name(), 400));
+            assert!(arrived.to_string().contains("failed"), "{arrived}");
+        }
     }
 }
