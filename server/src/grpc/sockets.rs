@@ -16,14 +16,10 @@ pub(super) struct Socket(TcpStream);
 
 /// Whoever connects, one after the other.
 pub(super) fn accepted(listener: TcpListener) -> impl Stream<Item = io::Result<Socket>> {
-    futures::stream::unfold(listener, |listener| async {
-        let socket = accept(&listener).await;
-        Some((socket, listener))
-    })
+    futures::stream::unfold(listener, |listener| async { Some((configured(listener.next_connection().await), listener)) })
 }
 
-async fn accept(listener: &TcpListener) -> io::Result<Socket> {
-    let (socket, _) = listener.accept().await?;
+fn configured(socket: TcpStream) -> io::Result<Socket> {
     // tonic sets no options on sockets that it is given: without this, small answers wait 40 ms for an acknowledgement.
     socket.set_nodelay(true)?;
     socket.set_unsent_max(UNSENT_MAX)?;

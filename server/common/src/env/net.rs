@@ -1,12 +1,16 @@
 //! Sockets.
 
-use super::simulation;
+use super::{clock, simulation};
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll};
+use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+/// The pause after a connection could not be accepted.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// A socket that others connect to.
 pub struct TcpListener(Listening);
@@ -65,6 +69,19 @@ impl fmt::Debug for TcpListener {
 }
 
 impl TcpListener {
+    /// The next connection, however long accepting fails: out of file descriptors it fails at once until one is closed. Cancel-safe.
+    pub async fn next_connection(&self) -> TcpStream {
+        let mut logged = false;
+        loop {
+            match self.accept().await {
+                Ok((stream, _)) => return stream,
+                Err(error) if !std::mem::replace(&mut logged, true) => tracing::warn!(%error, "cannot accept a connection"),
+                Err(_) => {}
+            }
+            clock::sleep(ACCEPT_PAUSE).await;
+        }
+    }
+
     /// The next connection, and where it comes from. Cancel-safe.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         match &self.0 {
