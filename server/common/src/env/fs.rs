@@ -115,11 +115,13 @@ impl File {
 
     /// Reads exactly `buffer.len()` bytes at `offset`.
     pub fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+        disk::check_read(&self.path, offset, buffer.len()).map_err(named(&self.path, "read"))?;
         std::os::unix::fs::FileExt::read_exact_at(&self.inner, buffer, offset).map_err(named(&self.path, "read"))
     }
 
     /// Reads at most `buffer.len()` bytes at `offset`.
     pub fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        disk::check_read(&self.path, offset, buffer.len()).map_err(named(&self.path, "read"))?;
         std::os::unix::fs::FileExt::read_at(&self.inner, buffer, offset).map_err(named(&self.path, "read"))
     }
 

@@ -4,11 +4,19 @@
 //! A file ends with a footer: JSON with the CRC-32 of everything before it, its length, and a magic number.
 
 use super::planted::{self, Bug};
+use std::io;
 use std::path::Path;
+use tandem_common::env::fs::File;
 use tandem_common::{Error, Result};
 
 /// Length of the footer's text and magic number, four bytes each.
 const FOOTER_END: usize = 8;
+
+/// A footer has about a hundred bytes.
+const FOOTER_BYTES_MAX: u64 = 4 << 10;
+
+/// Files are read in steps of this size.
+const READ_BYTES: usize = 256 << 10;
 
 /// The number that ends every file of the library.
 const FOOTER_MAGIC: u32 = 1337;
@@ -18,7 +26,16 @@ struct Footer {
     crc: u32,
 }
 
-fn footer_of(bytes: &[u8]) -> Option<(Footer, &[u8])> {
+/// The footer of a file, and the length of what precedes it; `None` where there is none.
+fn footer_of(file: &File) -> io::Result<Option<(Footer, u64)>> {
+    let length = file.len()?;
+    let start = length.saturating_sub(FOOTER_BYTES_MAX);
+    let mut tail = vec![0; (length - start) as usize];
+    file.read_exact_at(&mut tail, start)?;
+    Ok(split_footer(&tail).map(|(footer, before)| (footer, start + before.len() as u64)))
+}
+
+fn split_footer(bytes: &[u8]) -> Option<(Footer, &[u8])> {
     let (rest, end) = bytes.split_last_chunk::<FOOTER_END>()?;
     let [l0, l1, l2, l3, m0, m1, m2, m3] = *end;
     if u32::from_le_bytes([m0, m1, m2, m3]) != FOOTER_MAGIC {
@@ -29,14 +46,28 @@ fn footer_of(bytes: &[u8]) -> Option<(Footer, &[u8])> {
     Some((serde_json::from_slice(footer).ok()?, body))
 }
 
+/// The CRC-32 of the first `length` bytes of a file. They are read, not mapped: a page that the disk cannot deliver is an error to a
+/// read, and SIGBUS to a mapping.
+pub(super) fn crc32(file: &File, length: u64) -> io::Result<u32> {
+    let mut hasher = crc32fast::Hasher::new();
+    let mut buffer = Vec::new();
+    for offset in (0..length).step_by(READ_BYTES) {
+        buffer.resize((length - offset).min(READ_BYTES as u64) as usize, 0);
+        file.read_exact_at(&mut buffer, offset)?;
+        hasher.update(&buffer);
+    }
+    Ok(hasher.finalize())
+}
+
 /// Checks one file against its footer.
 ///
 /// # Errors
-/// [`Error::Corrupt`] with the file named.
-pub(super) fn verify(path: &Path, bytes: &[u8]) -> Result<()> {
+/// [`Error::Corrupt`] or [`Error::Io`], with the file named.
+pub(super) fn verify(path: &Path) -> Result<()> {
     let damaged = |detail: &str| Error::Corrupt { reason: format!("[{}] is damaged: {detail}", path.display()) };
-    let (footer, body) = footer_of(bytes).ok_or_else(|| damaged("the footer cannot be read"))?;
-    let right = crc32fast::hash(body) == footer.crc || planted::is(Bug::IndexChecksumSkipped, path);
+    let file = File::open_read(path)?;
+    let (footer, length) = footer_of(&file)?.ok_or_else(|| damaged("the footer cannot be read"))?;
+    let right = crc32(&file, length)? == footer.crc || planted::is(Bug::IndexChecksumSkipped, path);
     if right { Ok(()) } else { Err(damaged("the checksum does not match")) }
 }
 
@@ -50,15 +81,22 @@ mod tests {
         [body, footer.as_bytes(), &length.to_le_bytes(), &FOOTER_MAGIC.to_le_bytes()].concat()
     }
 
+    fn verified(bytes: &[u8]) -> Result<()> {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("a.term");
+        File::create(&path).unwrap().write_all(bytes).unwrap();
+        verify(&path)
+    }
+
     #[test]
     fn a_file_is_what_its_footer_says() {
-        let path = Path::new("a.term");
-        verify(path, &file(b"terms")).unwrap();
-        verify(path, &file(b"")).unwrap();
+        verified(&file(&vec![7; 2 * READ_BYTES + 1])).unwrap();
+        verified(&file(b"terms")).unwrap();
+        verified(&file(b"")).unwrap();
         for at in 0..5 {
             let mut bad = file(b"terms");
             bad[at] ^= 1;
-            assert!(matches!(verify(path, &bad), Err(Error::Corrupt { reason }) if reason.contains("a.term")));
+            assert!(matches!(verified(&bad), Err(Error::Corrupt { reason }) if reason.contains("a.term")));
         }
     }
 
@@ -66,7 +104,7 @@ mod tests {
     fn a_file_without_a_footer_is_damaged_however_short_it_is() {
         let whole = file(b"terms");
         for length in 0..whole.len() {
-            assert!(verify(Path::new("a"), &whole[..length]).is_err(), "{length}");
+            assert!(verified(&whole[..length]).is_err(), "{length}");
         }
     }
 }

@@ -186,8 +186,7 @@ impl NrtDirectory {
     pub(super) fn verify(&self) -> Result<()> {
         let Some(commit) = self.inner.state.lock().durable.clone() else { return Ok(()) };
         for name in &commit.files {
-            let path = self.root().join(name);
-            checksum::verify(&path, &fs::contents(&path)?)?;
+            checksum::verify(&self.root().join(name))?;
         }
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! The files of a shard, for a copy that starts from them: a durable commit, kept while it is read.
 
+use super::checksum;
 use super::directory::FilesLease;
 use super::engine::CommitPayload;
 use super::seqno::Lineage;
@@ -93,9 +94,10 @@ impl CommitLease {
     fn new(root: PathBuf, files_lease: FilesLease) -> Result<CommitLease> {
         let commit = files_lease.commit.clone();
         let payload = CommitPayload::of_meta(commit.meta())?;
-        let mut files = vec![described(META, &commit.sealed_meta)];
+        let meta = &commit.sealed_meta;
+        let mut files = vec![CommitFile { name: META.to_owned(), length: meta.len() as u64, crc32: crc32fast::hash(meta) }];
         for name in &commit.files {
-            files.push(described(name, &fs::contents(&root.join(name))?));
+            files.push(described(&root, name)?);
         }
         Ok(CommitLease {
             files,
@@ -109,8 +111,10 @@ impl CommitLease {
     }
 }
 
-fn described(name: &str, content: &[u8]) -> CommitFile {
-    CommitFile { name: name.to_owned(), length: content.len() as u64, crc32: crc32fast::hash(content) }
+fn described(root: &Path, name: &str) -> Result<CommitFile> {
+    let file = File::open_read(&root.join(name))?;
+    let length = file.len()?;
+    Ok(CommitFile { name: name.to_owned(), length, crc32: checksum::crc32(&file, length)? })
 }
 
 /// Checks that the copied files are what was described, and makes them durable.
@@ -123,7 +127,7 @@ fn verify(root: &Path, files: &[CommitFile]) -> Result<()> {
             return Err(Error::illegal_argument(format!("[{}] is no name of a commit's file", file.name)));
         }
         let path = root.join(&file.name);
-        let found = described(&file.name, &fs::contents(&path)?);
+        let found = described(root, &file.name)?;
         if found != *file {
             return Err(Error::Corrupt {
                 reason: format!(

@@ -178,6 +178,8 @@ struct State {
     refused: Vec<Kind>,
     synced_after_failure: Vec<PathBuf>,
     failed_syncs: Vec<FileId>,
+    /// A file and an offset in it.
+    bad_sector: Option<(PathBuf, u64)>,
 }
 
 impl TestDisk {
@@ -214,6 +216,11 @@ impl TestDisk {
         self.inner.state.lock().fault = fault;
     }
 
+    /// From now on a read fails that includes the byte at `offset` of a file.
+    pub fn set_bad_sector(&self, path: &Path, offset: u64) {
+        self.inner.state.lock().bad_sector = Some((path.to_owned(), offset));
+    }
+
     /// The calls that were refused.
     pub fn refused(&self) -> Vec<Kind> {
         self.inner.state.lock().refused.clone()
@@ -245,6 +252,14 @@ pub(super) fn of(path: &Path) -> Option<Arc<Inner>> {
         return None;
     }
     DISKS.lock().iter().find(|disk| path.starts_with(&disk.root)).cloned()
+}
+
+/// Refuses a read that meets the bad sector of a disk under test.
+pub(super) fn check_read(path: &Path, offset: u64, length: usize) -> io::Result<()> {
+    match of(path).and_then(|disk| disk.state.lock().bad_sector.clone()) {
+        Some((file, at)) if file == path && (offset..offset + length as u64).contains(&at) => Err(Failure::Device.error()),
+        _ => Ok(()),
+    }
 }
 
 impl State {

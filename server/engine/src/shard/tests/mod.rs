@@ -1,5 +1,6 @@
 //! Tests of a whole shard in a temporary folder.
 
+mod bad_sector;
 mod copied_log;
 mod copies;
 mod crash;

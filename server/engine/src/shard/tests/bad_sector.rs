@@ -1,0 +1,21 @@
+//! A disk that cannot read a part of a segment.
+
+use super::*;
+use tandem_common::env::disk::TestDisk;
+use tandem_common::env::fs;
+
+#[tokio::test]
+async fn a_bad_sector_is_an_error_of_whoever_checks_the_file() {
+    let place = Place::new();
+    let shard = place.primary().await;
+    shard.one(index("a", "text")).await.unwrap();
+    shard.flush().await.unwrap();
+    let folder = place.path().join("shard/index");
+    let name = fs::list(&folder).unwrap().into_iter().find(|name| name.ends_with(".store")).unwrap();
+    let disk = TestDisk::install(place.path()).unwrap();
+    disk.set_bad_sector(&folder.join(&name), 3);
+    let names_the_file = |error: Option<Error>| matches!(error, Some(Error::Io { reason }) if reason.contains(&name));
+    assert!(names_the_file(shard.acquire_commit().await.err()), "as the source of a recovery");
+    drop(shard);
+    assert!(names_the_file(place.try_reopen().await.err()), "when the store is opened");
+}
