@@ -9,6 +9,7 @@ mod log_store;
 mod network;
 mod part;
 mod runtime;
+mod snapshot_file;
 mod state_machine;
 
 use crate::command::Command;

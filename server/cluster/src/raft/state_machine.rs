@@ -3,21 +3,23 @@
 //! Durable up to the last snapshot; the log behind it is kept until the snapshot is on disk, so a restart is the snapshot and
 //! the log after it.
 
-use super::{BatchOutcome, Confirmed, Place, TypeConfig, once_there_is_space};
+use super::snapshot_file::SnapshotFile;
+use super::{BatchOutcome, Confirmed, Place, TypeConfig};
 use crate::command::Facts;
 use crate::state::ClusterState;
 use openraft::storage::RaftStateMachine;
 use openraft::{
-    AnyError, BasicNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, OptionalSend, RaftSnapshotBuilder, Snapshot, SnapshotMeta,
+    BasicNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, OptionalSend, RaftSnapshotBuilder, Snapshot, SnapshotMeta,
     StorageError, StoredMembership,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::io::Cursor;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use tandem_common::env::fs;
-use tandem_common::{Error, Result, blocking, checked_file};
+use tandem_common::json::to_bytes;
+use tandem_common::{Error, Result, blocking};
 use tokio::sync::watch;
 
 /// The state with its place in the log.
@@ -32,6 +34,16 @@ struct Applied {
     /// How far each member of Raft has confirmed the log, as of the last entry. Who comes back with less has forgotten something.
     #[serde(default)]
     confirmed: Confirmed,
+}
+
+impl Applied {
+    fn decode(snapshot: &[u8]) -> Result<Self> {
+        let mut reader = serde_json::Deserializer::from_slice(snapshot);
+        // A mapping can nest deeper than the commands that made it: dots in field names become objects.
+        reader.disable_recursion_limit();
+        Self::deserialize(&mut reader)
+            .map_err(|error| Error::Corrupt { reason: format!("a snapshot of the cluster state cannot be read: {error}") })
+    }
 }
 
 /// The outcomes of the latest submissions by their ids, oldest first.
@@ -58,7 +70,7 @@ const RECENT_MAX: usize = 1_000;
 
 /// Applies commands.
 pub(super) struct StateMachine {
-    file: PathBuf,
+    file: SnapshotFile,
     applied: Applied,
     publish: watch::Sender<Arc<ClusterState>>,
     publish_confirmed: watch::Sender<Confirmed>,
@@ -71,8 +83,9 @@ impl StateMachine {
         publish_confirmed: watch::Sender<Confirmed>,
     ) -> Result<Self> {
         fs::create_folders(folder)?;
-        let file = folder.join("snapshot.json");
-        let applied: Applied = checked_file::read(&file)?.unwrap_or_default();
+        let path = folder.join("snapshot.json");
+        let applied = SnapshotFile::read(&path)?.map(|bytes| Applied::decode(&bytes)).transpose()?.unwrap_or_default();
+        let file = SnapshotFile::new(path, applied.last);
         let machine = Self { file, applied, publish, publish_confirmed };
         machine.publish_all();
         Ok(machine)
@@ -160,7 +173,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
-        SnapshotBuilder { file: self.file.clone(), applied: self.applied.clone() }
+        SnapshotBuilder { file: self.file.clone(), applied: Arc::new(self.applied.clone()) }
     }
 
     async fn begin_receiving_snapshot(&mut self) -> Result<Box<Cursor<Vec<u8>>>, StorageError<u64>> {
@@ -173,9 +186,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         snapshot: Box<Cursor<Vec<u8>>>,
     ) -> Result<(), StorageError<u64>> {
         let bytes = snapshot.into_inner();
-        let applied: Applied = serde_json::from_slice(&bytes)
-            .map_err(|error| machine_error(&Error::Corrupt { reason: format!("a snapshot of the cluster state: {error}") }))?;
-        keep(&self.file, &bytes).await?;
+        let decoded = blocking::run(move || Ok((Applied::decode(&bytes)?, bytes))).await;
+        let (applied, bytes) = decoded.map_err(|error| machine_error(&error))?;
+        self.file.store(applied.last, &bytes).await.map_err(|error| machine_error(&error))?;
         self.applied = applied;
         self.publish_all();
         Ok(())
@@ -183,23 +196,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>, StorageError<u64>> {
         let file = self.file.clone();
-        let read = move || fs::read_if_exists(&file)?.map(|bytes| checked_file::unseal(&file, &bytes)).transpose();
-        let bytes = blocking::run(read).await.map_err(|error| machine_error(&error))?;
-        let Some(bytes) = bytes else { return Ok(None) };
-        let applied: Applied = serde_json::from_slice(&bytes)
-            .map_err(|error| machine_error(&Error::Corrupt { reason: format!("[{}] is damaged: {error}", self.file.display()) }))?;
-        Ok(Some(snapshot_of(&applied, bytes)))
+        let read = move || SnapshotFile::read(file.path())?.map(|bytes| Ok(snapshot_of(&Applied::decode(&bytes)?, bytes))).transpose();
+        blocking::run(read).await.map_err(|error| machine_error(&error))
     }
-}
-
-/// Replaces the snapshot on disk.
-async fn keep(file: &Path, bytes: &[u8]) -> Result<(), StorageError<u64>> {
-    let sealed: Arc<[u8]> = checked_file::seal(bytes).into();
-    let write = || {
-        let (file, sealed) = (file.to_owned(), Arc::clone(&sealed));
-        blocking::run(move || Ok(fs::write_durably(&file, &sealed)?))
-    };
-    once_there_is_space("a snapshot of the cluster state", write).await.map_err(|error| machine_error(&error))
 }
 
 fn snapshot_of(applied: &Applied, bytes: Vec<u8>) -> Snapshot<TypeConfig> {
@@ -213,16 +212,42 @@ fn snapshot_of(applied: &Applied, bytes: Vec<u8>) -> Snapshot<TypeConfig> {
 
 /// Writes a snapshot of a value that no longer changes.
 pub(super) struct SnapshotBuilder {
-    file: PathBuf,
-    applied: Applied,
+    file: SnapshotFile,
+    applied: Arc<Applied>,
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError<u64>> {
-        let bytes = serde_json::to_vec(&self.applied).map_err(|error| {
-            StorageError::from_io_error(ErrorSubject::Snapshot(None), ErrorVerb::Write, std::io::Error::other(AnyError::new(&error)))
-        })?;
-        keep(&self.file, &bytes).await?;
-        Ok(snapshot_of(&self.applied, bytes))
+        let applied = Arc::clone(&self.applied);
+        let bytes = blocking::run(move || to_bytes(&applied)).await.map_err(|error| machine_error(&error))?;
+        self.file.store(self.applied.last, &bytes).await.map_err(|error| machine_error(&error))?;
+        Ok(snapshot_of(&self.applied, bytes.into()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use openraft::CommittedLeaderId;
+
+    fn open(folder: &Path) -> StateMachine {
+        StateMachine::open(folder, watch::Sender::default(), watch::Sender::default()).unwrap()
+    }
+
+    fn entry(index: u64, payload: EntryPayload<TypeConfig>) -> Entry<TypeConfig> {
+        Entry { log_id: LogId::new(CommittedLeaderId::new(1, 7), index), payload }
+    }
+
+    #[tokio::test]
+    async fn a_snapshot_that_was_begun_earlier_does_not_replace_an_installed_one() {
+        let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (mut follower, mut leader) = (open(here.path()), open(there.path()));
+        follower.apply([entry(1, EntryPayload::Blank)]).await.unwrap();
+        leader.apply((1..10).map(|index| entry(index, EntryPayload::Blank))).await.unwrap();
+        let mut older = follower.get_snapshot_builder().await;
+        let newer = leader.get_snapshot_builder().await.build_snapshot().await.unwrap();
+        follower.install_snapshot(&newer.meta, newer.snapshot).await.unwrap();
+        older.build_snapshot().await.unwrap();
+        assert_eq!(open(here.path()).end(), leader.end());
     }
 }
