@@ -47,6 +47,11 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 }
 
 async fn look(service: &ClusterService) -> Result<()> {
+    // A change of the voters has two steps, and whoever made the first may be gone.
+    if let [_, .., new] = service.agreement.voting_configurations().as_slice() {
+        tracing::info!(voters = new.len(), "completing an interrupted change of the voters");
+        return service.agreement.set_voters(new.clone()).await;
+    }
     let state = service.state();
     let (current, members) = service.agreement.members();
     let live: BTreeSet<u64> = state.nodes.values().filter(|node| node.is_manager_eligible()).map(|node| node.id.raft_id()).collect();

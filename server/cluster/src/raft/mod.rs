@@ -229,6 +229,11 @@ impl Agreement {
         (membership.voter_ids().collect(), all)
     }
 
+    /// The sets of voters of which each must have a quorum: one, or in a joint configuration the old and the new one.
+    pub(crate) fn voting_configurations(&self) -> Vec<BTreeSet<u64>> {
+        self.raft.metrics().borrow().membership_config.membership().get_joint_config().clone()
+    }
+
     /// For whom this node voted last, and in which term, unless that was itself.
     pub(crate) fn voted_for_another(&self) -> Option<(u64, u64)> {
         let vote = self.raft.metrics().borrow().vote;
