@@ -4,7 +4,7 @@
 
 use crate::command::{Command, NodeJoined};
 use crate::coordination::lease::Lease;
-use crate::coordination::{discovery, duties, lease, presence};
+use crate::coordination::{discovery, duties, lease, presence, quorum};
 use crate::raft::{Agreement, Submission, not_discovered};
 use crate::settings::{check_cluster, decided_by_manager};
 use crate::state::{ClusterState, DiscoveryNode};
@@ -164,6 +164,7 @@ impl ClusterService {
         tasks.spawn("cluster-state-changes", run_batches(service.clone(), waiting, tasks.clone()));
         discovery::start(&service, config.discovery, tasks);
         presence::start(&service, tasks);
+        quorum::start(&service, tasks);
         duties::start(&service, tasks);
         lease::start(&service, tasks);
         Ok(service)

@@ -11,5 +11,6 @@ pub(crate) mod duties;
 pub(crate) mod formation;
 pub(crate) mod lease;
 pub(crate) mod presence;
+pub(crate) mod quorum;
 mod recall;
 pub(crate) mod voters;

@@ -17,8 +17,6 @@ use tokio_stream::StreamExt as _;
 /// How often a process beats.
 pub(crate) const BEAT_INTERVAL: Duration = Duration::from_millis(400);
 const ASK_PAUSE: Duration = Duration::from_millis(30);
-/// How often a leader looks whether a quorum answers it.
-const QUORUM_LOOK: Duration = Duration::from_millis(200);
 /// A voter that has lost sight of the cluster manager waits at least this long before it stands for election, milliseconds, …
 const ELECT_PAUSE: u64 = 30;
 /// … and longer by a random part of this for every time it has stood: voters whose disks are slow must not outbid each other for
@@ -97,7 +95,7 @@ async fn gone(service: &ClusterService, address: &str, whom: &str, is_it: impl F
 }
 
 /// Who the process at `address` is, if it answers.
-async fn ask(service: &ClusterService, address: &str, limit: Duration) -> Option<DiscoveryNode> {
+pub(super) async fn ask(service: &ClusterService, address: &str, limit: Duration) -> Option<DiscoveryNode> {
     let node = tandem_common::json::to_bytes(&*service.node).ok()?;
     let answer = service.peers.discover(address, wire::DiscoverRequest { node }, limit).await.ok()?;
     serde_json::from_slice(&answer.node).ok()
@@ -109,13 +107,6 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     let of_members = tasks.clone();
     tasks.spawn("watch-members", async move { watch_members(members, of_members).await });
     tasks.spawn("watch-cluster-manager", async move { watch_manager(manager).await });
-    let agreement = service.agreement.clone();
-    tasks.spawn("watch-quorum", async move {
-        loop {
-            agreement.fall_silent_without_quorum();
-            clock::sleep(QUORUM_LOOK).await;
-        }
-    });
 }
 
 /// While this node manages the cluster: one watch for each process of another node.

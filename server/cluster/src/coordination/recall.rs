@@ -2,6 +2,7 @@
 //! back from a copy, or have lost writes. Every entry of the log says how far each node had confirmed those before.
 
 use super::discovery::{DiscoveryConfig, ask_everybody, is_another};
+use super::quorum::is_majority;
 use crate::raft::{Place, not_discovered};
 use crate::service::ClusterService;
 use futures::stream::StreamExt as _;
@@ -56,11 +57,6 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
     Ok(())
 }
 
-/// Whether more than half of the voters are in `heard`.
-fn is_majority(heard: &BTreeSet<u64>, voters: &BTreeSet<u64>) -> bool {
-    heard.intersection(voters).count() * 2 > voters.len()
-}
-
 fn forgotten(remembered: Option<Place>, confirmed: Place) -> Error {
     let end = remembered.map_or_else(|| "nowhere".to_owned(), |place| format!("at entry [{place}]"));
     let reason = format!(
@@ -69,24 +65,4 @@ fn forgotten(remembered: Option<Place>, confirmed: Place) -> Error {
          empty the folder: it joins as a new node. [discovery.accept_old_metadata: true] lets it in with what it has"
     );
     Error::IllegalState { reason }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_majority_is_more_than_half_of_the_voters() {
-        let set = |ids: &[u64]| ids.iter().copied().collect::<BTreeSet<u64>>();
-        for (heard, voters, expected) in [
-            (set(&[1]), set(&[1]), true),
-            (set(&[1]), set(&[1, 2]), false),
-            (set(&[1, 9]), set(&[1, 2, 3]), false),
-            (set(&[1, 2]), set(&[1, 2, 3]), true),
-            (set(&[1, 2]), set(&[1, 2, 3, 4, 5]), false),
-            (set(&[9]), set(&[1]), false),
-        ] {
-            assert_eq!(is_majority(&heard, &voters), expected, "{heard:?} of {voters:?}");
-        }
-    }
 }

@@ -72,6 +72,10 @@ const HEARTBEAT: u64 = 100;
 /// Without a heartbeat for this long a leader may be replaced; also how long voters are loyal to it. Milliseconds.
 const ELECTION_MIN: u64 = 400;
 const ELECTION_MAX: u64 = 600;
+/// How long the answer to a small message may take.
+const CALL_LIMIT: Duration = Duration::from_secs(1);
+/// The same for a chunk of a snapshot: the last one is answered once the whole is installed.
+const SNAPSHOT_CHUNK_LIMIT: Duration = Duration::from_secs(60);
 
 /// The pause before what found no space on the disk is tried again.
 const SPACE_RETRY: Duration = Duration::from_millis(250);
@@ -136,6 +140,8 @@ impl Agreement {
             election_timeout_max: ELECTION_MAX,
             snapshot_policy: SnapshotPolicy::LogsSinceLast(1_000),
             max_in_snapshot_log_to_keep: 100,
+            snapshot_max_chunk_size: network::MESSAGE_BYTES as u64,
+            install_snapshot_timeout: SNAPSHOT_CHUNK_LIMIT.as_secs() * 1_000,
             enable_elect: false,
             ..Config::default()
         };
@@ -201,12 +207,17 @@ impl Agreement {
         metrics.state == ServerState::Leader && !has_lost_quorum(&metrics)
     }
 
-    /// A leader that a quorum has not answered for too long falls silent: others may hear it still, and would wait for it for ever
-    /// instead of electing one that hears them.
-    pub(crate) fn fall_silent_without_quorum(&self) {
+    /// The term in which this node leads, if it does and no quorum has acknowledged that lately.
+    pub(crate) fn term_without_quorum(&self) -> Option<u64> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
-        self.raft.runtime_config().heartbeat(metrics.state != ServerState::Leader || !has_lost_quorum(&metrics));
+        let unacknowledged = metrics.millis_since_quorum_ack.is_none() || has_lost_quorum(&metrics);
+        (metrics.state == ServerState::Leader && unacknowledged).then_some(metrics.current_term)
+    }
+
+    /// Sends neither heartbeats nor entries as the leader of `term`; `None` ends that.
+    pub(crate) fn mute(&self, term: Option<u64>) {
+        self.part.mute(term);
     }
 
     /// The raft leader, if one is known.
@@ -279,8 +290,7 @@ impl Agreement {
         }
     }
 
-    /// Makes sure, by asking a quorum, that this node is the raft leader still. One that has fallen silent does not ask: what it
-    /// sent would keep the others from electing a leader that speaks.
+    /// Makes sure, by asking a quorum, that this node is the raft leader still. One that has lost its quorum does not ask.
     pub(crate) async fn confirm_leadership(&self) -> Result<()> {
         if !self.is_manager() {
             return Err(not_discovered());

@@ -42,11 +42,13 @@ pub(super) struct Part {
     takes: watch::Sender<bool>,
     /// What it has confirmed and does not have.
     owed: Mutex<Option<Place>>,
+    /// The term in which it leads without a quorum, and sends nothing.
+    muted: Mutex<Option<u64>>,
 }
 
 impl Part {
     pub(super) fn silent() -> Self {
-        Self { takes: watch::channel(false).0, owed: Mutex::new(None) }
+        Self { takes: watch::channel(false).0, owed: Mutex::new(None), muted: Mutex::new(None) }
     }
 
     pub(super) fn take(&self, owed: Option<Place>) {
@@ -66,6 +68,14 @@ impl Part {
         let mut takes = self.takes.subscribe();
         let waited = clock::timeout(WAIT, takes.wait_for(|takes| *takes)).await;
         if matches!(waited, Some(Ok(_))) { Ok(()) } else { Err(not_discovered()) }
+    }
+
+    pub(super) fn mute(&self, term: Option<u64>) {
+        *self.muted.lock() = term;
+    }
+
+    pub(super) fn is_muted(&self, term: u64) -> bool {
+        *self.muted.lock() == Some(term)
     }
 
     pub(super) fn owes(&self) -> bool {

@@ -1,11 +1,12 @@
 //! What openraft runs on: tokio, with random numbers from the seam. Its own draws ask the system, so that a seed would not
 //! determine who stands for election first.
 
+use super::CALL_LIMIT;
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 use std::time::Duration;
 use tandem_common::env::rng;
 
-/// tokio, but for randomness.
+/// tokio, but for randomness and the timeouts of calls.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct SeamRuntime;
 
@@ -60,8 +61,9 @@ impl AsyncRuntime for SeamRuntime {
         TokioRuntime::sleep_until(deadline)
     }
 
+    /// openraft limits a call to its heartbeat interval and has no setting for that: over a longer round trip nothing would be agreed on.
     fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
-        TokioRuntime::timeout(duration, future)
+        TokioRuntime::timeout(duration.max(CALL_LIMIT), future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: Self::Instant, future: F) -> Self::Timeout<R, F> {

@@ -22,7 +22,23 @@ use tonic::transport::Channel;
 enum Purpose {
     Raft,
     Control,
+    /// Large changes of the cluster state, and its snapshots.
+    State,
     Documents,
+}
+
+/// A message of this size would hold up the heartbeats behind it.
+const LARGE_BYTES: usize = 32 << 10;
+/// The time limit of a large message allows for a link this slow: a megabit per second.
+const BYTES_PER_MILLISECOND_MIN: usize = 125;
+
+/// The connection and the time limit for a message of `bytes`, given those of a small one.
+fn by_size(bytes: usize, purpose: Purpose, limit: Duration) -> (Purpose, Duration) {
+    if bytes < LARGE_BYTES {
+        (purpose, limit)
+    } else {
+        (Purpose::State, limit + Duration::from_millis((bytes / BYTES_PER_MILLISECOND_MIN) as u64))
+    }
 }
 
 /// Connections to the nodes of this cluster. Cheap to clone.
@@ -109,7 +125,8 @@ impl Peers {
     }
 
     pub(crate) async fn submit(&self, address: &str, request: wire::SubmitRequest, limit: Duration) -> Result<wire::SubmitResponse> {
-        self.cluster(address, Purpose::Control, limit, request, async |mut client, request| client.submit(request).await).await
+        let (purpose, limit) = by_size(request.submissions.iter().map(|one| one.command.len()).sum(), Purpose::Control, limit);
+        self.cluster(address, purpose, limit, request, async |mut client, request| client.submit(request).await).await
     }
 
     pub(crate) async fn lease(&self, address: &str, request: wire::LeaseRequest, limit: Duration) -> Result<wire::LeaseResponse> {
@@ -117,7 +134,8 @@ impl Peers {
     }
 
     pub(crate) async fn raft(&self, address: &str, request: wire::RaftRequest, limit: Duration) -> Result<wire::RaftResponse> {
-        self.cluster(address, Purpose::Raft, limit, request, async |mut client, request| client.raft(request).await).await
+        let (purpose, limit) = by_size(request.message.len() + request.data.len(), Purpose::Raft, limit);
+        self.cluster(address, purpose, limit, request, async |mut client, request| client.raft(request).await).await
     }
 
     /// The beats of a process, for as long as it lives.

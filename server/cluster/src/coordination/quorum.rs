@@ -1,0 +1,70 @@
+//! A raft leader that has lost its quorum stops sending, and resumes when a quorum is reachable again.
+//!
+//! Followers that still hear it would never elect another one. But it may hold the longest log, so that nobody else can be elected:
+//! therefore it probes the voters, with a call that resets no election timer.
+
+use super::presence;
+use crate::service::ClusterService;
+use futures::stream::{FuturesUnordered, StreamExt as _};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use tandem_common::Tasks;
+use tandem_common::env::clock;
+
+/// How often a leader checks its quorum.
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// How long a voter has to answer a probe.
+const PROBE_LIMIT: Duration = Duration::from_millis(500);
+
+/// Checks for as long as the node runs.
+pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
+    let service = service.clone();
+    tasks.spawn("check-quorum", async move {
+        loop {
+            let muted = match service.agreement.term_without_quorum() {
+                Some(_) if !is_reachable(&service).await => service.agreement.term_without_quorum(),
+                _ => None,
+            };
+            service.agreement.mute(muted);
+            clock::sleep(CHECK_INTERVAL).await;
+        }
+    });
+}
+
+/// Whether a quorum answers a probe.
+async fn is_reachable(service: &ClusterService) -> bool {
+    let (configurations, (voters, _)) = (service.agreement.voting_configurations(), service.agreement.members());
+    let mut heard = BTreeSet::from([service.node.id.raft_id()]);
+    let probe = |id| async move { presence::ask(service, &service.address_of(id)?, PROBE_LIMIT).await };
+    let mut probes: FuturesUnordered<_> = voters.difference(&heard).copied().map(probe).collect();
+    while !configurations.iter().all(|voters| is_majority(&heard, voters)) {
+        let Some(answer) = probes.next().await else { return false };
+        heard.extend(answer.map(|node| node.id.raft_id()));
+    }
+    true
+}
+
+/// Whether more than half of the voters are in `heard`.
+pub(super) fn is_majority(heard: &BTreeSet<u64>, voters: &BTreeSet<u64>) -> bool {
+    heard.intersection(voters).count() * 2 > voters.len()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_majority_is_more_than_half_of_the_voters() {
+        let set = |ids: &[u64]| ids.iter().copied().collect::<BTreeSet<u64>>();
+        for (heard, voters, expected) in [
+            (set(&[1]), set(&[1]), true),
+            (set(&[1]), set(&[1, 2]), false),
+            (set(&[1, 9]), set(&[1, 2, 3]), false),
+            (set(&[1, 2]), set(&[1, 2, 3]), true),
+            (set(&[1, 2]), set(&[1, 2, 3, 4, 5]), false),
+            (set(&[9]), set(&[1]), false),
+        ] {
+            assert_eq!(is_majority(&heard, &voters), expected, "{heard:?} of {voters:?}");
+        }
+    }
+}
