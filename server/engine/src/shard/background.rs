@@ -19,9 +19,6 @@ use tokio::sync::OwnedMutexGuard;
 /// Operations are applied in steps of about this size, so that a publish or a flush does not wait long for its turn.
 const APPLY_STEP_BYTES: usize = 1 << 20;
 
-/// How much of the newest log an idle shard keeps in memory.
-const IDLE_TAIL_BYTES: usize = 16 << 10;
-
 /// A forced merge looks again this often when other merges hold its segments or new segments arrive.
 const FORCE_MERGE_ATTEMPTS: usize = 20;
 
@@ -39,7 +36,7 @@ const SYNCS_AHEAD: usize = 2;
 const FLUSH_WAIT: Duration = Duration::from_secs(60);
 
 impl Inner {
-    fn stopped(&self) -> bool {
+    pub(super) fn stopped(&self) -> bool {
         self.work.stopped.load(Ordering::Acquire)
     }
 
@@ -226,7 +223,9 @@ impl Inner {
 
     /// Applies and publishes everything up to `target`.
     pub(super) async fn catch_up(self: &Arc<Self>, target: SeqNo) -> Result<()> {
-        if self.progress.borrow().published >= target && self.searcher.load().schema.mapping().version == self.mapping.load().version {
+        let is_current =
+            self.progress.borrow().published >= target && self.searcher.load().schema.mapping().version == self.mapping.load().version;
+        if is_current && !self.engine.try_lock().is_ok_and(|engine| engine.has_merged()) {
             return Ok(());
         }
         let outcome = self
@@ -365,30 +364,6 @@ impl Inner {
         }
         Err(Error::internal("the forced merge did not come to an end"))
     }
-
-    /// When an idle shard has something to forget: tombstones, and operations that nobody will retry any more.
-    fn forgets_at(&self) -> Option<Instant> {
-        let sequencer = self.sequencer.lock();
-        let tombstones = sequencer.versions.expires_at(self.settings.load().gc_deletes);
-        tombstones.max(sequencer.operation_ids.expires_at())
-    }
-
-    /// Lets go of everything that an idle shard does not need.
-    async fn retire(self: &Arc<Self>) -> Result<()> {
-        self.flush_all().await?;
-        self.with_engine(|inner, engine| {
-            engine.release_writer();
-            inner.log.shrink_tail(IDLE_TAIL_BYTES);
-            let now = clock::now();
-            let mut sequencer = inner.sequencer.lock();
-            sequencer.versions.prune(inner.searcher.load().checkpoint, now);
-            sequencer.versions.expire(now, inner.settings.load().gc_deletes);
-            sequencer.operation_ids.expire(inner.global(), now);
-            sequencer.shrink();
-            Ok(())
-        })
-        .await
-    }
 }
 
 async fn run_log(inner: Arc<Inner>) {
@@ -433,11 +408,13 @@ async fn run_log(inner: Arc<Inner>) {
 }
 
 async fn run_index(inner: Arc<Inner>) {
+    let mut commits = inner.engine.lock().await.directory().commits();
     loop {
         // Listened to before the look, so that nothing is missed in between.
         let others = inner.buffer.changed();
         tokio::pin!(others);
         others.as_mut().enable();
+        commits.mark_unchanged();
         let step = next_step(inner.situation(), clock::now());
         let outcome = match step {
             Step::Stop => return,
@@ -455,17 +432,18 @@ async fn run_index(inner: Arc<Inner>) {
                     tokio::select! {
                         () = inner.work.index_wake.notified() => {}
                         () = others => {}
+                        Ok(()) = commits.changed() => {}
                     }
                 };
                 clock::timeout(at.saturating_duration_since(clock::now()), woken).await;
                 Ok(())
             }
             Step::Retire => match inner.retire().await {
-                Ok(()) if let Some(at) = inner.forgets_at() => {
+                Ok(Some(at)) => {
                     clock::timeout(at.saturating_duration_since(clock::now()), inner.work.index_wake.notified()).await;
                     Ok(())
                 }
-                Ok(()) => {
+                Ok(None) => {
                     inner.work.index_running.store(false, Ordering::Release);
                     let situation = inner.situation();
                     let more = situation.behind || situation.unpublished;

@@ -26,6 +26,7 @@ use tantivy::directory::{
     AntiCallToken, Directory, DirectoryLock, FileHandle, Lock, OwnedBytes, TerminatingWrite, WatchCallback, WatchHandle, WritePtr,
 };
 use tantivy::schema::Schema;
+use tokio::sync::watch;
 
 const META: &str = "meta.json";
 const MANAGED: &str = ".managed.json";
@@ -49,6 +50,8 @@ struct Inner {
     syncing: Mutex<()>,
     /// Whether the library was refused space; it does not always say so itself.
     out_of_space: AtomicBool,
+    /// Tells of the commits of the library, which also makes one at the end of each merge.
+    commits: watch::Sender<()>,
 }
 
 #[derive(Default)]
@@ -175,6 +178,7 @@ impl NrtDirectory {
             unlocked: Condvar::new(),
             syncing: Mutex::default(),
             out_of_space: AtomicBool::new(false),
+            commits: watch::Sender::default(),
         };
         Ok(NrtDirectory { inner: Arc::new(inner), epoch: 0 })
     }
@@ -225,6 +229,11 @@ impl NrtDirectory {
     pub(super) fn set_schema(&self, schema: &Schema) {
         let normed = schema.fields().filter(|(_, entry)| entry.is_indexed() && entry.has_fieldnorms());
         self.inner.state.lock().normed = normed.map(|(field, _)| field.field_id()).collect();
+    }
+
+    /// Changes with each commit from now on, those of merges included.
+    pub(super) fn commits(&self) -> watch::Receiver<()> {
+        self.inner.commits.subscribe()
     }
 
     /// The content of `meta.json` in memory.
@@ -531,6 +540,7 @@ impl Directory for NrtDirectory {
         self.check_epoch(&state)?;
         if path == Path::new(META) {
             state.meta = Some(data.to_vec());
+            self.inner.commits.send_replace(());
         } else if path == Path::new(MANAGED) {
             state.managed = Some(data.to_vec());
         } else {

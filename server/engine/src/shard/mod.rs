@@ -27,6 +27,7 @@ mod files;
 mod generation;
 mod get;
 mod history;
+mod idle;
 pub mod index_document;
 mod norms;
 mod operation;

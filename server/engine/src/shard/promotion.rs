@@ -67,6 +67,7 @@ impl Inner {
         let ignored = planted::is(Bug::CopyNotCounted, &self.path);
         let others = others_in_sync.iter().filter(|_| !ignored).map(AllocationId::as_str);
         self.with_tracker(|tracker| tracker.activate(SELF, others));
+        self.schedule_trim();
         // The others are not waited for: the role is what lets them be reached.
         self.sync_log(clock::now() + DRAIN_WAIT).await?;
         self.catch_up(self.global()).await
@@ -85,6 +86,7 @@ impl Inner {
             self.progress.send_modify(|progress| progress.promoted = SeqNo::NONE);
         }
         self.with_tracker(ReplicationTracker::deactivate);
+        self.schedule_trim();
         Ok(())
     }
 

@@ -42,6 +42,7 @@ use tantivy::index::SegmentId;
 use tantivy::indexer::IndexWriterOptions;
 use tantivy::schema::Schema;
 use tantivy::{FutureResult, Index, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, SegmentMeta};
+use tokio::sync::watch;
 
 /// Blocks of stored documents that a searcher keeps unpacked, per segment.
 const STORED_BLOCKS_CACHED: usize = 8;
@@ -77,6 +78,8 @@ pub(super) struct Engine {
     uncommitted: bool,
     /// Whether there is something that no searcher shows.
     unpublished: bool,
+    /// Has changed when a merge has ended that no searcher shows.
+    commits: watch::Receiver<()>,
     /// Whether the present commit is not the durable one.
     unflushed: bool,
     /// See [`Engine::begin`].
@@ -133,6 +136,7 @@ impl Engine {
         let (index, reader) = open_index(&directory, &schema, analysis)?;
         Ok(Engine {
             shard: shard.clone(),
+            commits: directory.commits(),
             directory,
             index,
             reader,
@@ -237,9 +241,7 @@ impl Engine {
         self.commit(|_| payload.clone())?;
         self.settle_merges()?;
         self.flush(payload)?;
-        self.reader.reload().map_err(failed)?;
-        self.unpublished = false;
-        Ok(self.searcher())
+        self.reopen_searcher()
     }
 
     /// Begins what must not be left half-way, and refuses when something was: what is in memory then is no state of the log, and a
@@ -268,7 +270,17 @@ impl Engine {
 
     /// Whether there is something that no searcher shows.
     pub(super) fn has_unpublished(&self) -> bool {
-        self.unpublished
+        self.unpublished || self.has_merged()
+    }
+
+    /// Whether the durable commit lacks operations, or still has segments that were merged.
+    pub(super) fn needs_flush(&self) -> bool {
+        self.unflushed || self.has_unpublished()
+    }
+
+    /// Whether a merge has ended that no searcher shows.
+    pub(super) fn has_merged(&self) -> bool {
+        self.commits.has_changed().unwrap_or(false)
     }
 
     /// The payload with what only the index knows.
@@ -309,7 +321,13 @@ impl Engine {
 
     /// Commits, not durably, and opens a searcher on everything applied.
     pub(super) fn publish(&mut self, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<ShardSearcher> {
+        self.unflushed |= self.has_merged();
         self.commit(payload)?;
+        self.reopen_searcher()
+    }
+
+    fn reopen_searcher(&mut self) -> Result<ShardSearcher> {
+        self.commits.mark_unchanged();
         self.reader.reload().map_err(failed)?;
         self.unpublished = false;
         Ok(self.searcher())
@@ -380,11 +398,17 @@ impl Engine {
         self.directory.lease()
     }
 
-    /// Lets go of the writer with its threads and buffers. What was applied must have been published.
+    /// Releases the writer with its threads and buffers, which aborts merges. What was applied must have been published.
     pub(super) fn release_writer(&mut self) {
         if !self.uncommitted {
             self.writer = None;
         }
+    }
+
+    /// Whether the writer has a merge to do: the segments of one that runs stay in the commit until it ends.
+    pub(super) fn is_merging(&self) -> Result<bool> {
+        let segments = || self.index.searchable_segment_metas().map_err(failed);
+        Ok(self.writer.is_some() && !CountingMergePolicy::new(Arc::default()).due(&segments()?).is_empty())
     }
 
     /// Lets go of everything; the folder may be removed afterwards.

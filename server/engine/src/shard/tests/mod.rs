@@ -6,6 +6,7 @@ mod copies;
 mod crash;
 mod follower;
 mod history;
+mod idle;
 mod model;
 mod nested;
 mod race;

@@ -392,6 +392,12 @@ impl Translog {
         queue.generations.iter().take(closed).filter(kept).map(|generation| generation.range.length).sum()
     }
 
+    /// When the oldest file was closed; `None` where there is only the newest.
+    pub(super) fn oldest_closed_at(&self) -> Option<Instant> {
+        let queue = self.queue.lock();
+        queue.generations.front().filter(|_| queue.generations.len() > 1).map(|oldest| oldest.closed_at)
+    }
+
     /// Forgets the files that hold nothing from `keep_from` on and were closed for longer than `window`; memory only.
     /// The caller holds the lock under which the history is promised to others, then removes the files.
     pub(super) fn forget(&self, keep_from: SeqNo, window: Duration, now: Instant) -> Forgotten {

@@ -1,0 +1,52 @@
+//! What a shard gives back once nobody writes to it: its index writer, its memory and, as soon as nobody needs it, its translog.
+
+use super::Inner;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::{Result, SeqNo};
+
+/// How much of the newest log an idle shard keeps in memory.
+const IDLE_TAIL_BYTES: usize = 16 << 10;
+
+/// How often an idle shard looks whether a merge still needs its writer, or a lease its translog.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
+
+impl Inner {
+    /// Sees to it that the translog a copy was opened with is trimmed, even if nothing is ever written to it.
+    pub(super) fn schedule_trim(self: &Arc<Self>) {
+        if self.log.oldest_closed_at().is_some() {
+            self.wake_index();
+        }
+    }
+
+    /// Releases everything that an idle shard does not need. Returns when there may be more; `None` when nothing is left.
+    pub(super) async fn retire(self: &Arc<Self>) -> Result<Option<Instant>> {
+        if self.engine.lock().await.needs_flush() {
+            self.flush_all().await?;
+        }
+        let _turn = self.flush_turn.lock().await;
+        if self.stopped() {
+            return Ok(None);
+        }
+        self.with_engine(|inner, engine| {
+            let (now, gc_deletes) = (clock::now(), inner.settings.load().gc_deletes);
+            let recheck = now + RECHECK_INTERVAL;
+            let writer = engine.is_merging()?.then_some(recheck);
+            if writer.is_none() {
+                engine.release_writer();
+            }
+            inner.trim_log(SeqNo(inner.durable.load(Ordering::Acquire)))?;
+            inner.log.shrink_tail(IDLE_TAIL_BYTES);
+            let log = inner.log.oldest_closed_at().map(|closed| recheck.max(closed + gc_deletes));
+            let mut sequencer = inner.sequencer.lock();
+            sequencer.versions.prune(inner.searcher.load().checkpoint, now);
+            sequencer.versions.expire(now, gc_deletes);
+            sequencer.shrink();
+            let memory = sequencer.versions.expires_at(gc_deletes).max(sequencer.operation_ids.expires_at());
+            Ok([writer, log, memory].into_iter().flatten().min())
+        })
+        .await
+    }
+}
