@@ -1,47 +1,39 @@
 //! The cluster as the rooms above see it: one value to read, one place to submit changes.
-//!
-//! Changes wait in one bounded queue; whatever waits when the last batch was agreed on becomes the next batch.
+
+mod changes;
+mod limits;
+mod pending;
 
 use crate::command::{Command, NodeJoined};
+use crate::coordination::contacts::Contacts;
 use crate::coordination::lease::Lease;
 use crate::coordination::{discovery, duties, lease, presence, quorum};
-use crate::raft::{Agreement, Submission, not_discovered};
+use crate::raft::{Agreement, not_discovered};
 use crate::settings::{check_cluster, decided_by_manager};
 use crate::state::{ClusterState, DiscoveryNode};
 use crate::transport::Peers;
-use bytes::Bytes;
-use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
+use changes::{QUEUE_MAX, Waiting, run_batches};
+use pending::PendingChanges;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use tandem_common::env::{clock, rng};
+use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::planted::{self, Bug};
 use tandem_common::{Action, Context, Error, NodeId, Result, Settings, Tasks};
 use tandem_proto::cluster as wire;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, watch};
 
 pub use crate::coordination::discovery::DiscoveryConfig;
+pub use pending::PendingChange;
 
 /// What is refused without a cluster manager.
 const NO_MANAGER_BLOCK: &str = "cluster.no_cluster_manager_block";
-/// How many changes may wait; more are refused with 429.
-const QUEUE_MAX: usize = 10_000;
-/// How many changes one log entry takes.
-const BATCH_MAX: usize = 256;
-/// How long a node that is handed a batch may take before the batch is handed over again.
-const HAND_OVER_LIMIT: Duration = Duration::from_secs(3);
-/// For how long a batch is tried while no cluster manager is found; whoever asked has given up by then or asks again.
-const BATCH_LIMIT: Duration = Duration::from_secs(30);
 /// How long a write waits for the lease of its node.
 const LEASE_WAIT: Duration = Duration::from_secs(3);
-/// The pause before a batch is tried again.
+/// The pause before the cluster manager is asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
-/// How many batches are on their way at once: a slow one does not hold up the others.
-const BATCHES_MAX: usize = 8;
 
 /// What a node brings along.
 #[derive(Clone, Debug)]
@@ -67,58 +59,13 @@ pub struct ClusterService {
     pub(crate) cluster_name: Arc<str>,
     pub(crate) peers: Peers,
     pub(crate) lease: Arc<Lease>,
+    pub(crate) contacts: Arc<Contacts>,
     /// What this node's configuration says of the settings that a cluster manager decides on.
     pub(crate) configured: Arc<Settings>,
     queue: mpsc::Sender<Waiting>,
     pending: Arc<PendingChanges>,
     /// Held while the members of Raft change, so that a node that is being let in is not taken for a stranger.
     pub(crate) membership_turn: Arc<tokio::sync::Mutex<()>>,
-}
-
-/// A change that waits, or is being agreed on.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PendingChange {
-    /// Its place in the order in which changes came.
-    pub order: u64,
-    /// What it is, in OpenSearch's words.
-    pub source: String,
-    /// How urgent: OpenSearch's word.
-    pub priority: String,
-    /// Whether it is being agreed on.
-    pub executing: bool,
-    /// For how long it has waited, milliseconds.
-    pub in_queue_millis: u64,
-}
-
-/// The changes that wait at this node, by their order.
-#[derive(Default)]
-struct PendingChanges {
-    next: AtomicU64,
-    waiting: Mutex<BTreeMap<u64, (PendingChange, clock::Instant)>>,
-}
-
-impl PendingChanges {
-    fn add(&self, command: &Command) -> u64 {
-        let order = self.next.fetch_add(1, Ordering::Relaxed);
-        let (priority, source) = command.source();
-        let change = PendingChange { order, source, priority: priority.to_owned(), executing: false, in_queue_millis: 0 };
-        self.waiting.lock().insert(order, (change, clock::now()));
-        order
-    }
-
-    fn begin(&self, orders: &[u64]) {
-        let mut waiting = self.waiting.lock();
-        for order in orders {
-            if let Some((change, _)) = waiting.get_mut(order) {
-                change.executing = true;
-            }
-        }
-    }
-
-    fn end(&self, orders: &[u64]) {
-        let mut waiting = self.waiting.lock();
-        orders.iter().for_each(|order| drop(waiting.remove(order)));
-    }
 }
 
 /// Who votes on what the cluster agrees on.
@@ -128,13 +75,6 @@ pub struct Coordination {
     pub raft_term: u64,
     /// The voters by node id; of one that has left only its number is known.
     pub voters: Vec<String>,
-}
-
-/// A change that somebody waits for.
-struct Waiting {
-    order: u64,
-    submission: Submission,
-    answer: oneshot::Sender<Result<u64>>,
 }
 
 impl ClusterService {
@@ -157,6 +97,7 @@ impl ClusterService {
             cluster_name: config.cluster_name.into(),
             peers,
             lease: Arc::default(),
+            contacts: Arc::new(Contacts::new()),
             configured: Arc::new(configured),
             membership_turn: Arc::default(),
         };
@@ -177,7 +118,25 @@ impl ClusterService {
     #[tandem_common::boxed]
     pub async fn joined(&self, context: &Context) -> Result<()> {
         let member = self.wait_for(context, |state| discovery::is_member(state, &self.node).then_some(())).await;
-        member.ok_or_else(timed_out)
+        member.ok_or_else(|| self.contacts.not_discovered())
+    }
+
+    /// The same, but without waiting where none of the hosts that this node knows of answers.
+    ///
+    /// # Errors
+    /// [`Error::ClusterManagerNotDiscovered`], with each host and its error.
+    #[tandem_common::boxed]
+    pub async fn joined_unless_isolated(&self, context: &Context) -> Result<()> {
+        tokio::select! {
+            biased;
+            joined = self.joined(context) => joined,
+            () = self.contacts.isolated() => Err(self.contacts.not_discovered()),
+        }
+    }
+
+    /// Whether this process has been a member at any time.
+    pub fn has_joined(&self) -> bool {
+        self.contacts.has_joined()
     }
 
     /// [`Self::open`] and [`Self::joined`].
@@ -234,10 +193,7 @@ impl ClusterService {
 
     /// The changes of the cluster state that wait at this node, or are being agreed on, in their order.
     pub fn pending_changes(&self) -> Vec<PendingChange> {
-        let now = clock::now();
-        let waiting = self.pending.waiting.lock();
-        let millis = |since: clock::Instant| u64::try_from(now.saturating_duration_since(since).as_millis()).unwrap_or(u64::MAX);
-        waiting.values().map(|(change, since)| PendingChange { in_queue_millis: millis(*since), ..change.clone() }).collect()
+        self.pending.list()
     }
 
     /// Who votes, as far as this node knows.
@@ -330,39 +286,6 @@ impl ClusterService {
             cluster_name: self.cluster_name.to_string(),
             cluster_uuid: self.state().cluster_uuid.clone(),
         })
-    }
-
-    /// Changes the cluster state; returns the state after the change was applied here.
-    ///
-    /// # Errors
-    /// What the command says; no manager, or a full queue; `timeout_exception` when the deadline passes first. The change
-    /// may then still happen.
-    #[tandem_common::boxed]
-    pub async fn submit(&self, context: &Context, command: Command) -> Result<Arc<ClusterState>> {
-        let outcome = self.enqueue(Submission { id: rng::next_u64(), command })?;
-        let applied = async {
-            let version = outcome.await.map_err(|_| stopping())??;
-            let mut states = self.watch();
-            let state = states.wait_for(|state| state.version >= version).await.map_err(|_| stopping())?;
-            Ok(Arc::clone(&state))
-        };
-        clock::timeout(context.remaining(), applied).await.unwrap_or_else(|| Err(timed_out()))
-    }
-
-    fn enqueue(&self, submission: Submission) -> Result<oneshot::Receiver<Result<u64>>> {
-        let (answer, outcome) = oneshot::channel();
-        let order = self.pending.add(&submission.command);
-        let sent = self.queue.try_send(Waiting { order, submission, answer });
-        if sent.is_err() {
-            self.pending.end(&[order]);
-        }
-        sent.map_err(|error| match error {
-            mpsc::error::TrySendError::Full(_) => {
-                Error::Rejected { reason: format!("rejected: [{QUEUE_MAX}] changes of the cluster state are waiting") }
-            }
-            mpsc::error::TrySendError::Closed(_) => stopping(),
-        })?;
-        Ok(outcome)
     }
 
     /// Waits until `done` finds what it looks for in a state, at most until the context's deadline; `None` when it did not.
@@ -490,6 +413,7 @@ impl ClusterService {
         if discovery::is_another(&request.cluster_uuid, &state.cluster_uuid) {
             return Err(discovery::another_cluster(&request.cluster_uuid, &state.cluster_uuid));
         }
+        state.check_feature_level(&node)?;
         let _turn = self.membership_turn.lock().await;
         self.peers.note_address(node.id.raft_id(), &node.transport_address);
         self.agreement.add_member(node.id.raft_id(), &node.transport_address).await?;
@@ -497,36 +421,6 @@ impl ClusterService {
         let joined = NodeJoined { node, cluster_name: self.cluster_name.to_string(), cluster_uuid_if_new, full_restart };
         let context = Context::background(Action("internal:cluster/coordination/join"));
         self.submit(&context, Command::NodeJoined(joined)).await.map(|_| ())
-    }
-
-    /// Agrees on changes that another node hands over; refuses all of them when this node does not manage the cluster.
-    ///
-    /// # Errors
-    /// This node does not manage the cluster.
-    #[tandem_common::boxed]
-    pub async fn answer_submit(&self, request: wire::SubmitRequest) -> Result<wire::SubmitResponse> {
-        if !self.is_manager() {
-            return Err(not_discovered());
-        }
-        let mut waiting = Vec::with_capacity(request.submissions.len());
-        for submission in request.submissions {
-            let command = serde_json::from_slice(&submission.command)
-                .map_err(|error| Error::illegal_argument(format!("a change of the cluster state cannot be read: {error}")))?;
-            waiting.push(self.enqueue(Submission { id: submission.id, command })?);
-        }
-        let mut response = wire::SubmitResponse::default();
-        for outcome in waiting {
-            match outcome.await.map_err(|_| stopping())? {
-                Ok(version) => {
-                    response.version = response.version.max(version);
-                    response.outcomes.push(Bytes::new());
-                }
-                // Not agreed on, as opposed to refused: the caller asks again.
-                Err(error @ Error::ClusterManagerNotDiscovered { .. }) => return Err(error),
-                Err(error) => response.outcomes.push(to_bytes(&error)?),
-            }
-        }
-        Ok(response)
     }
 
     /// A message of Raft.
@@ -557,12 +451,8 @@ impl ClusterService {
     pub const BEAT_INTERVAL: Duration = presence::BEAT_INTERVAL;
 }
 
-fn read_node(bytes: &[u8]) -> Result<DiscoveryNode> {
+pub(crate) fn read_node(bytes: &[u8]) -> Result<DiscoveryNode> {
     serde_json::from_slice(bytes).map_err(|error| Error::illegal_argument(format!("the description of a node cannot be read: {error}")))
-}
-
-fn stopping() -> Error {
-    Error::ClusterManagerNotDiscovered { reason: "the node is stopping".into() }
 }
 
 fn timed_out() -> Error {
@@ -574,97 +464,6 @@ fn no_manager_block() -> Error {
     let block =
         tandem_common::error::BlockReason { id: 2, description: "no cluster-manager".into(), status_name: "SERVICE_UNAVAILABLE".into() };
     Error::ClusterBlock { index: None, blocks: vec![block], status: 503 }
-}
-
-async fn run_batches(service: ClusterService, mut waiting: mpsc::Receiver<Waiting>, tasks: Tasks) {
-    let turns = Arc::new(tokio::sync::Semaphore::new(BATCHES_MAX));
-    let mut batch = Vec::new();
-    loop {
-        let Ok(turn) = Arc::clone(&turns).acquire_owned().await else { return };
-        if waiting.recv_many(&mut batch, BATCH_MAX).await == 0 {
-            return;
-        }
-        let orders: Vec<u64> = batch.iter().map(|waiting: &Waiting| waiting.order).collect();
-        let (submissions, answers): (Vec<_>, Vec<_>) = batch.drain(..).map(|waiting| (waiting.submission, waiting.answer)).unzip();
-        let service = service.clone();
-        service.pending.begin(&orders);
-        tasks.spawn("cluster-state-batch", async move {
-            let outcomes = match agree(&service, &submissions).await {
-                Ok(outcomes) => outcomes,
-                Err(error) => answers.iter().map(|_| Err(error.clone())).collect(),
-            };
-            for (answer, outcome) in answers.into_iter().zip(outcomes) {
-                // A submitter that no longer waits has lost nothing: the change is agreed on.
-                let _ = answer.send(outcome);
-            }
-            service.pending.end(&orders);
-            drop(turn);
-        });
-    }
-}
-
-/// Has a batch agreed on, here or by whoever manages the cluster; the version of the state that holds each change.
-async fn agree(service: &ClusterService, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
-    let give_up = clock::now() + BATCH_LIMIT;
-    loop {
-        let attempt = match service.manager_address() {
-            Ok(None) => propose(service, submissions).await,
-            Ok(Some(address)) => {
-                // Another cluster manager is asked at once; what the old one did with it is told apart by the ids.
-                tokio::select! {
-                    biased;
-                    outcome = hand_over(service, &address, submissions) => outcome,
-                    () = another_manager(service) => Err(not_discovered()),
-                }
-            }
-            Err(error) => Err(error),
-        };
-        match attempt {
-            Ok(outcomes) => return Ok(outcomes),
-            Err(_)
-                if planted::is(Bug::UnknownTakenForAgreed)
-                    && submissions.iter().all(|one| matches!(one.command, Command::UpdateAliases(_))) =>
-            {
-                return Ok(submissions.iter().map(|_| Ok(0)).collect());
-            }
-            Err(error) if !error.is_retryable() || clock::now() >= give_up => return Err(error),
-            Err(_) => clock::sleep(RETRY_PAUSE + Duration::from_millis(rng::below(20))).await,
-        }
-    }
-}
-
-/// Resolves once another node manages the cluster than now.
-async fn another_manager(service: &ClusterService) {
-    let mut changes = service.agreement.changes();
-    let now = service.agreement.leader();
-    while service.agreement.leader() == now {
-        if changes.changed().await.is_err() {
-            return std::future::pending().await;
-        }
-    }
-}
-
-async fn propose(service: &ClusterService, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
-    let outcome = service.agreement.propose(submissions.to_vec()).await?;
-    let version = outcome.version;
-    Ok(outcome.outcomes.into_iter().map(|outcome| outcome.map(|()| version)).collect())
-}
-
-async fn hand_over(service: &ClusterService, address: &str, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
-    let mut request = wire::SubmitRequest::default();
-    for submission in submissions {
-        request.submissions.push(wire::Submission { id: submission.id, command: to_bytes(&submission.command)? });
-    }
-    let answer = service.peers.submit(address, request, HAND_OVER_LIMIT).await?;
-    if answer.outcomes.len() != submissions.len() {
-        return Err(Error::internal("the cluster manager did not answer for each change"));
-    }
-    let version = answer.version;
-    let outcome = |outcome: Bytes| match outcome.is_empty() {
-        true => Ok(version),
-        false => Err(serde_json::from_slice(&outcome).unwrap_or_else(|error| Error::internal(error.to_string()))),
-    };
-    Ok(answer.outcomes.into_iter().map(outcome).collect())
 }
 
 #[cfg(test)]

@@ -85,6 +85,9 @@ impl Call {
             return Err(Error::parse("Please only use one of the request parameters [master_timeout, cluster_manager_timeout]."));
         }
         let given = params.time("cluster_manager_timeout")?.or(params.time("master_timeout")?);
+        if !at.app.services.cluster.has_joined() {
+            wait_for_join(at, &params, given).await?;
+        }
         let takes = |name| at.params.iter().any(|names| names.contains(&name));
         let reads = takes("local") && !params.bool("local", false)?;
         if reads || (given.is_some() && takes("cluster_manager_timeout") && !takes("local")) {
@@ -238,6 +241,21 @@ impl Call {
             Some(name) => Err(Error::illegal_argument(format!("pipeline with id [{name}] does not exist"))),
         }
     }
+}
+
+/// A process that has never joined knows at best what an earlier one left, so it only answers about itself. Where it reaches nobody it
+/// refuses at once, unless the request says that it wants to wait.
+async fn wait_for_join(at: &At, params: &Params, manager_timeout: Option<Duration>) -> Result<()> {
+    const ABOUT_THIS_NODE: [&str; 5] = ["main", "nodes/", "prometheus/", "remote/", "task"];
+    let monitors = at.action.0.strip_prefix("cluster:monitor/").is_some_and(|what| ABOUT_THIS_NODE.iter().any(|own| what.starts_with(own)));
+    if monitors || at.path.starts_with("/_health/") || params.bool("local", false)? {
+        return Ok(());
+    }
+    let timeout = manager_timeout.or(params.time("timeout")?);
+    let wants_to_wait = timeout.is_some() || ["wait_for_status", "wait_for_nodes"].iter().any(|name| params.get(name).is_some());
+    let context = Context::with_timeout(Subject::Everyone, at.action, timeout.unwrap_or(CLUSTER_MANAGER_WAIT).min(TIMEOUT_MAX));
+    let cluster = &at.app.services.cluster;
+    if wants_to_wait { cluster.joined(&context).await } else { cluster.joined_unless_isolated(&context).await }
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@
 //! same on every node. · *How it is tested*: state in, state out.
 
 mod aliases;
+pub(crate) mod chunk;
 mod create_index;
 mod delete_index;
 mod disks;
@@ -25,6 +26,7 @@ mod update_settings;
 mod voting;
 
 pub use aliases::{AliasChange, UpdateAliases};
+pub use chunk::Chunk;
 pub use create_index::CreateIndex;
 pub use delete_index::DeleteIndex;
 pub use disks::UpdateDisks;
@@ -44,7 +46,7 @@ pub use voting::ChangeVotingExclusions;
 
 use crate::state::ClusterState;
 use serde::{Deserialize, Serialize};
-use tandem_common::Result;
+use tandem_common::{Error, Result};
 
 /// A change of the cluster state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -111,9 +113,17 @@ pub enum Command {
     PauseFollowRule(PauseFollowRule),
     /// New ones no longer are.
     DeleteFollowRule(DeleteFollowRule),
+    /// A part of another command, which is too large for one log entry.
+    Chunk(Chunk),
 }
 
 impl Command {
+    /// Reads a command's JSON.
+    pub(crate) fn decode(json: &[u8]) -> Result<Self> {
+        serde_json::from_slice(json)
+            .map_err(|error| Error::illegal_argument(format!("a change of the cluster state cannot be read: {error}")))
+    }
+
     /// How urgent it is, and what it is, in OpenSearch's words: for people.
     pub fn source(&self) -> (&'static str, String) {
         match self {
@@ -132,6 +142,7 @@ impl Command {
             Command::PutTemplate(_) => ("URGENT", "create-index-template".into()),
             Command::DeleteTemplates(_) => ("URGENT", "remove-index-template".into()),
             Command::SetIndexState(_) => ("URGENT", "open-or-close-indices".into()),
+            Command::Chunk(_) => ("NORMAL", "chunk of a large change".into()),
             Command::UpdateDisks(_) => ("HIGH", "disk-threshold-monitor".into()),
             Command::StartReplication(_)
             | Command::PauseReplication(_)
@@ -183,6 +194,7 @@ impl Command {
             Command::PutFollowRule(command) => command.apply(state),
             Command::PauseFollowRule(command) => command.apply(state),
             Command::DeleteFollowRule(command) => command.apply(state),
+            Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::state::{ClusterState, DiscoveryNode, FEATURE_LEVEL, Unassigned, Unass
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::planted::{self, Bug};
-use tandem_common::{Error, NodeId, Result, SessionId, Settings, units};
+use tandem_common::{NodeId, Result, SessionId, Settings, units};
 
 /// How long the node of a replica is waited for before the replica is made anew elsewhere, milliseconds
 /// (`index.unassigned.node_left.delayed_timeout`, 1m).
@@ -39,14 +39,7 @@ pub struct NodeLeft {
 
 impl NodeJoined {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
-        if state.feature_level > self.node.feature_level {
-            return Err(Error::IllegalState {
-                reason: format!(
-                    "node [{}] supports feature level [{}] but the cluster is at [{}]",
-                    self.node.name, self.node.feature_level, state.feature_level
-                ),
-            });
-        }
+        state.check_feature_level(&self.node)?;
         if state.cluster_uuid.is_empty() {
             state.cluster_uuid = self.cluster_uuid_if_new.clone();
         }

@@ -2,7 +2,7 @@
 
 use super::formation::{Found, voters_to_begin_with};
 use super::recall;
-use crate::service::ClusterService;
+use crate::service::{ClusterService, read_node};
 use crate::state::{ClusterState, DiscoveryNode};
 use futures::stream::{FuturesUnordered, Stream, StreamExt as _};
 use std::collections::{BTreeMap, BTreeSet};
@@ -50,6 +50,7 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
         loop {
             if service.is_member() {
                 was_member = true;
+                service.contacts.joined();
                 service.peers.set_cluster_uuid(&service.state().cluster_uuid);
                 backoff.reset();
                 let mut states = service.watch();
@@ -64,6 +65,7 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
                 Ok(()) => {}
                 Err(error) if error.is_retryable() => {
                     tracing::debug!(%error, "no cluster yet");
+                    service.contacts.warn();
                     // The others may be starting, and can do nothing without this node.
                     if !service.agreement.takes_part() {
                         pause = pause.min(RECALL_PAUSE_MAX);
@@ -190,25 +192,34 @@ pub(super) fn ask_everybody(service: &ClusterService, config: &DiscoveryConfig) 
     addresses.extend(service.agreement.members().1.into_values());
     addresses.remove(&service.node.transport_address);
     let asked = addresses.into_iter().map(|address| async move {
-        let request = wire::DiscoverRequest { node: to_bytes(&*service.node).ok()? };
-        let answer = service.peers.discover(&address, request, ASK_LIMIT).await.ok()?;
-        let node: DiscoveryNode = serde_json::from_slice(&answer.node).ok()?;
-        if node.id == service.node.id || *answer.cluster_name != *service.cluster_name {
-            return None;
-        }
-        service.peers.note_address(node.id.raft_id(), &node.transport_address);
-        let member = is_member(&service.state(), &node);
-        let found = Found {
-            raft_id: node.id.raft_id(),
-            manager_eligible: node.is_manager_eligible(),
-            name: node.name,
-            address: node.transport_address,
-            initialized: answer.initialized,
-            member,
-        };
-        Some((found, answer))
+        let answer = ask(service, &address).await.transpose()?;
+        service.contacts.note(address, answer.as_ref().err());
+        answer.ok()
     });
     asked.collect::<FuturesUnordered<_>>().filter_map(std::future::ready)
+}
+
+/// Who is at an address; `None` where that is this node under another name.
+async fn ask(service: &ClusterService, address: &str) -> Result<Option<(Found, wire::DiscoverResponse)>> {
+    let answer = service.peers.discover(address, wire::DiscoverRequest { node: to_bytes(&*service.node)? }, ASK_LIMIT).await?;
+    let node = read_node(&answer.node)?;
+    if node.id == service.node.id {
+        return Ok(None);
+    }
+    if *answer.cluster_name != *service.cluster_name {
+        let reason = format!("[{address}] belongs to the cluster [{}], not to [{}]", answer.cluster_name, service.cluster_name);
+        return Err(Error::IllegalState { reason });
+    }
+    service.peers.note_address(node.id.raft_id(), &node.transport_address);
+    let found = Found {
+        raft_id: node.id.raft_id(),
+        manager_eligible: node.is_manager_eligible(),
+        member: is_member(&service.state(), &node),
+        name: node.name,
+        address: node.transport_address,
+        initialized: answer.initialized,
+    };
+    Ok(Some((found, answer)))
 }
 
 fn with_port(host: &str) -> String {

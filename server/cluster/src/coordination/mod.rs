@@ -6,6 +6,7 @@
 //! who votes changes one agreed step at a time. · *How it fails*: it is tried again; whoever waits for a cluster manager is
 //! told that there is none. · *How it is tested*: the decisions as tables, the rest with several processes.
 
+pub(crate) mod contacts;
 pub(crate) mod discovery;
 pub(crate) mod duties;
 pub(crate) mod formation;

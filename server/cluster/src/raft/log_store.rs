@@ -26,7 +26,7 @@ use tandem_common::{Error, Result, checked_file};
 
 const MAGIC: u32 = 0x5441_4c47;
 const HEADER: usize = 20;
-/// A frame holds one entry: a batch of commands, of which the largest is a mapping.
+/// A frame holds one entry. Entries are kept far below this before they are proposed.
 const FRAME_BYTES_MAX: usize = 64 << 20;
 /// A log file above this is written anew when its beginning is purged.
 const COMPACT_BYTES: u64 = 1 << 20;

@@ -149,7 +149,7 @@ impl Agreement {
         let me = node.raft_id();
         let (led, remembered) = (log.step_down(me), log.end().max(machine.end()));
         let part = Arc::new(Part::silent());
-        let network = network::Network { peers, part: Arc::clone(&part) };
+        let network = network::Network { peers, part: Arc::clone(&part), state: state.clone() };
         let raft = Raft::new(me, config, network, log, machine).await.map_err(fatal)?;
         let agreement = Self { raft, state, confirmed, part, remembered, led, me };
         if !agreement.is_initialized().await? {
@@ -326,7 +326,9 @@ impl Agreement {
         self.part.taken().await?;
         let broken = |error: serde_json::Error| Error::illegal_argument(format!("a message of Raft cannot be read: {error}"));
         let answer = match kind {
-            RaftKind::Append => serde_json::to_vec(&self.raft.append_entries(serde_json::from_slice(message).map_err(broken)?).await),
+            RaftKind::Append | RaftKind::Append2 => {
+                serde_json::to_vec(&self.raft.append_entries(serde_json::from_slice(message).map_err(broken)?).await)
+            }
             RaftKind::Vote => {
                 let request: VoteRequest<u64> = serde_json::from_slice(message).map_err(broken)?;
                 if !self.part.may_vote_for(request.last_log_id.map(Place::from)) {
@@ -334,7 +336,7 @@ impl Agreement {
                 }
                 serde_json::to_vec(&self.raft.vote(request).await)
             }
-            RaftKind::Snapshot => {
+            RaftKind::Snapshot | RaftKind::Snapshot2 => {
                 let mut request: InstallSnapshotRequest<TypeConfig> = serde_json::from_slice(message).map_err(broken)?;
                 request.data = data;
                 serde_json::to_vec(&self.raft.install_snapshot(request).await)

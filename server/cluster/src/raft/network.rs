@@ -5,6 +5,7 @@
 
 use super::part::Part;
 use super::{CALL_LIMIT, HEARTBEAT, SNAPSHOT_CHUNK_LIMIT, TypeConfig, not_discovered};
+use crate::state::ClusterState;
 use crate::transport::Peers;
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt as _, Shared};
@@ -22,6 +23,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_proto::cluster::{RaftKind, RaftRequest};
+use tokio::sync::watch;
 
 /// Entries are added to a message until it has this size; also the size of a snapshot's chunks.
 pub(super) const MESSAGE_BYTES: usize = 1 << 20;
@@ -35,6 +37,7 @@ const UNREACHABLE_PAUSE: Duration = Duration::from_millis(100);
 pub(super) struct Network {
     pub(super) peers: Peers,
     pub(super) part: Arc<Part>,
+    pub(super) state: watch::Receiver<Arc<ClusterState>>,
 }
 
 /// The way to one of them.
@@ -73,15 +76,20 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 
 impl Link {
     async fn send(&self, kind: RaftKind, vote: Vote<u64>, message: &impl Serialize, data: Bytes) -> tandem_common::Result<Bytes> {
-        let Network { peers, part } = &self.network;
+        let Network { peers, part, state } = &self.network;
         part.taken().await?;
         if part.is_muted(vote.leader_id.term) {
             return Err(not_discovered());
         }
+        let limit = if kind == RaftKind::Snapshot { SNAPSHOT_CHUNK_LIMIT } else { CALL_LIMIT };
+        let kind = match (kind, state.borrow().feature_level) {
+            (RaftKind::Append, 2..) => RaftKind::Append2,
+            (RaftKind::Snapshot, 2..) => RaftKind::Snapshot2,
+            _ => kind,
+        };
         let message = to_bytes(message)?;
         let request = RaftRequest { target: self.target, kind: kind.into(), message, data, cluster_uuid: peers.cluster_uuid() };
         let address = peers.address_of(self.target).unwrap_or_else(|| self.address.clone());
-        let limit = if kind == RaftKind::Snapshot { SNAPSHOT_CHUNK_LIMIT } else { CALL_LIMIT };
         Ok(peers.raft(&address, request, limit).await?.message)
     }
 

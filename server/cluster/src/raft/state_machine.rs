@@ -4,8 +4,9 @@
 //! the log after it.
 
 use super::snapshot_file::SnapshotFile;
-use super::{BatchOutcome, Confirmed, Place, TypeConfig};
-use crate::command::Facts;
+use super::{Batch, BatchOutcome, Confirmed, Place, TypeConfig};
+use crate::command::chunk::PartialCommands;
+use crate::command::{Command, Facts};
 use crate::state::ClusterState;
 use openraft::storage::RaftStateMachine;
 use openraft::{
@@ -34,6 +35,8 @@ struct Applied {
     /// How far each member of Raft has confirmed the log, as of the last entry. Who comes back with less has forgotten something.
     #[serde(default)]
     confirmed: Confirmed,
+    #[serde(default)]
+    partial: PartialCommands,
 }
 
 impl Applied {
@@ -100,51 +103,66 @@ impl StateMachine {
         self.publish_confirmed.send_replace(self.applied.confirmed.clone());
         self.publish.send_replace(Arc::new(self.applied.state.clone()));
     }
+}
 
-    fn apply_one(&mut self, entry: Entry<TypeConfig>) -> BatchOutcome {
-        self.applied.last = Some(entry.log_id);
+impl Applied {
+    fn apply(&mut self, entry: Entry<TypeConfig>) -> BatchOutcome {
+        self.last = Some(entry.log_id);
         match entry.payload {
             EntryPayload::Blank => BatchOutcome::default(),
             EntryPayload::Membership(membership) => {
                 // Who is no member any more has promised nothing.
-                self.applied.confirmed.retain(|id, _| membership.get_node(id).is_some());
-                self.applied.membership = StoredMembership::new(Some(entry.log_id), membership);
+                self.confirmed.retain(|id, _| membership.get_node(id).is_some());
+                self.membership = StoredMembership::new(Some(entry.log_id), membership);
                 BatchOutcome::default()
             }
-            EntryPayload::Normal(batch) => {
-                self.note_confirmed(batch.confirmed);
-                let state = &mut self.applied.state;
-                let mut facts = Facts::new(batch.seed, batch.at_millis);
-                let mut changed = false;
-                let mut outcomes = Vec::with_capacity(batch.submissions.len());
-                for submission in &batch.submissions {
-                    let outcome = match self.applied.recent.get(submission.id) {
-                        Some(known) => known.clone(),
-                        None => {
-                            let outcome = submission.command.apply(state, &mut facts);
-                            changed |= outcome.is_ok();
-                            self.applied.recent.put(submission.id, outcome.clone());
-                            outcome
-                        }
-                    };
-                    outcomes.push(outcome);
-                }
-                state.version += u64::from(changed);
-                BatchOutcome { outcomes, version: state.version }
-            }
+            EntryPayload::Normal(batch) => self.apply_batch(batch),
         }
     }
-}
 
-impl StateMachine {
+    fn apply_batch(&mut self, batch: Batch) -> BatchOutcome {
+        self.note_confirmed(batch.confirmed);
+        self.partial.drop_abandoned(batch.at_millis);
+        let mut facts = Facts::new(batch.seed, batch.at_millis);
+        let mut changed = false;
+        let mut outcomes = Vec::with_capacity(batch.submissions.len());
+        for submission in &batch.submissions {
+            let outcome = self.recent.get(submission.id).cloned().unwrap_or_else(|| {
+                let outcome = self.apply_command(&submission.command, &mut facts).map(|applied| changed |= applied);
+                self.recent.put(submission.id, outcome.clone());
+                outcome
+            });
+            outcomes.push(outcome);
+        }
+        self.state.version += u64::from(changed);
+        BatchOutcome { outcomes, version: self.state.version }
+    }
+
+    /// Returns whether the cluster state is another one now.
+    fn apply_command(&mut self, command: &Command, facts: &mut Facts) -> Result<bool> {
+        match command {
+            Command::Chunk(chunk) => match self.partial.add(chunk, facts.at_millis)? {
+                Some(whole) => whole.apply(&mut self.state, facts)?,
+                None => return Ok(false),
+            },
+            _ => command.apply(&mut self.state, facts)?,
+        }
+        Ok(true)
+    }
+
     /// Whatever is confirmed before an agreed entry is agreed on itself: no later log takes it back.
     fn note_confirmed(&mut self, now: Confirmed) {
-        let Applied { confirmed, membership, .. } = &mut self.applied;
+        let Applied { confirmed, membership, .. } = self;
         for (id, place) in now.into_iter().filter(|(id, _)| membership.membership().get_node(id).is_some()) {
             let known = confirmed.entry(id).or_insert(place);
             *known = place.max(*known);
         }
     }
+}
+
+fn completes_large_command(entry: &Entry<TypeConfig>) -> bool {
+    let EntryPayload::Normal(batch) = &entry.payload else { return false };
+    batch.submissions.iter().any(|submission| matches!(&submission.command, Command::Chunk(chunk) if chunk.is_last()))
 }
 
 fn machine_error(error: &Error) -> StorageError<u64> {
@@ -164,7 +182,12 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         I::IntoIter: OptionalSend,
     {
         let before = self.applied.state.version;
-        let outcomes = entries.into_iter().map(|entry| self.apply_one(entry)).collect();
+        let entries: Vec<_> = entries.into_iter().collect();
+        let takes_long = entries.iter().any(completes_large_command);
+        let mut applied = std::mem::take(&mut self.applied);
+        let work = move || Ok((entries.into_iter().map(|entry| applied.apply(entry)).collect(), applied));
+        let outcomes;
+        (outcomes, self.applied) = if takes_long { blocking::run(work).await } else { work() }.map_err(|error| machine_error(&error))?;
         self.publish_confirmed.send_replace(self.applied.confirmed.clone());
         if self.applied.state.version != before {
             self.publish.send_replace(Arc::new(self.applied.state.clone()));

@@ -80,8 +80,11 @@ pub struct VotingExclusion {
     pub node_name: String,
 }
 
-/// The feature level of this build.
-pub const FEATURE_LEVEL: u32 = 1;
+/// The feature level of this build; `docs/upgrades.md` says what each one brought.
+pub const FEATURE_LEVEL: u32 = 2;
+
+/// Cluster settings that only carry notes of users, of any size.
+const USER_METADATA: &str = "cluster.metadata.";
 
 /// One member.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -213,12 +216,44 @@ impl ClusterState {
         find(CLUSTER_SETTINGS, key).map(|setting| read(setting, &self.effective_settings()))
     }
 
-    /// Every cluster setting that is set, transient before persistent before configured.
+    /// Every cluster setting that is set and has an effect, transient before persistent before configured.
     pub fn effective_settings(&self) -> Settings {
-        let mut settings = self.configured.clone();
-        settings.apply(&self.persistent);
-        settings.apply(&self.transient);
-        settings
+        let all = [&self.configured, &self.persistent, &self.transient].into_iter().flat_map(Settings::iter);
+        all.filter(|(key, _)| !key.starts_with(USER_METADATA)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
+    }
+
+    /// Refuses a node of a release that the cluster has left behind.
+    pub(crate) fn check_feature_level(&self, node: &DiscoveryNode) -> Result<()> {
+        if self.feature_level > node.feature_level {
+            return Err(Error::IllegalState {
+                reason: format!(
+                    "node [{}] supports feature level [{}] but the cluster is at [{}]",
+                    node.name, node.feature_level, self.feature_level
+                ),
+            });
+        }
+        Ok(())
+    }
+
+    /// Whether the shards of closed indices are allocated, recovered and moved like those of open ones.
+    pub fn replicates_closed_indices(&self) -> bool {
+        self.feature_level >= 2
+    }
+
+    /// Whether the copies of an index are given nodes.
+    pub(crate) fn allocates(&self, index: &IndexMetadata) -> bool {
+        index.state == IndexState::Open || self.replicates_closed_indices()
+    }
+
+    /// Whether the stores of a shard are to be open. Those of a closed index are only while one of its copies recovers.
+    pub fn needs_open_stores(&self, index: &IndexMetadata, shard: u32) -> bool {
+        let recovers = || self.copies(&index.uuid, shard).iter().any(|copy| copy.state == CopyState::Initializing);
+        index.state == IndexState::Open || (self.replicates_closed_indices() && recovers())
+    }
+
+    /// Whether every node can put a command together from chunks.
+    pub fn takes_chunks(&self) -> bool {
+        self.feature_level >= 2
     }
 
     /// How many nodes hold data.

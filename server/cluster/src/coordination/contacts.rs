@@ -1,0 +1,74 @@
+//! Whom a process has reached while it looks for its cluster for the first time: for its log, and for its clients.
+
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tandem_common::Error;
+use tandem_common::env::clock::{self, Instant};
+use tokio::sync::watch;
+
+/// Nodes that are started together are given this long to find each other before one of them counts as isolated.
+const START_GRACE: Duration = Duration::from_secs(1);
+/// How often the log says that there is still no cluster.
+const WARN_INTERVAL: Duration = Duration::from_secs(10);
+
+/// By address, why the last call failed; `None` where it was answered.
+type Outcomes = BTreeMap<String, Option<String>>;
+
+pub(crate) struct Contacts {
+    started: Instant,
+    /// `None` once the process has joined.
+    outcomes: watch::Sender<Option<Outcomes>>,
+    warned: Mutex<Option<Instant>>,
+}
+
+impl Contacts {
+    pub(crate) fn new() -> Self {
+        Self { started: clock::now(), outcomes: watch::Sender::new(Some(Outcomes::new())), warned: Mutex::default() }
+    }
+
+    pub(super) fn note(&self, address: String, failure: Option<&Error>) {
+        self.outcomes.send_modify(|outcomes| {
+            if let Some(outcomes) = outcomes {
+                outcomes.insert(address, failure.map(Error::to_string));
+            }
+        });
+    }
+
+    pub(super) fn joined(&self) {
+        self.outcomes.send_replace(None);
+    }
+
+    pub(crate) fn has_joined(&self) -> bool {
+        self.outcomes.borrow().is_none()
+    }
+
+    /// Resolves once hosts were asked and none of them is a node of this cluster that answers.
+    pub(crate) async fn isolated(&self) {
+        clock::sleep((self.started + START_GRACE).saturating_duration_since(clock::now())).await;
+        // The sender is a field of `self`: the wait cannot fail.
+        let _ = self.outcomes.subscribe().wait_for(is_isolated).await;
+    }
+
+    /// The error of a process that has not joined, with every host that was asked.
+    pub(crate) fn not_discovered(&self) -> Error {
+        let outcomes = self.outcomes.borrow();
+        let hosts = outcomes.iter().flatten().map(|(address, failure)| failure.clone().unwrap_or_else(|| format!("[{address}] answers")));
+        let reason: Vec<String> = std::iter::once("this node has not joined a cluster yet".to_owned()).chain(hosts).collect();
+        Error::ClusterManagerNotDiscovered { reason: reason.join("; ") }
+    }
+
+    /// Logs that error: at once when nobody answers, and again at intervals.
+    pub(super) fn warn(&self) {
+        let (now, mut warned) = (clock::now(), self.warned.lock());
+        let is_news = warned.is_none() && is_isolated(&self.outcomes.borrow());
+        if !self.has_joined() && (is_news || now >= warned.unwrap_or(self.started) + WARN_INTERVAL) {
+            *warned = Some(now);
+            tracing::warn!(reason = %self.not_discovered(), "cluster manager not discovered; the search goes on");
+        }
+    }
+}
+
+fn is_isolated(outcomes: &Option<Outcomes>) -> bool {
+    outcomes.as_ref().is_some_and(|outcomes| !outcomes.is_empty() && outcomes.values().all(Option::is_some))
+}

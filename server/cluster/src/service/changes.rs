@@ -1,0 +1,249 @@
+//! The way of a change from its submitter into the Raft log.
+//!
+//! Changes wait in one bounded queue; whatever waits when the last batch was agreed on becomes the next batch, up to the size of a
+//! chunk. A larger change goes through the queue in chunks.
+
+use super::{ClusterService, RETRY_PAUSE, limits, timed_out};
+use crate::command::Command;
+use crate::command::chunk::{CHUNK_BYTES, Chunk};
+use crate::raft::{Submission, not_discovered};
+use crate::state::ClusterState;
+use bytes::Bytes;
+use futures::future::{self, BoxFuture, FutureExt as _};
+use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::{clock, rng};
+use tandem_common::json::to_bytes;
+use tandem_common::planted::{self, Bug};
+use tandem_common::{Context, Error, Result, Tasks, blocking};
+use tandem_proto::cluster as wire;
+use tokio::sync::{mpsc, oneshot};
+
+/// How many changes may wait; more are refused with 429.
+pub(super) const QUEUE_MAX: usize = 10_000;
+/// How many changes one log entry takes.
+const BATCH_MAX: usize = 256;
+/// How long a node that is handed a batch may take before the batch is handed over again.
+const HAND_OVER_LIMIT: Duration = Duration::from_secs(3);
+/// For how long a batch is tried while no cluster manager is found; whoever asked has given up by then or asks again.
+const BATCH_LIMIT: Duration = Duration::from_secs(30);
+/// How many batches are on their way at once: a slow one does not hold up the others.
+const BATCHES_MAX: usize = 8;
+
+/// A change that somebody waits for.
+pub(super) struct Waiting {
+    order: u64,
+    /// The size of its JSON.
+    bytes: usize,
+    submission: Submission,
+    answer: oneshot::Sender<Result<u64>>,
+}
+
+impl ClusterService {
+    /// Changes the cluster state; returns the state after the change was applied here.
+    ///
+    /// # Errors
+    /// What the command says; a command beyond the limits of size; no manager, or a full queue; `timeout_exception` when the
+    /// deadline passes first. The change may then still happen.
+    #[tandem_common::boxed]
+    pub async fn submit(&self, context: &Context, command: Command) -> Result<Arc<ClusterState>> {
+        let (command, json) = blocking::run(move || to_bytes(&command).map(|json| (command, json))).await?;
+        let applied = async {
+            let version = self.commit(rng::next_u64(), command, &json)?.await?;
+            let mut states = self.watch();
+            let state = states.wait_for(|state| state.version >= version).await.map_err(|_| stopping())?;
+            Ok(Arc::clone(&state))
+        };
+        clock::timeout(context.remaining(), applied).await.unwrap_or_else(|| Err(timed_out()))
+    }
+
+    /// Queues a command, whole or in chunks. What is returned resolves to the version of the state that holds it.
+    fn commit(&self, id: u64, command: Command, json: &[u8]) -> Result<BoxFuture<'_, Result<u64>>> {
+        let (state, json) = (self.state(), str::from_utf8(json).map_err(|error| Error::internal(error.to_string()))?);
+        // An outcome of this command alone, not of the batch that it was handed over in.
+        if let Err(refusal) = limits::check(json, &state) {
+            return Ok(future::err(refusal).boxed());
+        }
+        if json.len() <= CHUNK_BYTES || !state.takes_chunks() || matches!(command, Command::Chunk(_)) {
+            return Ok(self.enqueue(Submission { id, command }, json.len())?.boxed());
+        }
+        let mut chunks = Chunk::split(id, json);
+        let send = move |id, chunk| async move { self.enqueue(Submission { id, command: Command::Chunk(chunk) }, CHUNK_BYTES)?.await };
+        let last = chunks.pop().ok_or_else(|| Error::internal("a command without text"))?;
+        Ok(Box::pin(async move {
+            // No more are queued than can be in flight, so that another change waits for one of them at most.
+            let sent = stream::iter(chunks).map(|chunk| send(rng::next_u64(), chunk)).buffer_unordered(BATCHES_MAX);
+            sent.try_collect::<Vec<u64>>().await?;
+            send(id, last).await
+        }))
+    }
+
+    fn enqueue(&self, submission: Submission, bytes: usize) -> Result<impl Future<Output = Result<u64>> + use<>> {
+        let (answer, outcome) = oneshot::channel();
+        let order = self.pending.add(&submission.command);
+        let sent = self.queue.try_send(Waiting { order, bytes, submission, answer });
+        if sent.is_err() {
+            self.pending.end(&[order]);
+        }
+        sent.map_err(|error| match error {
+            mpsc::error::TrySendError::Full(_) => {
+                Error::Rejected { reason: format!("rejected: [{QUEUE_MAX}] changes of the cluster state are waiting") }
+            }
+            mpsc::error::TrySendError::Closed(_) => stopping(),
+        })?;
+        Ok(async { outcome.await.map_err(|_| stopping())? })
+    }
+
+    /// Agrees on changes that another node hands over; refuses all of them when this node does not manage the cluster.
+    ///
+    /// # Errors
+    /// This node does not manage the cluster.
+    #[tandem_common::boxed]
+    pub async fn answer_submit(&self, request: wire::SubmitRequest) -> Result<wire::SubmitResponse> {
+        if !self.is_manager() {
+            return Err(not_discovered());
+        }
+        let mut waiting = Vec::with_capacity(request.submissions.len());
+        for submission in request.submissions {
+            waiting.push(self.commit(submission.id, Command::decode(&submission.command)?, &submission.command)?);
+        }
+        let mut response = wire::SubmitResponse::default();
+        for outcome in waiting {
+            match outcome.await {
+                Ok(version) => {
+                    response.version = response.version.max(version);
+                    response.outcomes.push(Bytes::new());
+                }
+                // Not agreed on, as opposed to refused: the caller asks again.
+                Err(error @ Error::ClusterManagerNotDiscovered { .. }) => return Err(error),
+                Err(error) => response.outcomes.push(to_bytes(&error)?),
+            }
+        }
+        Ok(response)
+    }
+}
+
+fn stopping() -> Error {
+    Error::ClusterManagerNotDiscovered { reason: "the node is stopping".into() }
+}
+
+/// The changes that make the next log entry; `None` when the node stops.
+async fn next_batch(waiting: &mut mpsc::Receiver<Waiting>) -> Option<Vec<Waiting>> {
+    let first = waiting.recv().await?;
+    let (mut bytes, mut batch) = (first.bytes, vec![first]);
+    while bytes < CHUNK_BYTES
+        && batch.len() < BATCH_MAX
+        && let Ok(next) = waiting.try_recv()
+    {
+        bytes += next.bytes;
+        batch.push(next);
+    }
+    Some(batch)
+}
+
+pub(super) async fn run_batches(service: ClusterService, mut waiting: mpsc::Receiver<Waiting>, tasks: Tasks) {
+    let turns = Arc::new(tokio::sync::Semaphore::new(BATCHES_MAX));
+    loop {
+        let Ok(turn) = Arc::clone(&turns).acquire_owned().await else { return };
+        let Some(batch) = next_batch(&mut waiting).await else { return };
+        let orders: Vec<u64> = batch.iter().map(|waiting: &Waiting| waiting.order).collect();
+        let (submissions, answers): (Vec<_>, Vec<_>) = batch.into_iter().map(|waiting| (waiting.submission, waiting.answer)).unzip();
+        let service = service.clone();
+        service.pending.begin(&orders);
+        tasks.spawn("cluster-state-batch", async move {
+            let outcomes = match agree(&service, &submissions).await {
+                Ok(outcomes) => outcomes,
+                Err(error) => answers.iter().map(|_| Err(error.clone())).collect(),
+            };
+            for (answer, outcome) in answers.into_iter().zip(outcomes) {
+                // A submitter that no longer waits has lost nothing: the change is agreed on.
+                let _ = answer.send(outcome);
+            }
+            service.pending.end(&orders);
+            drop(turn);
+        });
+    }
+}
+
+/// Has a batch agreed on, here or by whoever manages the cluster; the version of the state that holds each change.
+async fn agree(service: &ClusterService, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
+    let give_up = clock::now() + BATCH_LIMIT;
+    loop {
+        let attempt = match service.manager_address() {
+            Ok(None) => propose(service, submissions).await,
+            Ok(Some(address)) => {
+                // Another cluster manager is asked at once; what the old one did with it is told apart by the ids.
+                tokio::select! {
+                    biased;
+                    outcome = hand_over(service, &address, submissions) => outcome,
+                    () = another_manager(service) => Err(not_discovered()),
+                }
+            }
+            Err(error) => Err(error),
+        };
+        match attempt {
+            Ok(outcomes) => return Ok(outcomes),
+            Err(_)
+                if planted::is(Bug::UnknownTakenForAgreed)
+                    && submissions.iter().all(|one| matches!(one.command, Command::UpdateAliases(_))) =>
+            {
+                return Ok(submissions.iter().map(|_| Ok(0)).collect());
+            }
+            Err(error) if !error.is_retryable() || clock::now() >= give_up => return Err(error),
+            Err(_) => clock::sleep(RETRY_PAUSE + Duration::from_millis(rng::below(20))).await,
+        }
+    }
+}
+
+/// Resolves once another node manages the cluster than now.
+async fn another_manager(service: &ClusterService) {
+    let mut changes = service.agreement.changes();
+    let now = service.agreement.leader();
+    while service.agreement.leader() == now {
+        if changes.changed().await.is_err() {
+            return std::future::pending().await;
+        }
+    }
+}
+
+async fn propose(service: &ClusterService, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
+    let outcome = service.agreement.propose(submissions.to_vec()).await?;
+    let version = outcome.version;
+    Ok(outcome.outcomes.into_iter().map(|outcome| outcome.map(|()| version)).collect())
+}
+
+async fn hand_over(service: &ClusterService, address: &str, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
+    let mut request = wire::SubmitRequest::default();
+    for submission in submissions {
+        request.submissions.push(wire::Submission { id: submission.id, command: to_bytes(&submission.command)? });
+    }
+    let answer = service.peers.submit(address, request, HAND_OVER_LIMIT).await?;
+    if answer.outcomes.len() != submissions.len() {
+        return Err(Error::internal("the cluster manager did not answer for each change"));
+    }
+    let version = answer.version;
+    let outcome = |outcome: Bytes| match outcome.is_empty() {
+        true => Ok(version),
+        false => Err(serde_json::from_slice(&outcome).unwrap_or_else(|error| Error::internal(error.to_string()))),
+    };
+    Ok(answer.outcomes.into_iter().map(outcome).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::command::Reroute;
+
+    #[tokio::test]
+    async fn a_batch_ends_at_the_size_of_a_chunk() {
+        let (queue, mut waiting) = mpsc::channel(10);
+        for order in 0..5 {
+            let submission = Submission { id: order, command: Command::Reroute(Reroute::default()) };
+            assert!(queue.try_send(Waiting { order, bytes: CHUNK_BYTES / 2, submission, answer: oneshot::channel().0 }).is_ok());
+        }
+        for expected in [2, 2, 1] {
+            assert_eq!(next_batch(&mut waiting).await.unwrap().len(), expected);
+        }
+    }
+}
