@@ -139,7 +139,7 @@ fn next_move(
     None
 }
 
-/// Goes to each open index of which a copy may have to move. There may be thousands, so the others are passed over without a
+/// Goes to each index of which a copy may have to move. There may be thousands, so the others are passed over without a
 /// look at where their copies are.
 fn for_each_index(
     state: &mut ClusterState,
@@ -147,8 +147,9 @@ fn for_each_index(
     may_move: fn(&Landscape, &IndexMetadata) -> bool,
     mut each: impl FnMut(&mut Landscape, &IndexMetadata, &mut Arc<IndexRouting>),
 ) {
+    let closed_too = state.replicates_closed_indices();
     let ClusterState { indices, routing, .. } = state;
-    for index in indices.values().filter(|index| index.state == IndexState::Open) {
+    for index in indices.values().filter(|index| closed_too || index.state == IndexState::Open) {
         if may_move(landscape, index)
             && let Some(routing) = routing.get_mut(&index.uuid)
         {

@@ -1,7 +1,7 @@
 //! The nodes as the rules see them: what each holds, and what it is busy with.
 
 use super::rules::Rules;
-use crate::state::{ClusterState, CopyState, DiscoveryNode, DiskPressure, IndexMetadata, IndexRouting, IndexState, ShardRouting};
+use crate::state::{ClusterState, CopyState, DiscoveryNode, DiskPressure, IndexMetadata, IndexRouting, ShardRouting};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{IndexUuid, NodeId, Settings};
 
@@ -93,7 +93,7 @@ impl Landscape {
             unassigned: Tally::default(),
             inactive: Tally::default(),
         };
-        let closed = state.indices.values().filter(|index| index.state == IndexState::Close);
+        let closed = state.indices.values().filter(|index| !state.allocates(index));
         let closed: BTreeSet<&IndexUuid> = closed.map(|index| &index.uuid).collect();
         for (uuid, routing) in &state.routing {
             landscape.count(routing, closed.is_empty() || !closed.contains(uuid), 1);

@@ -19,7 +19,7 @@ mod tests;
 pub use rules::{DISK_FLOOD, DISK_HIGH, DISK_LOW, DISK_THRESHOLD};
 
 use crate::command::Facts;
-use crate::state::{AllocationAttempt, ClusterState, CopyState, IndexMetadata, IndexState, ShardRouting, Unassigned, UnassignedReason};
+use crate::state::{AllocationAttempt, ClusterState, CopyState, IndexMetadata, ShardRouting, Unassigned, UnassignedReason};
 use deciders::{Verdict, may_allocate};
 use landscape::{Landscape, NodeView, Subject};
 use std::collections::BTreeMap;
@@ -101,7 +101,7 @@ fn waiting(state: &ClusterState, scope: Scope<'_>) -> Vec<(IndexUuid, Vec<u32>)>
         if numbers.is_empty() {
             continue;
         }
-        found.extend(state.index_by_uuid(uuid).filter(|index| index.state == IndexState::Open).map(|index| (index, numbers)));
+        found.extend(state.index_by_uuid(uuid).filter(|index| state.allocates(index)).map(|index| (index, numbers)));
     }
     found.sort_by(|(one, _), (other, _)| one.name.cmp(&other.name));
     found.into_iter().map(|(index, numbers)| (index.uuid.clone(), numbers)).collect()

@@ -47,7 +47,9 @@ impl SetIndexState {
             }
             opened.push(index.uuid.clone());
         }
-        opened.iter().for_each(|uuid| allocate(state, facts, Scope::Index(uuid)));
+        // A closed index begins anew the moves that were given up above.
+        let changed = if state.replicates_closed_indices() { &self.uuids } else { &opened };
+        changed.iter().for_each(|uuid| allocate(state, facts, Scope::Index(uuid)));
         Ok(())
     }
 }

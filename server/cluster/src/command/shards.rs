@@ -102,6 +102,8 @@ impl ShardStarted {
         if let Some(claim) = &self.by {
             claim.check(state, &self.uuid, self.shard)?;
         }
+        // A started copy of a closed index opens its store again for the recovery of another, and once more with the index.
+        let may_reopen = state.replicates_closed_indices();
         let copies = copies_of(state, &self.uuid, self.shard)?;
         let copy = copy_of(copies, &self.allocation_id)?;
         if copy.primary != self.by.is_none() {
@@ -110,7 +112,7 @@ impl ShardStarted {
         if copy.is_started() && copy.session == Some(self.session) {
             return Ok(());
         }
-        if !copy.state.can_become(CopyState::Started) {
+        if !copy.state.can_become(CopyState::Started) && !may_reopen {
             return Err(Error::IllegalState { reason: format!("the copy [{}] is not initializing", self.allocation_id) });
         }
         copy.state = CopyState::Started;

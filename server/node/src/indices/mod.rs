@@ -87,6 +87,8 @@ struct Slot {
     follow: Arc<FollowProgress>,
     /// The settings and mapping last handed to the shard.
     given: Option<Arc<IndexMetadata>>,
+    /// Whether its index has been closed at some time since the store was opened.
+    index_was_closed: bool,
 }
 
 /// What an active copy does.

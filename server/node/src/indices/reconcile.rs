@@ -14,10 +14,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use tandem_cluster::Command;
 use tandem_cluster::command::{ShardFailed, ShardStarted};
-use tandem_cluster::state::{ClusterState, CopyState, IndexMetadata, IndexOrigin};
-use tandem_cluster::{Command, state};
-use tandem_common::env::clock;
+use tandem_cluster::state::{ClusterState, CopyState, IndexMetadata, IndexOrigin, IndexState};
+use tandem_common::env::{clock, fs};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, AllocationId, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, blocking};
 use tandem_engine::analysis::AnalyzerRegistry;
@@ -88,6 +88,7 @@ struct SlotView<'a> {
     open: bool,
     active: Option<(PrimaryTerm, Role)>,
     failed: bool,
+    index_was_closed: bool,
 }
 
 /// Decides the next step of a copy. Pure.
@@ -99,6 +100,10 @@ fn next_step(desired: Option<&Desired>, slot: Option<&SlotView<'_>>) -> Step {
         (Some(desired), Some(slot)) => (desired, slot),
     };
     if desired.allocation_id != *slot.allocation_id {
+        return Step::Close;
+    }
+    // Static settings, analyzers among them, may have changed while the index was closed.
+    if slot.index_was_closed && desired.index.state == IndexState::Open {
         return Step::Close;
     }
     if !slot.open {
@@ -127,18 +132,19 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
         let mut changes = indices.changes.subscribe();
         let mut before: Option<Arc<ClusterState>> = None;
         let mut looked = clock::now();
+        let mut deleted = BTreeSet::new();
         loop {
             let state = states.borrow_and_update().clone();
             changes.borrow_and_update();
             let mut touched = std::mem::take(&mut *indices.touched.lock());
+            if let Some(before) = before.as_ref().filter(|before| !Arc::ptr_eq(&state, before)) {
+                let changed = state.changed_since(before);
+                deleted.extend(changed.iter().filter(|uuid| !state.routing.contains_key(uuid)).cloned());
+                touched.extend(changed);
+            }
             let now = clock::now();
             let scope = match before.filter(|_| now.saturating_duration_since(looked) < LOOK_INTERVAL) {
-                Some(before) => {
-                    if !Arc::ptr_eq(&state, &before) {
-                        touched.extend(state.changed_since(&before));
-                    }
-                    Scope::Indices(touched)
-                }
+                Some(_) => Scope::Indices(touched),
                 None => {
                     looked = now;
                     Scope::All
@@ -146,6 +152,7 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
             };
             reconcile(&indices, &state, &scope);
             copies::reconcile(&indices, &state, &scope);
+            deleted.retain(|uuid| !remove_deleted(&indices, uuid));
             before = Some(state);
             indices.deltas.expire();
             indices.pinned.expire();
@@ -159,15 +166,30 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
     });
 }
 
+/// Removes what is left of a deleted index once no store of it is open: closed and failed copies have no step that would. Returns
+/// whether that is under way.
+fn remove_deleted(indices: &IndicesService, uuid: &IndexUuid) -> bool {
+    if indices.slots.lock().range((uuid.clone(), 0)..=(uuid.clone(), u32::MAX)).next().is_some() {
+        return false;
+    }
+    let folder = indices.folder.join(uuid.as_str());
+    indices.tasks.spawn("remove-index", async move {
+        if let Err(error) = blocking::run(move || Ok(fs::remove_folder(&folder)?)).await {
+            tracing::warn!(%error, "the data of a deleted index was not removed");
+        }
+    });
+    true
+}
+
 fn desired_copies(indices: &IndicesService, cluster: &ClusterState, scope: &Scope) -> BTreeMap<ShardKey, Desired> {
     let me = &indices.cluster.local_node().id;
     let mut desired = BTreeMap::new();
-    for index in cluster.indices.values().filter(|index| index.state == state::IndexState::Open && scope.has(&index.uuid)) {
+    for index in cluster.indices.values().filter(|index| scope.has(&index.uuid)) {
         let Some(routing) = cluster.routing.get(&index.uuid) else { continue };
         let follows = cluster.replications.get(&index.name).is_some_and(|entry| entry.follows(index));
         for (shard, copies) in (0u32..).zip(&routing.shards) {
             let mine = copies.iter().find(|copy| copy.node.as_ref() == Some(me) && copy.state != CopyState::Unassigned);
-            let Some(mine) = mine else { continue };
+            let Some(mine) = mine.filter(|_| cluster.needs_open_stores(index, shard)) else { continue };
             let Some(id) = mine.allocation_id.clone() else { continue };
             let role = match (mine.primary, follows) {
                 (false, _) => Role::Replica,
@@ -194,6 +216,7 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
     for key in keys {
         let wanted = desired.get(&key);
         if let Some(slot) = slots.get_mut(&key) {
+            slot.index_was_closed |= wanted.is_some_and(|wanted| wanted.index.state == IndexState::Close);
             give_metadata(slot, wanted);
             if slot.busy {
                 if wanted.is_none_or(|wanted| wanted.allocation_id != slot.allocation_id) {
@@ -208,6 +231,7 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
             open: slot.shard.is_some(),
             active: slot.active,
             failed: slot.shard.as_ref().is_some_and(|shard| shard.failure().is_some()),
+            index_was_closed: slot.index_was_closed,
         });
         let step = next_step(wanted, view.as_ref());
         if step == Step::Nothing {
@@ -236,7 +260,7 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
 
 /// Whether the data of a copy is no longer needed: it does not count any more, and every copy that should be serves elsewhere.
 fn has_moved(cluster: &ClusterState, key: &ShardKey, id: &AllocationId) -> bool {
-    let index = cluster.index_by_uuid(&key.0).filter(|index| index.state == state::IndexState::Open);
+    let index = cluster.index_by_uuid(&key.0);
     let shard = index.and_then(|index| index.shards.get(key.1 as usize));
     let copies = cluster.copies(&key.0, key.1);
     let counts = shard.is_none_or(|shard| shard.in_sync.contains(id));
@@ -255,6 +279,7 @@ fn new_slot(desired: &Desired) -> Slot {
         recovery: Arc::default(),
         follow: Arc::default(),
         given: None,
+        index_was_closed: desired.index.state == IndexState::Close,
     }
 }
 
@@ -406,7 +431,6 @@ impl Job {
             let shard_folder = self.indices.shard_folder(&self.key);
             let index_folder = self.indices.folder.join(self.key.0.as_str());
             blocking::run(move || {
-                use tandem_common::env::fs;
                 fs::remove_folder(&shard_folder)?;
                 if fs::list(&index_folder)?.is_empty() {
                     fs::remove_folder(&index_folder)?;
@@ -506,7 +530,7 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
         return recovery::peer::bring_up(&indices.cluster, &replica).await;
     }
     let leftover = indices.shard_folder(key);
-    blocking::run(move || Ok(tandem_common::env::fs::remove_folder(&leftover)?)).await?;
+    blocking::run(move || Ok(fs::remove_folder(&leftover)?)).await?;
     match &index.origin {
         IndexOrigin::Empty => IndexShard::create(open()?, shard.history.clone()).await,
         IndexOrigin::Leader { alias, index: leader, uuid } => {
@@ -521,7 +545,7 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
 mod tests {
     use super::*;
     use std::collections::BTreeSet;
-    use tandem_cluster::state::{IndexState, ShardMetadata};
+    use tandem_cluster::state::ShardMetadata;
 
     fn desired(term: u64, session: Option<u64>, role: Role) -> Desired {
         let shard = ShardMetadata { primary_term: PrimaryTerm(term), in_sync: BTreeSet::new(), history: HistoryId("h".into()) };
@@ -549,7 +573,8 @@ mod tests {
     #[test]
     fn a_copy_goes_from_open_to_reported_to_active_and_never_skips_a_step() {
         let id = AllocationId("a".into());
-        let slot = |open, active| SlotView { allocation_id: &id, session: SessionId(7), open, active, failed: false };
+        let slot =
+            |open, active| SlotView { allocation_id: &id, session: SessionId(7), open, active, failed: false, index_was_closed: false };
         let primary = |term| Some((PrimaryTerm(term), Role::Primary));
         let cases = [
             (Some(desired(1, None, Role::Primary)), None, Step::Open),
@@ -570,6 +595,7 @@ mod tests {
             (Some(desired(4, Some(7), Role::Primary)), Some(slot(true, Some((PrimaryTerm(3), Role::Replica)))), activate(4, Role::Primary)),
             (Some(desired(4, None, Role::Primary)), Some(slot(true, Some((PrimaryTerm(3), Role::Replica)))), Step::Report),
             (None, Some(slot(true, primary(1))), Step::Close),
+            (Some(desired(1, None, Role::Primary)), Some(SlotView { index_was_closed: true, ..slot(true, primary(1)) }), Step::Close),
             (None, None, Step::Nothing),
         ];
         for (number, (desired, slot, expected)) in cases.into_iter().enumerate() {
@@ -580,7 +606,8 @@ mod tests {
     #[test]
     fn the_data_of_another_copy_is_closed_first() {
         let other = AllocationId("b".into());
-        let slot = SlotView { allocation_id: &other, session: SessionId(7), open: true, active: None, failed: false };
+        let slot =
+            SlotView { allocation_id: &other, session: SessionId(7), open: true, active: None, failed: false, index_was_closed: false };
         assert_eq!(next_step(Some(&desired(1, Some(7), Role::Primary)), Some(&slot)), Step::Close);
     }
 }

@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tandem_cluster::ClusterState;
-use tandem_cluster::state::{ReplicationEntry, ReplicationState};
+use tandem_cluster::state::{IndexState, ReplicationEntry, ReplicationState};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{IndexUuid, Tasks};
 
@@ -94,7 +94,8 @@ fn wanted<'a>(services: &Services, state: &'a ClusterState) -> BTreeMap<TaskKey,
         if index_task::executor(state, entry) == Some(&services.cluster.local_node().id) {
             want(None);
         }
-        for shard in 0..index.number_of_shards() {
+        // A closed index has active copies too, while one of them recovers.
+        for shard in (0..index.number_of_shards()).filter(|_| index.state == IndexState::Open) {
             if services.indices.active(&(index.uuid.clone(), shard)).is_some_and(|(_, role, _)| role == Role::Follower) {
                 want(Some(shard));
             }

@@ -32,6 +32,9 @@ fn elsewhere(services: &Services, context: &Context, shard: Option<&wire::ShardR
     check_caller(services, context)?;
     let state = services.cluster.state();
     let uuid = ids::IndexUuid(shard.index_uuid.clone());
+    if let Some(index) = state.index_by_uuid(&uuid).filter(|index| index.state == IndexState::Close) {
+        return Err(Error::IndexClosed { index: index.name.clone(), uuid });
+    }
     let primary = state.primary(&uuid, shard.shard).filter(|copy| copy.is_started());
     let node = primary.and_then(|copy| copy.node.as_ref()).filter(|node| **node != services.cluster.local_node().id);
     match node.and_then(|node| state.nodes.get(node)) {
@@ -65,7 +68,7 @@ fn shard_of(indices: &super::IndicesService, state: &ClusterState, shard: Option
     let Some(index) = state.index_by_uuid(&uuid) else {
         return Err(Error::IndexNotFound { index: shard.index.clone() });
     };
-    if index.state == IndexState::Close {
+    if !state.needs_open_stores(index, shard.shard) {
         return Err(Error::IndexClosed { index: index.name.clone(), uuid });
     }
     if shard.shard >= index.number_of_shards() {
