@@ -15,4 +15,5 @@ cargo test --workspace --locked
 part=$(scripts/share.sh power-cuts 4)
 if [[ $part == all ]]; then scripts/power-cuts.sh 100; else scripts/power-cuts.sh 25 $((20 + part)); fi
 scripts/chaos.sh --share
+if [[ ${TANDEM_ROUNDS:-} == full ]]; then scripts/upgrade-check.sh; fi
 RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --quiet

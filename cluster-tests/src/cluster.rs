@@ -1,6 +1,7 @@
 //! Several nodes as processes that are one cluster.
 
 use crate::disk::SmallDisk;
+use crate::link::{Link, Shape};
 use crate::network::Network;
 use crate::process::{Place, TestNode, eventually};
 use serde_json::Value;
@@ -22,6 +23,8 @@ pub struct TestCluster {
     pub nodes: Vec<TestNode>,
     /// The network between them, if it is one of their own. Behind the nodes, so that it goes after them.
     pub network: Option<Network>,
+    /// The link to each node, if they were planned.
+    pub links: Vec<Link>,
 }
 
 /// How a cluster of several processes is to be.
@@ -35,6 +38,8 @@ pub struct Plan<'a> {
     pub own_network: bool,
     /// So many of the nodes, the last ones, have a small disk of their own, which can be filled.
     pub small_disks: usize,
+    /// What the links between the nodes are like, where they are not to be direct.
+    pub links: Option<Shape>,
 }
 
 impl TestCluster {
@@ -87,7 +92,9 @@ impl TestCluster {
                 node.give_disk(SMALL_DISK);
             }
         }
-        let seeds: Vec<String> = nodes.iter().map(TestNode::seed).collect();
+        let links: Vec<Link> = nodes.iter_mut().filter_map(|node| Some(Link::to(node, plan.links?))).collect();
+        let seeds: Vec<String> =
+            if links.is_empty() { nodes.iter().map(TestNode::seed).collect() } else { links.iter().map(Link::address).collect() };
         for node in &mut nodes {
             node.configure([
                 format!("discovery.seed_hosts={}", seeds.join(",")),
@@ -95,7 +102,7 @@ impl TestCluster {
             ]);
             node.spawn();
         }
-        let cluster = Self { nodes, network: None };
+        let cluster = Self { nodes, network: None, links };
         cluster.wait_for_nodes(count);
         cluster
     }

@@ -107,6 +107,11 @@ impl TestNode {
         self.settings.extend(settings);
     }
 
+    /// Has it run another program from the next start on.
+    pub fn set_program(&mut self, program: impl Into<PathBuf>) {
+        self.program = program.into();
+    }
+
     /// Has it run elsewhere from the next start on.
     pub fn put(&mut self, place: Place) {
         self.place = place;

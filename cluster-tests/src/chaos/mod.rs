@@ -98,7 +98,7 @@ pub fn run(program: &str, options: &Options) -> Report {
     let own_network = options.faults.iter().any(Fault::needs_network);
     // One is enough: who is primary or cluster manager changes all the time.
     let small_disks = usize::from(options.faults.iter().any(Fault::needs_disk));
-    let plan = Plan { settings: &[], variables: &variables, own_network, small_disks };
+    let plan = Plan { settings: &[], variables: &variables, own_network, small_disks, links: None };
     let mut cluster = TestCluster::start_as(program, &options.name, 3, &plan);
     let clock = RunClock::start();
     create_indices(&cluster.any().client(), options.replicas).expect("the indices can be created");

@@ -5,6 +5,7 @@
 mod abuse;
 mod ccr;
 mod ccr_cluster;
+mod closed;
 mod counting;
 mod crash;
 mod delta;
@@ -16,12 +17,14 @@ mod hostile;
 mod joining;
 mod members;
 mod process;
+mod raft;
 mod relocation;
 mod replaced;
 mod rolling;
 mod scenarios;
 mod stored;
 mod tasks;
+mod transport;
 
 /// The program under test.
 const NODE: &str = env!("CARGO_BIN_EXE_node");

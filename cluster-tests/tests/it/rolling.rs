@@ -2,96 +2,18 @@
 //! node, no client sees a failure.
 
 use crate::NODE;
-use serde_json::{Value, json};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::time::Duration;
-use tandem_cluster_tests::client::Client;
+use serde_json::json;
 use tandem_cluster_tests::cluster::TestCluster;
-use tandem_cluster_tests::process::eventually;
+use tandem_cluster_tests::rolling::restart_under_load;
 
-const CLIENTS: usize = 4;
 const ROUNDS: usize = 5;
-/// After each write.
-const SEARCHES: usize = 8;
-/// Requests that must be answered between one node's return and the next one's stop.
-const REQUESTS_BETWEEN: usize = 40;
-
-/// Sends to one node, and to the next one when that fails, as official clients do; the node that answered is kept.
-fn send(clients: &[Client], at: &mut usize, method: &str, target: &str, body: Option<&Value>) -> Result<Value, String> {
-    let mut failures = Vec::new();
-    for _ in 0..2 {
-        match clients[*at].json(method, target, body) {
-            Ok((200 | 201, answer)) => return Ok(answer),
-            other => failures.push(format!("{method} {target} at node {at}: {other:?}")),
-        }
-        *at = (*at + 1) % clients.len();
-    }
-    Err(failures.join("; then "))
-}
-
-/// Writes a document, reads it and searches, again and again; how many documents were written, and what failed.
-fn work(urls: &[String], number: usize, stop: &AtomicBool, done: &AtomicUsize) -> (usize, Vec<String>) {
-    let clients: Vec<Client> = urls.iter().map(|url| Client::new(url).unwrap()).collect();
-    let (mut at, mut written, mut failed) = (number % urls.len(), 0, Vec::new());
-    while !stop.load(Ordering::Relaxed) {
-        let target = format!("/r/_doc/{number}-{written}");
-        let outcomes =
-            [send(&clients, &mut at, "PUT", &target, Some(&json!({"v": written}))), send(&clients, &mut at, "GET", &target, None)];
-        written += 1;
-        // What is found is loaded in a second step, which a copy may not live to see.
-        let searches = (0..SEARCHES).map(|_| send(&clients, &mut at, "GET", "/r/_search?size=20", None));
-        for outcome in outcomes.into_iter().chain(searches) {
-            match outcome {
-                Ok(answer) if answer["_shards"]["failed"].as_u64().unwrap_or(0) > 0 => failed.push(format!("a shard failed: {answer}")),
-                Ok(_) => {}
-                Err(error) => failed.push(error),
-            }
-            done.fetch_add(1, Ordering::Relaxed);
-        }
-    }
-    (written, failed)
-}
 
 #[test]
 fn no_request_fails_while_the_nodes_are_restarted_in_turn() {
     let mut cluster = TestCluster::start(NODE, "rolling", 3);
-    cluster.any().must(200, "PUT", "/r", Some(&json!({"settings": {"number_of_shards": 2, "number_of_replicas": 1}})));
-    cluster.wait_for_green();
     let settings = json!({"persistent": {"cluster.max_shards_per_node": 900}, "transient": {"search.max_buckets": 900}});
     cluster.any().must(200, "PUT", "/_cluster/settings", Some(&settings));
-    let urls: Vec<String> = cluster.nodes.iter().map(|node| node.url()).collect();
-    let (stop, done) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
-    let clients: Vec<_> = (0..CLIENTS)
-        .map(|number| {
-            let (urls, stop, done) = (urls.clone(), Arc::clone(&stop), Arc::clone(&done));
-            std::thread::spawn(move || work(&urls, number, &stop, &done))
-        })
-        .collect();
-    for round in 0..ROUNDS {
-        for node in 0..cluster.nodes.len() {
-            let before = done.load(Ordering::Relaxed);
-            eventually(Duration::from_secs(30), "requests are answered", || done.load(Ordering::Relaxed) > before + REQUESTS_BETWEEN);
-            let (code, _) = cluster.nodes[node].terminate();
-            assert_eq!(code, Some(0), "round {round}, node {node}");
-            cluster.nodes[node].spawn();
-            let health = "/_cluster/health?wait_for_status=green&wait_for_nodes=3&timeout=1s";
-            let client = cluster.nodes[node].client();
-            eventually(Duration::from_secs(30), "the node is back and the cluster green", || {
-                client.json("GET", health, None).is_ok_and(|(status, health)| status == 200 && health["timed_out"] == false)
-            });
-        }
-    }
-    stop.store(true, Ordering::Relaxed);
-    let mut total = 0;
-    for client in clients {
-        let (written, failed) = client.join().unwrap();
-        assert!(failed.is_empty(), "{} requests failed: {}", failed.len(), failed[0]);
-        total += written;
-    }
-    cluster.any().must(200, "POST", "/r/_refresh", None);
-    let found = cluster.any().must(200, "GET", "/r/_count", None);
-    assert_eq!(found["count"], total, "every document is there, once");
+    restart_under_load(&mut cluster, ROUNDS);
     let settings = |cluster: &TestCluster| cluster.any().must(200, "GET", "/_cluster/settings?flat_settings=true", None);
     assert_eq!(settings(&cluster)["transient"], json!({"search.max_buckets": "900"}), "somebody was there all the time");
     for node in &mut cluster.nodes {

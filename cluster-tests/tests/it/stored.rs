@@ -1,30 +1,97 @@
 //! What earlier releases stored opens whole and answers the same.
 
 use crate::NODE;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::fs;
-use std::path::Path;
 use std::process::Command;
-use tandem_cluster_tests::process::TestNode;
+use std::time::Duration;
+use tandem_cluster_tests::process::{TestNode, crate_path, eventually, replication_status};
 
-const SAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/data/format-1.tar.gz");
+/// By which port the answers of a sample name the cluster `east`.
+const EAST: u16 = 9872;
+const LIMIT: Duration = Duration::from_secs(60);
+
+/// Two clusters on the data of a sample; `west` follows indices of `east`.
+struct Sample {
+    east: TestNode,
+    west: TestNode,
+    /// Port, method, target, body, and what was answered before the clusters were killed.
+    answers: Vec<(u16, String, String, Option<Value>, Value)>,
+}
+
+impl Sample {
+    fn open(format: u32) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let archive = crate_path(&format!("data/format-{format}.tar.gz"));
+        assert!(Command::new("tar").arg("xzf").arg(archive).arg("-C").arg(folder.path()).status().unwrap().success());
+        let [east, west] = ["east", "west"].map(|name| {
+            let mut node = TestNode::new(NODE, name, name, Vec::new());
+            fs::rename(folder.path().join(name), node.data()).unwrap();
+            node.restart();
+            node.must(200, "GET", "/_cluster/health?wait_for_status=green&timeout=20s", None);
+            node
+        });
+        west.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.east.seeds": [east.seed()]}})));
+        Self { east, west, answers: serde_json::from_slice(&fs::read(folder.path().join("answers.json")).unwrap()).unwrap() }
+    }
+
+    fn assert_answers(&self) {
+        assert!(self.answers.len() > 40);
+        for (port, method, target, body, expected) in &self.answers {
+            let node = if *port == EAST { &self.east } else { &self.west };
+            let mut found = node.must(200, method, target, body.as_ref());
+            // What the samples did not record.
+            found.as_object_mut().unwrap().shift_remove("took");
+            if let Some(Value::Object(hits)) = found.get_mut("hits") {
+                hits.shift_remove("max_score");
+            }
+            assert!(is_as_recorded(&found, expected), "{method} {target} {}: {found}", json!(body));
+        }
+    }
+
+    /// A running follower, a paused one and a rule.
+    fn assert_replication_goes_on(&self) {
+        assert_eq!(replication_status(&self.west, "logs-a-copy")["status"], "PAUSED");
+        self.west.must(200, "POST", "/_plugins/_replication/logs-a-copy/_resume", Some(&json!({})));
+        for (leader, follower) in [("kinds", "kinds-copy"), ("logs-a", "logs-a-copy"), ("logs-b", "logs-b"), ("logs-b2", "logs-b2")] {
+            self.east.must(201, "PUT", &format!("/{leader}/_doc/later?refresh=true"), Some(&json!({"title": "later"})));
+            let count = self.east.must(200, "GET", &format!("/{leader}/_count"), None)["count"].take();
+            eventually(LIMIT, &format!("{follower} has {count} documents"), || {
+                self.west.client().json("GET", &format!("/{follower}/_count"), None).is_ok_and(|(_, found)| found["count"] == count)
+            });
+        }
+    }
+}
+
+/// Fractions were recorded to four places.
+fn is_as_recorded(found: &Value, recorded: &Value) -> bool {
+    match (found, recorded) {
+        (Value::Array(found), Value::Array(recorded)) => {
+            found.len() == recorded.len() && found.iter().zip(recorded).all(|(found, recorded)| is_as_recorded(found, recorded))
+        }
+        (Value::Object(found), Value::Object(recorded)) => {
+            found.len() == recorded.len()
+                && recorded.iter().all(|(key, recorded)| found.get(key).is_some_and(|found| is_as_recorded(found, recorded)))
+        }
+        _ if found.is_f64() && recorded.is_f64() => (found.as_f64().unwrap() - recorded.as_f64().unwrap()).abs() < 1e-4,
+        _ => found == recorded,
+    }
+}
 
 #[test]
-fn data_of_the_first_format_answers_searches_and_aggregations() {
-    let folder = tempfile::tempdir().unwrap();
-    let unpacked = Command::new("tar").args(["xzf", SAMPLE, "-C"]).arg(folder.path()).status().unwrap();
-    assert!(unpacked.success());
-    let mut node = TestNode::new(NODE, "stored", "stored-1", Vec::new());
-    let data: &Path = &node.data();
-    if let Some(parent) = data.parent() {
-        fs::create_dir_all(parent).unwrap();
+fn every_format_answers_as_before_and_goes_on_replicating() {
+    for format in 1..=1 {
+        let sample = Sample::open(format);
+        sample.assert_answers();
+        sample.assert_replication_goes_on();
+        sample.east.must(200, "POST", "/old-closed/_open", None);
+        assert_eq!(sample.east.must(200, "GET", "/old-closed/_count", None)["count"], 1);
     }
-    fs::rename(folder.path().join("east"), data).unwrap();
-    node.restart();
-    for (index, documents) in [("kinds", 278), ("logs-a", 1_600), ("logs-b", 1_500)] {
-        let found = node.must(200, "GET", &format!("/{index}/_search?size=0&track_total_hits=true"), None);
-        assert_eq!(found["hits"]["total"]["value"], documents, "{index}: {found}");
-    }
+}
+
+#[test]
+fn data_of_the_first_format_answers_aggregations() {
+    let node = Sample::open(1).east;
     let body = json!({
         "size": 0,
         "aggs": {

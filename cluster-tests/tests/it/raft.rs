@@ -1,0 +1,146 @@
+//! The cluster state over long links, at its limits, and when its leader is lost at a bad moment.
+
+use crate::NODE;
+use serde_json::{Value, json};
+use std::sync::{Arc, Mutex, mpsc};
+use std::time::{Duration, Instant};
+use tandem_cluster_tests::cluster::{Plan, TestCluster};
+use tandem_cluster_tests::link::{Link, Shape};
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+const FAR: Shape = Shape { delay: Duration::from_millis(60), megabits_per_second: 100 };
+const NEAR: Shape = Shape { delay: Duration::ZERO, megabits_per_second: 10_000 };
+const LIMIT_BYTES: usize = 64 << 20;
+const LONG: Duration = Duration::from_secs(180);
+
+fn three_nodes(name: &str, links: Shape) -> TestCluster {
+    TestCluster::start_as(NODE, name, 3, &Plan { links: Some(links), ..Plan::default() })
+}
+
+/// Stores a note of so many bytes in the cluster state; the status and the error of the answer.
+fn put_note(node: &TestNode, name: &str, bytes: usize) -> (u16, Value) {
+    let body = json!({"persistent": {format!("cluster.metadata.{name}"): "x".repeat(bytes)}});
+    let (status, mut answer) = node.client().with_silence_limit(LONG).json("PUT", "/_cluster/settings?timeout=170s", Some(&body)).unwrap();
+    (status, answer["error"].take())
+}
+
+fn wait_for_note(node: &TestNode, name: &str, bytes: usize) {
+    eventually(LONG, &format!("{} has the note", node.name()), || {
+        let settings = node.client().json("GET", "/_cluster/settings", None);
+        settings.is_ok_and(|(_, found)| found["persistent"]["cluster"]["metadata"][name].as_str().map(str::len) == Some(bytes))
+    });
+}
+
+#[test]
+fn a_change_beyond_the_limits_is_refused_and_ends_no_node() {
+    let mut node = TestNode::start(NODE, "limits");
+    let (status, error) = put_note(&node, "a", 70 << 20);
+    let reason = error["reason"].as_str().unwrap();
+    assert!(status == 413 && reason.contains("/70mb]") && reason.contains("/64mb]"), "{status} {error}");
+    // The log could write the deepest of these, but not read them again.
+    let statuses: Vec<u16> = (105..130)
+        .map(|levels| {
+            let meta = (0..levels).fold(json!(1), |inner, _| json!({"a": inner}));
+            let template = json!({"index_patterns": ["deep"], "_meta": meta});
+            node.client().json("PUT", "/_index_template/deep", Some(&template)).unwrap().0
+        })
+        .collect();
+    assert!(statuses.starts_with(&[200]) && statuses.ends_with(&[400]) && statuses.is_sorted(), "{statuses:?}");
+    node.kill();
+    node.restart();
+    assert_eq!(put_note(&node, "a", 1), (200, Value::Null));
+}
+
+#[test]
+fn distant_nodes_form_a_cluster_and_replace_their_manager() {
+    let mut cluster = three_nodes("far", FAR);
+    cluster.any().must(201, "PUT", "/i/_doc/1", Some(&json!({"a": 1})));
+    cluster.wait_for_green();
+    let manager = cluster.manager();
+    cluster.nodes[manager].kill();
+    cluster.any().must(201, "PUT", "/i/_doc/2?refresh=true", Some(&json!({"a_new_field": 1})));
+    cluster.nodes[manager].spawn();
+    cluster.wait_for_nodes(3);
+    cluster.wait_for_green();
+    assert_eq!(cluster.nodes[manager].must(200, "GET", "/i/_count", None)["count"], 2);
+}
+
+#[test]
+fn a_large_change_reaches_distant_nodes() {
+    // At the limit it takes an unoptimised build a minute.
+    let bytes = if std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") { LIMIT_BYTES - 100 } else { 10 << 20 };
+    let cluster = three_nodes("large", FAR);
+    let follower = &cluster.nodes[(cluster.manager() + 1) % 3];
+    assert_eq!(put_note(follower, "a", bytes), (200, Value::Null));
+    cluster.nodes.iter().for_each(|node| wait_for_note(node, "a", bytes));
+}
+
+/// A node behind a link that is to join `first`; not started yet.
+fn newcomer(first: &TestNode, cluster: &str, name: &str, shape: Shape) -> (TestNode, Link) {
+    let mut node = TestNode::new(NODE, cluster, name, vec![format!("discovery.seed_hosts={}", first.seed())]);
+    let link = Link::to(&mut node, shape);
+    (node, link)
+}
+
+#[test]
+fn a_snapshot_and_entries_cross_a_link_on_which_each_takes_seconds() {
+    let first = TestNode::start(NODE, "narrow");
+    assert_eq!(put_note(&first, "in_the_snapshot", 1 << 20).0, 200);
+    eventually(LONG, "the log is compacted", || {
+        assert!((0..100).all(|_| put_note(&first, "small", 1).0 == 200));
+        first.data().join("raft/snapshot.json").exists()
+    });
+    assert_eq!(put_note(&first, "in_the_log", 1 << 20).0, 200);
+    let (mut second, _link) = newcomer(&first, "narrow", "second", Shape { megabits_per_second: 4, ..FAR });
+    second.spawn();
+    wait_for_note(&second, "in_the_snapshot", 1 << 20);
+    wait_for_note(&second, "in_the_log", 1 << 20);
+}
+
+#[test]
+fn a_change_of_voters_is_completed_by_the_next_manager() {
+    let mut first = TestNode::start(NODE, "joint");
+    let mut others = ["second", "third"].map(|name| newcomer(&first, "joint", name, NEAR));
+    // The joint configuration is in the manager's log and gets no further, so its second step is never proposed.
+    let joint = regex::Regex::new(r#""configs":\[\[\d+\],\["#).unwrap();
+    let (tell, told) = mpsc::channel();
+    for (node, link) in &mut others {
+        let (joint, tell) = (joint.clone(), tell.clone());
+        link.filter(move |message| !(joint.is_match(message) && tell.send(()).is_ok()));
+        node.spawn();
+    }
+    told.recv_timeout(LONG).unwrap();
+    first.kill();
+    drop(told);
+    first.restart();
+    let uniform = regex::bytes::Regex::new(r#""configs":\[\[\d+,\d+,\d+\]\]"#).unwrap();
+    eventually(Duration::from_secs(30), "three voters are the only configuration", || {
+        others.iter().all(|(node, _)| uniform.is_match(&std::fs::read(node.data().join("raft/log")).unwrap()))
+    });
+    first.kill();
+    assert_eq!(put_note(&others[0].0, "a", 1), (200, Value::Null));
+}
+
+#[test]
+fn a_leader_without_a_quorum_sends_nothing_until_one_is_back() {
+    let mut cluster = three_nodes("muted", NEAR);
+    let manager = cluster.manager();
+    let (paused, killed) = ((manager + 1) % 3, (manager + 2) % 3);
+    let last_append = Arc::new(Mutex::new(Instant::now()));
+    let seen = Arc::clone(&last_append);
+    cluster.links[paused].filter(move |message| {
+        if message.contains("prev_log_id") {
+            *seen.lock().unwrap() = Instant::now();
+        }
+        true
+    });
+    cluster.nodes[paused].pause();
+    // The manager proposes that this node has left: an entry is pending from now on.
+    cluster.nodes[killed].kill();
+    eventually(Duration::from_secs(30), "no entry is sent any more", || last_append.lock().unwrap().elapsed() > Duration::from_secs(3));
+    // It comes back without that entry, so that it cannot be elected.
+    cluster.nodes[paused].kill();
+    cluster.nodes[paused].spawn();
+    cluster.wait_for_nodes(2);
+    assert_eq!(put_note(&cluster.nodes[paused], "a", 1), (200, Value::Null));
+}

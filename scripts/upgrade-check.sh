@@ -1,0 +1,14 @@
+#!/usr/bin/env bash
+# Builds an earlier release from the repository's history and tests this one beside it: a rolling upgrade, a mixed cluster, and
+# replication in both directions.
+#
+#   scripts/upgrade-check.sh [COMMIT]      without a commit: the first one of the previous data format
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+commit=$(git rev-parse --verify "${1:-9188c2b}^{commit}")
+folder=$(realpath -m "${CARGO_TARGET_DIR:-target}/previous/$commit")
+mkdir -p "$folder"
+git archive "$commit" | tar -x -C "$folder"
+(cd "$folder" && cargo build --locked --target-dir target --bin tandem)
+PREVIOUS_TANDEM=$folder/target/debug/tandem cargo test --workspace --locked --test upgrade
