@@ -236,6 +236,8 @@ impl Inner {
                 inner.publish(engine)
             })
             .await;
+        // The loop may sleep until a refresh that is done now, and has a writer to release.
+        self.work.index_wake.notify_one();
         outcome.inspect_err(|error| self.judge(error))
     }
 
@@ -308,18 +310,18 @@ impl Inner {
         let settings = self.settings.load();
         // Copied, not borrowed: a borrow held while waiting for another lock can block against a waiting sender.
         let progress = self.progress.borrow().clone();
-        let (applied, unpublished) = match self.engine.try_lock() {
-            Ok(engine) => (engine.applied(), engine.has_unpublished() || !engine.knows(&self.mapping.load())),
+        let (applied, unpublished, has_writer) = match self.engine.try_lock() {
+            Ok(engine) => (engine.applied(), engine.has_unpublished() || !engine.knows(&self.mapping.load()), engine.may_release_writer()),
             // Somebody else is at work on it; look again when that is done.
-            Err(_) => (progress.published, true),
+            Err(_) => (progress.published, true, false),
         };
         let durable = SeqNo(self.durable.load(Ordering::Acquire));
-        let (pressed, much) = {
+        let (pressed, much, small) = {
             let mut sequencer = self.sequencer.lock();
             sequencer.backlog.note_applied(applied);
             // After a lack of space a commit shows whether there is some again.
             let full = applied >= progress.global && self.work.index_full.load(Ordering::Acquire);
-            (sequencer.backlog.pressed() || full, sequencer.backlog.much())
+            (sequencer.backlog.pressed() || full, sequencer.backlog.much(), sequencer.backlog.is_small())
         };
         let behind = applied < self.applicable(progress.global);
         // What the log held when this copy became the primary may have been shown before.
@@ -331,6 +333,8 @@ impl Inner {
             unpublished,
             pressed: pressed || owed,
             much,
+            small: small && progress.published >= progress.promoted && !self.work.index_full.load(Ordering::Acquire),
+            has_writer,
             flush_due: applied > durable
                 && !self.work.flushing.load(Ordering::Acquire)
                 && self.log.bytes_above(durable) > settings.flush_threshold_bytes,
@@ -423,6 +427,7 @@ async fn run_index(inner: Arc<Inner>) {
                 inner.with_engine(move |inner, engine| inner.apply_up_to(engine, target, APPLY_STEP_BYTES)).await
             }
             Step::Publish => inner.with_engine(Inner::publish).await,
+            Step::ReleaseWriter => inner.with_engine(Inner::release_writer).await,
             Step::Flush => {
                 inner.begin_flush();
                 Ok(())

@@ -17,6 +17,9 @@ const SHARD_BYTES_MAX: usize = 256 << 20;
 /// So much takes about a tenth of a second to publish.
 const MUCH_BYTES: usize = 8 << 20;
 
+/// Up to here operations take far less memory while they wait than the buffers of a segment would.
+const SMALL_BYTES: usize = 512 << 10;
+
 /// The least that a node gives to its shards (`indices.memory.min_index_buffer_size` of OpenSearch).
 const NODE_BYTES_MIN: usize = 48 << 20;
 
@@ -182,6 +185,11 @@ impl Backlog {
     /// Whether publishing what is applied takes long enough to be noticed by whoever waits for it.
     pub(super) fn much(&self) -> bool {
         self.applied_bytes > MUCH_BYTES
+    }
+
+    /// Whether there is something, but so little that it may wait unapplied.
+    pub(super) fn is_small(&self) -> bool {
+        (1..=SMALL_BYTES).contains(&self.bytes) && !self.buffer.above(1)
     }
 
     /// Whether a write should wait for the index, so that a client that sends as fast as it is answered is slowed down long

@@ -1,6 +1,7 @@
 //! What a shard gives back once nobody writes to it: its index writer, its memory and, as soon as nobody needs it, its translog.
 
 use super::Inner;
+use super::engine::Engine;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -21,6 +22,11 @@ impl Inner {
         }
     }
 
+    /// Releases the index writer unless a merge needs it.
+    pub(super) fn release_writer(&self, engine: &mut Engine) -> Result<()> {
+        if self.work.merging.load(Ordering::Acquire) == 0 { engine.release_idle_writer() } else { Ok(()) }
+    }
+
     /// Releases everything that an idle shard does not need. Returns when there may be more; `None` when nothing is left.
     pub(super) async fn retire(self: &Arc<Self>) -> Result<Option<Instant>> {
         if self.engine.lock().await.needs_flush() {
@@ -33,10 +39,8 @@ impl Inner {
         self.with_engine(|inner, engine| {
             let (now, gc_deletes) = (clock::now(), inner.settings.load().gc_deletes);
             let recheck = now + RECHECK_INTERVAL;
-            let writer = engine.is_merging()?.then_some(recheck);
-            if writer.is_none() {
-                engine.release_writer();
-            }
+            inner.release_writer(engine)?;
+            let writer = engine.has_writer().then_some(recheck);
             inner.trim_log(SeqNo(inner.durable.load(Ordering::Acquire)))?;
             inner.log.shrink_tail(IDLE_TAIL_BYTES);
             let log = inner.log.oldest_closed_at().map(|closed| recheck.max(closed + gc_deletes));

@@ -21,7 +21,10 @@ const COLLECTED_PAUSE: Duration = Duration::from_secs(10);
 /// Publishing may take a tenth of the time, for all shards of a node together.
 const PUBLISH_COST_FACTOR: u32 = 10;
 
-/// After this long without a write the index is made durable and its writer let go.
+/// This long after a refresh the writer is released unless it has work: it has three threads, and a new one takes a millisecond.
+const WRITER_IDLE_AFTER: Duration = Duration::from_millis(250);
+
+/// After this long without a write the index is flushed.
 const IDLE_AFTER: Duration = Duration::from_secs(30);
 
 /// What the index loop does next.
@@ -31,6 +34,7 @@ pub(super) enum Step {
     Publish,
     Flush,
     WaitUntil(Instant),
+    ReleaseWriter,
     Retire,
     Stop,
 }
@@ -45,6 +49,10 @@ pub(super) struct Situation {
     pub(super) pressed: bool,
     /// With more to publish, whoever begins to search would wait for long.
     pub(super) much: bool,
+    /// What is not searchable yet is too little to keep a segment open for.
+    pub(super) small: bool,
+    /// There is a writer, and no merge is known to need it.
+    pub(super) has_writer: bool,
     pub(super) flush_due: bool,
     /// A forced merge runs, which would end with the writer.
     pub(super) merging: bool,
@@ -58,12 +66,28 @@ pub(super) struct Situation {
 
 /// Pure.
 pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
-    let Situation { stopped, behind, unpublished, pressed, much, flush_due, merging, interval, searched, publishing, times } = situation;
+    let Situation {
+        stopped,
+        behind,
+        unpublished,
+        pressed,
+        much,
+        small,
+        has_writer,
+        flush_due,
+        merging,
+        interval,
+        searched,
+        publishing,
+        times,
+    } = situation;
     if stopped {
         return Step::Stop;
     }
+    // An open segment takes megabytes however little it holds, so a search-idle shard applies a few operations just before the refresh.
+    let deferred = behind && small && !searched && interval == RefreshInterval::Adaptive;
     let publish_at = match interval {
-        _ if !unpublished => None,
+        _ if !unpublished && !deferred => None,
         _ if pressed => Some(now),
         RefreshInterval::Never => None,
         RefreshInterval::Every(pause) => Some(times.published + pause),
@@ -76,13 +100,17 @@ pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
         }
     };
     if publish_at.is_some_and(|at| at <= now) {
-        return Step::Publish;
+        return if deferred { Step::Apply } else { Step::Publish };
     }
     if flush_due {
         return Step::Flush;
     }
-    if behind {
+    if behind && !deferred {
         return Step::Apply;
+    }
+    if has_writer && !unpublished && !merging {
+        let at = times.published + WRITER_IDLE_AFTER;
+        return if at <= now { Step::ReleaseWriter } else { Step::WaitUntil(at) };
     }
     let retire_at = if merging { now } else { times.written } + IDLE_AFTER;
     match publish_at {
@@ -105,6 +133,8 @@ mod tests {
             unpublished: false,
             pressed: false,
             much: false,
+            small: false,
+            has_writer: false,
             flush_due: false,
             merging: false,
             interval: RefreshInterval::Adaptive,
@@ -167,5 +197,27 @@ mod tests {
         assert_eq!(next_step(Situation { stopped: true, behind: true, ..idle }, idle.times.written), Step::Stop);
         assert_eq!(next_step(Situation { behind: true, ..idle }, idle.times.written + IDLE_AFTER), Step::Apply);
         assert_eq!(next_step(Situation { behind: true, flush_due: true, ..idle }, idle.times.written), Step::Flush);
+    }
+
+    #[test]
+    fn a_search_idle_shard_applies_a_few_operations_only_before_its_refresh() {
+        let few = Situation { behind: true, small: true, ..situation() };
+        let now = few.times.written;
+        assert_eq!(next_step(few, now), Step::WaitUntil(now + COLLECTED_QUIET));
+        assert_eq!(next_step(few, now + COLLECTED_QUIET), Step::Apply);
+        for urgent in [Situation { searched: true, ..few }, Situation { small: false, ..few }, Situation { pressed: true, ..few }] {
+            assert_eq!(next_step(urgent, now), Step::Apply);
+        }
+    }
+
+    #[test]
+    fn a_writer_without_work_is_released_soon_after_the_refresh() {
+        let done = Situation { has_writer: true, ..situation() };
+        let due = done.times.published + WRITER_IDLE_AFTER;
+        assert_eq!(next_step(done, done.times.published), Step::WaitUntil(due));
+        assert_eq!(next_step(done, due), Step::ReleaseWriter);
+        for busy in [Situation { merging: true, ..done }, Situation { unpublished: true, ..done }, Situation { behind: true, ..done }] {
+            assert_ne!(next_step(busy, due), Step::ReleaseWriter);
+        }
     }
 }

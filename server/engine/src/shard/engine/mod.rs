@@ -82,6 +82,8 @@ pub(super) struct Engine {
     commits: watch::Receiver<()>,
     /// Whether the present commit is not the durable one.
     unflushed: bool,
+    /// Whether the writer was kept for a merge since the last refresh.
+    merging: bool,
     /// See [`Engine::begin`].
     halfway: bool,
 }
@@ -155,6 +157,7 @@ impl Engine {
             uncommitted: false,
             unpublished: false,
             unflushed: false,
+            merging: false,
             halfway: false,
         })
     }
@@ -328,6 +331,7 @@ impl Engine {
 
     fn reopen_searcher(&mut self) -> Result<ShardSearcher> {
         self.commits.mark_unchanged();
+        self.merging = false;
         self.reader.reload().map_err(failed)?;
         self.unpublished = false;
         Ok(self.searcher())
@@ -405,10 +409,25 @@ impl Engine {
         }
     }
 
-    /// Whether the writer has a merge to do: the segments of one that runs stay in the commit until it ends.
-    pub(super) fn is_merging(&self) -> Result<bool> {
-        let segments = || self.index.searchable_segment_metas().map_err(failed);
-        Ok(self.writer.is_some() && !CountingMergePolicy::new(Arc::default()).due(&segments()?).is_empty())
+    /// The same unless it has a merge to do: the segments of one that runs stay in the commit until it ends.
+    pub(super) fn release_idle_writer(&mut self) -> Result<()> {
+        if self.writer.is_some() {
+            let segments = self.index.searchable_segment_metas().map_err(failed)?;
+            self.merging = !CountingMergePolicy::new(Arc::default()).due(&segments).is_empty();
+            if !self.merging {
+                self.release_writer();
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn has_writer(&self) -> bool {
+        self.writer.is_some()
+    }
+
+    /// Whether [`Self::release_idle_writer`] is worth a try.
+    pub(super) fn may_release_writer(&self) -> bool {
+        self.has_writer() && !self.uncommitted && !self.merging
     }
 
     /// Lets go of everything; the folder may be removed afterwards.
