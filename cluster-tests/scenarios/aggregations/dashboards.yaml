@@ -237,7 +237,7 @@ scenarios:
         lines: [{index: dash-a, ignore_unavailable: true}, {size: 0, aggs: {a: {sum: {field: bytes}}}}, {index: dash-a}, {size: 0, aggs: {a: {avg: {field: host}}}}]
         differs:
           name: missing-parts
-          tandem: {status: 405}
+          tandem: {status: 400}
           opensearch:
             status: 200
             match:
