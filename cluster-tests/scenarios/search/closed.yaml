@@ -33,3 +33,7 @@ scenarios:
   - name: its metadata is there
     steps:
       - {do: GET /shut/_mapping, status: 200, types: {shut-a: object, shut-b: object}}
+
+  - name: the shards of a closed index keep their nodes
+    steps:
+      - {do: GET /shut-b/_search_shards, within_seconds: 10, status: 200, match: {shards.0.0.index: shut-b, shards.0.0.state: STARTED}}

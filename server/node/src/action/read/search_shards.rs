@@ -2,6 +2,7 @@
 
 use super::copies::{self, Preference};
 use super::shards::{self, alias_filter};
+use crate::action::resolve::Purpose;
 use crate::action::{IndexNames, Services};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -56,7 +57,7 @@ pub async fn execute(
 ) -> Result<SearchShardsResponse> {
     let state = services.cluster.state();
     let mut found = SearchShardsResponse { state: Arc::clone(&state), indices: BTreeMap::new(), shards: Vec::new() };
-    let mut targets = shards::targets(services, &indices, &SearchSource::default(), routing)?;
+    let mut targets = shards::targets_for(Purpose::Metadata, services, &indices, &SearchSource::default(), routing)?;
     copies::retain_named(&mut targets, preference)?;
     Preference::parse(preference)?;
     for target in targets {

@@ -19,11 +19,22 @@ pub(super) struct Target {
 
 /// The shards to ask. Of equal hits those of the first come first: the shards 0 of all indices, then the shards 1, as in OpenSearch.
 pub(super) fn targets(services: &Services, names: &IndexNames, source: &SearchSource, routing: Option<&str>) -> Result<Vec<Target>> {
+    targets_for(Purpose::Open, services, names, source, routing)
+}
+
+/// The same where `purpose` says whether closed indices count.
+pub(super) fn targets_for(
+    purpose: Purpose,
+    services: &Services,
+    names: &IndexNames,
+    source: &SearchSource,
+    routing: Option<&str>,
+) -> Result<Vec<Target>> {
     services.cluster.check_reads()?;
     let state = services.cluster.state();
     let mut targets = Vec::new();
     let shared = Arc::new(source.clone());
-    for index in resolve::indices(&state, names, Purpose::Open)? {
+    for index in resolve::indices(&state, names, purpose)? {
         resolve::refuse_blocked(&index.name, state.read_blocks(&index))?;
         let source = match alias_filter(&state, names, &index) {
             Some(filter) => Arc::new(filtered(source, &filter)?),
