@@ -116,7 +116,8 @@ async fn the_first_search_after_a_while_shows_what_nobody_published() {
     assert!(shard.searchable("1").await.is_some());
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+/// On one thread, so that writers arrive together however the system schedules threads.
+#[tokio::test]
 async fn writers_at_once_get_a_contiguous_log_with_few_syncs() {
     let place = Place::new();
     let shard = place.primary().await;
