@@ -27,8 +27,6 @@ const HEAD_WAIT_MAX: Duration = Duration::from_secs(10);
 const IDLE_MAX: Duration = Duration::from_secs(300);
 /// How often the two limits above are looked at.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);
-/// The pause after a failed accept: most often the process is out of file handles.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// The buffer for reading also carries bodies, which want more room than heads.
 const READ_BYTES_MIN: usize = 64 << 10;
 /// Requests at once on one HTTP/2 connection.
@@ -42,29 +40,20 @@ pub fn serve(listener: TcpListener, door: Door, counts: Arc<ConnectionCounts>, t
         let stopping = spawner.cancellation();
         let free = Arc::new(Semaphore::new(CONNECTIONS_MAX));
         loop {
-            let accepted = tokio::select! {
+            let (Ok(permit), stream) = (tokio::select! {
                 biased;
                 () = stopping.cancelled() => return,
-                accepted = async {
-                    let permit = free.clone().acquire_owned().await.map_err(io::Error::other)?;
-                    listener.accept().await.map(|(stream, _)| (stream, permit))
-                } => accepted,
+                accepted = async { (free.clone().acquire_owned().await, listener.next_connection().await) } => accepted,
+            }) else {
+                return;
             };
-            match accepted {
-                Ok((stream, permit)) => {
-                    let (door, stopping) = (door.clone(), stopping.clone());
-                    let requests = spawner.clone();
-                    let counted = Counted::new(&counts);
-                    spawner.spawn_graceful("rest connection", async move {
-                        serve_connection(stream, door, head_bytes_max, requests, stopping.cancelled()).await;
-                        drop((permit, counted));
-                    });
-                }
-                Err(error) => {
-                    tracing::warn!(%error, "cannot accept a connection");
-                    clock::sleep(ACCEPT_PAUSE).await;
-                }
-            }
+            let (door, stopping) = (door.clone(), stopping.clone());
+            let requests = spawner.clone();
+            let counted = Counted::new(&counts);
+            spawner.spawn_graceful("rest connection", async move {
+                serve_connection(stream, door, head_bytes_max, requests, stopping.cancelled()).await;
+                drop((permit, counted));
+            });
         }
     });
 }
