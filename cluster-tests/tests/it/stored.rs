@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use std::fs;
 use std::process::Command;
 use std::time::Duration;
+use tandem_cluster::state::FEATURE_LEVEL;
 use tandem_cluster_tests::process::{TestNode, crate_path, eventually, replication_status};
 
 /// By which port the answers of a sample name the cluster `east`.
@@ -80,7 +81,7 @@ fn is_as_recorded(found: &Value, recorded: &Value) -> bool {
 
 #[test]
 fn every_format_answers_as_before_and_goes_on_replicating() {
-    for format in 1..=1 {
+    for format in 1..=FEATURE_LEVEL {
         let sample = Sample::open(format);
         sample.assert_answers();
         sample.assert_replication_goes_on();
