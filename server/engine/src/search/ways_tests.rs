@@ -200,3 +200,20 @@ fn pages_show_each_document_once() {
         }
     }
 }
+
+#[test]
+fn a_sort_finds_its_page_in_any_group_of_blocks() {
+    const COUNT: usize = 3_500;
+    let mapping = Mapping::parse(&json!({"properties": {"n": {"type": "long"}}}), &MappingRules::default()).unwrap();
+    // Rising, with one gap in the second block of a group.
+    let has_value = |number: &usize| *number != 1_800;
+    let shard = open(mapping, |schema, writer| {
+        (0..COUNT).for_each(|number| index_document(schema, writer, number, &json!({"n": Some(number).filter(has_value)})));
+    });
+    let first = |body: Value| search(&shard, &with(&body, json!({"size": 1}))).winners[0].seq_no;
+    for after in (50..COUNT as i64).step_by(100) {
+        assert_eq!(first(json!({"sort": {"n": "asc"}, "search_after": [after]})), after + 1);
+        assert_eq!(first(json!({"sort": {"n": "desc"}, "search_after": [after]})), after - 1);
+    }
+    assert_eq!(first(json!({"sort": {"n": {"missing": "_first"}}})), 1_800);
+}
