@@ -32,6 +32,9 @@ const RETRY_PAUSE: Duration = if cfg!(test) { Duration::from_millis(5) } else { 
 /// a large merge may end meanwhile.
 const SYNCS_AHEAD: usize = 2;
 
+/// A deferred refresh waits no longer for its turn: a search may have come meanwhile.
+const TURN_WAIT: Duration = Duration::from_millis(500);
+
 /// How long a flush waits for the log.
 const FLUSH_WAIT: Duration = Duration::from_secs(60);
 
@@ -228,6 +231,10 @@ impl Inner {
         if is_current && !self.engine.try_lock().is_ok_and(|engine| engine.has_merged()) {
             return Ok(());
         }
+        self.refresh_up_to(target).await
+    }
+
+    async fn refresh_up_to(self: &Arc<Self>, target: SeqNo) -> Result<()> {
         let outcome = self
             .with_engine(move |inner, engine| {
                 if !planted::is(Bug::PublishedBeforeApplied, &inner.path) {
@@ -427,6 +434,10 @@ async fn run_index(inner: Arc<Inner>) {
                 inner.with_engine(move |inner, engine| inner.apply_up_to(engine, target, APPLY_STEP_BYTES)).await
             }
             Step::Publish => inner.with_engine(Inner::publish).await,
+            Step::RefreshDeferred => {
+                let _turn = clock::timeout(TURN_WAIT, inner.buffer.deferred_refresh_turn()).await;
+                inner.refresh_up_to(inner.global()).await
+            }
             Step::ReleaseWriter => inner.with_engine(Inner::release_writer).await,
             Step::Flush => {
                 inner.begin_flush();

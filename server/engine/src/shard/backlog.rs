@@ -37,6 +37,7 @@ struct Shared {
     shards: AtomicUsize,
     /// Wakes the indices of all shards when it is time to publish, and the writes that wait when it is over.
     changed: Notify,
+    deferred_refresh: tokio::sync::Mutex<()>,
 }
 
 impl Default for IndexBuffer {
@@ -49,7 +50,15 @@ impl Default for IndexBuffer {
 impl IndexBuffer {
     /// No more than `bytes_max` for all shards together.
     pub fn new(bytes_max: usize) -> Self {
-        Self { shared: Arc::new(Shared { bytes_max, used: AtomicUsize::new(0), shards: AtomicUsize::new(0), changed: Notify::new() }) }
+        Self {
+            shared: Arc::new(Shared {
+                bytes_max,
+                used: AtomicUsize::new(0),
+                shards: AtomicUsize::new(0),
+                changed: Notify::new(),
+                deferred_refresh: tokio::sync::Mutex::default(),
+            }),
+        }
     }
 
     /// By the setting `indices.memory.index_buffer_size`: a size, or a share such as `10%` of `memory` bytes.
@@ -98,6 +107,11 @@ impl IndexBuffer {
         if slowed && !self.above(3) {
             self.shared.changed.notify_waiters();
         }
+    }
+
+    /// Shards that were written together are due together. They take turns, so that one's buffers serve the next.
+    pub(super) async fn deferred_refresh_turn(&self) -> tokio::sync::MutexGuard<'_, ()> {
+        self.shared.deferred_refresh.lock().await
     }
 
     /// Ends when it becomes time to publish, or when writes need no longer wait. Cancel-safe.

@@ -22,7 +22,9 @@ const COLLECTED_PAUSE: Duration = Duration::from_secs(10);
 const PUBLISH_COST_FACTOR: u32 = 10;
 
 /// This long after a refresh the writer is released unless it has work: it has three threads, and a new one takes a millisecond.
-const WRITER_IDLE_AFTER: Duration = Duration::from_millis(250);
+const WRITER_IDLE_AFTER: Duration = Duration::from_millis(20);
+/// The same while somebody searches, and the next refresh may be near.
+const SEARCHED_WRITER_IDLE_AFTER: Duration = Duration::from_millis(250);
 
 /// After this long without a write the index is flushed.
 const IDLE_AFTER: Duration = Duration::from_secs(30);
@@ -32,6 +34,8 @@ const IDLE_AFTER: Duration = Duration::from_secs(30);
 pub(super) enum Step {
     Apply,
     Publish,
+    /// Both at once, for operations that were left unapplied.
+    RefreshDeferred,
     Flush,
     WaitUntil(Instant),
     ReleaseWriter,
@@ -100,7 +104,7 @@ pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
         }
     };
     if publish_at.is_some_and(|at| at <= now) {
-        return if deferred { Step::Apply } else { Step::Publish };
+        return if deferred { Step::RefreshDeferred } else { Step::Publish };
     }
     if flush_due {
         return Step::Flush;
@@ -109,7 +113,7 @@ pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
         return Step::Apply;
     }
     if has_writer && !unpublished && !merging {
-        let at = times.published + WRITER_IDLE_AFTER;
+        let at = times.published + if searched { SEARCHED_WRITER_IDLE_AFTER } else { WRITER_IDLE_AFTER };
         return if at <= now { Step::ReleaseWriter } else { Step::WaitUntil(at) };
     }
     let retire_at = if merging { now } else { times.written } + IDLE_AFTER;
@@ -204,8 +208,9 @@ mod tests {
         let few = Situation { behind: true, small: true, ..situation() };
         let now = few.times.written;
         assert_eq!(next_step(few, now), Step::WaitUntil(now + COLLECTED_QUIET));
-        assert_eq!(next_step(few, now + COLLECTED_QUIET), Step::Apply);
-        for urgent in [Situation { searched: true, ..few }, Situation { small: false, ..few }, Situation { pressed: true, ..few }] {
+        assert_eq!(next_step(few, now + COLLECTED_QUIET), Step::RefreshDeferred);
+        assert_eq!(next_step(Situation { pressed: true, ..few }, now), Step::RefreshDeferred);
+        for urgent in [Situation { searched: true, ..few }, Situation { small: false, ..few }] {
             assert_eq!(next_step(urgent, now), Step::Apply);
         }
     }
