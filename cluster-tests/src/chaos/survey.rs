@@ -88,7 +88,8 @@ pub fn at_rest(nodes: &Nodes, index: &str, limit: Duration) -> (Documents, Vec<V
 /// What each copy of each shard holds, by the id of its node.
 fn look(nodes: &Nodes, index: &str) -> io::Result<BTreeMap<u32, BTreeMap<String, Copy>>> {
     ask(nodes, "POST", &format!("/{index}/_refresh"), None)?;
-    let stats = ask(nodes, "GET", &format!("/{index}/_stats/docs?level=shards"), None)?;
+    // Two runs of a simulation must get the same answers, and their data paths and segment names differ.
+    let stats = ask(nodes, "GET", &format!("/{index}/_stats/docs?level=shards&filter_path=-**.shard_path,-**.commit"), None)?;
     let mut shards = BTreeMap::new();
     for (number, copies) in stats["indices"][index]["shards"].as_object().into_iter().flatten() {
         let number: u32 = number.parse().map_err(io::Error::other)?;
