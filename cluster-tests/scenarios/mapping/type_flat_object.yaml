@@ -61,6 +61,14 @@ scenarios:
         error: {type: search_phase_execution_exception, reason: all shards failed, root: illegal_argument_exception}
         match: {error.root_cause.0.reason: 'Field [f] of type [flat_object] does not support doc_value in root field'}
 
+  - name: a numeric aggregation refuses a leaf and names the type of the field
+    steps:
+      - do: GET /flat-a/_search
+        body: {aggs: {mean: {avg: {field: f.a.n}}}}
+        status: 400
+        error: {type: search_phase_execution_exception, reason: all shards failed, root: illegal_argument_exception}
+        match: {error.root_cause.0.reason: 'Field [f.a.n] of type [flat_object] is not supported for aggregation [avg]'}
+
   - name: it takes objects and lists of them
     steps:
       - {do: PUT /flat-a/_doc/4, body: {f: [{a: 1}, {b: 2}]}, status: 201}

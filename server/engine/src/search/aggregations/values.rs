@@ -163,7 +163,9 @@ impl ValuesParams {
     /// What an aggregation says of a field that it cannot work with.
     pub(super) fn unsupported(&self, aggregation: &str, context: &QueryContext<'_>) -> Error {
         let name = self.field.as_deref().unwrap_or_default();
-        let type_name = context.shard.schema.mapping().field(name).map_or("keyword", |(_, leaf)| leaf.field_type.name());
+        let mapping = context.shard.schema.mapping();
+        let leaf = mapping.field(name).map(|(_, leaf)| leaf).or_else(|| mapping.flat_field(name).map(|(_, leaf, _)| leaf));
+        let type_name = leaf.map_or("keyword", |leaf| leaf.field_type.name());
         Error::illegal_argument(format!("Field [{name}] of type [{type_name}] is not supported for aggregation [{aggregation}]"))
     }
 

@@ -1,7 +1,6 @@
 //! `ip_range`: a bucket for each range of IP addresses. Ranges may overlap.
 
 use super::numbered::{Numbered, by_number};
-use super::wanted::unsupported;
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::collector::{Batch, Building, Collector};
 use crate::search::aggregations::keys::Keys;
@@ -97,7 +96,7 @@ impl Aggregation for IpRangeAggregation {
         }
         let field = self.values.resolve("ip_range", Accepts::Anything, &building.query)?;
         if field.as_ref().is_some_and(|field| field.kind != ValuesKind::Ip) {
-            return Err(unsupported(self.values.field.as_deref(), "ip_range", &building.query));
+            return Err(self.values.unsupported("ip_range", &building.query));
         }
         let keys = field.map(|field| Keys::new(field, building.query.now_millis, &building.memory)).transpose()?;
         Ok(Box::new(IpRangeCollector { ranges: &self.ranges, keys, buckets: Numbered::new(self.ranges.len(), subs, building)? }))

@@ -1,6 +1,6 @@
 //! `variable_width_histogram`: numbers in buckets whose bounds follow the clusters of the data.
 
-use super::wanted::{unsupported, whole};
+use super::wanted::whole;
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::clusters::Clusters;
 use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
@@ -175,7 +175,7 @@ impl Aggregation for VariableWidthHistogramAggregation {
         let field = self.values.resolve("variable_width_histogram", Accepts::Numbers, &building.query)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         if matches!(field.kind, ValuesKind::Date | ValuesKind::Nanos | ValuesKind::Boolean) {
-            return Err(unsupported(self.values.field.as_deref(), "variable_width_histogram", &building.query));
+            return Err(self.values.unsupported("variable_width_histogram", &building.query));
         }
         Ok(Box::new(VariableWidthCollector {
             asked: self,

@@ -1,7 +1,6 @@
-//! Checks of parameters and fields that several aggregations have in common.
+//! Checks of parameters that several aggregations have in common.
 
 use crate::search::aggregations::params::Params;
-use crate::search::query::QueryContext;
 use tandem_common::{Error, Result};
 
 /// Reads a whole number; `misfit` says what is wrong with one that cannot be used.
@@ -37,11 +36,4 @@ pub(super) fn not_negative(params: &Params<'_>, key: &'static str, label: &str, 
 /// `shard_size` unless given.
 pub(super) fn shard_size_of(size: usize) -> usize {
     size.saturating_add(size / 2).saturating_add(10)
-}
-
-/// A field whose values an aggregation cannot work with.
-pub(super) fn unsupported(field: Option<&str>, aggregation: &str, context: &QueryContext<'_>) -> Error {
-    let name = field.unwrap_or_default();
-    let type_name = context.shard.schema.mapping().field(name).map_or("keyword", |(_, leaf)| leaf.field_type.name());
-    Error::illegal_argument(format!("Field [{name}] of type [{type_name}] is not supported for aggregation [{aggregation}]"))
 }
