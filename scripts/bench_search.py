@@ -6,10 +6,12 @@ import pathlib
 import shutil
 import statistics
 import subprocess
+import time
 
 PAIRS = 5
-SECONDS = 1
 CLIENTS = 16
+# A run is long enough for this many requests: the one that is cut off at its end costs CPU time and is not counted.
+REQUESTS_MIN = 8
 
 # Sends the bodies of a file in turn, and tells what it saw as JSON.
 SCRIPT = """
@@ -43,7 +45,7 @@ class Load:
         self.script, self.bodies = pathlib.Path(folder) / "search.lua", pathlib.Path(folder) / "bodies.ndjson"
         self.script.write_text(SCRIPT)
 
-    def run(self, server, index, bodies, clients=1, seconds=SECONDS):
+    def run(self, server, index, bodies, clients, seconds):
         """The median in milliseconds, and processor time per request in milliseconds where the process is known."""
         _, url, process = server
         self.bodies.write_text("".join(json.dumps(body) + "\n" for body in bodies))
@@ -64,17 +66,35 @@ def answer_of(connection, index, body):
     return found["hits"]["total"], [hit["_id"] for hit in found["hits"]["hits"]]
 
 
+def refusal_of(connection, index, body):
+    """Why the server does not take this search, if it does not."""
+    return connection.call("POST", f"/{index}/_search?request_cache=false", body, fine=(200, 400)).get("error", {}).get("reason")
+
+
+def run_length(connection, index, body):
+    """Whole seconds in which the server answers this search REQUESTS_MIN times."""
+    began = time.monotonic()
+    answer_of(connection, index, body)
+    return math.ceil((time.monotonic() - began) * REQUESTS_MIN)
+
+
 def measure(options, servers, corpus, index, state, connect, folder, table, failure):
     """Each query alone on each server in turn, then all of them from many clients."""
-    load, ratios = Load(folder, failure), []
-    queries = queries_of(corpus)
-    for query in queries:
-        answers = [answer_of(connect(url), index, query["body"]) for _, url, _ in servers]
+    load, ratios, bodies, slowest = Load(folder, failure), [], [], 0
+    for query in queries_of(corpus):
+        body = query["body"]
+        if reason := refusal_of(connect(servers[0][1]), index, body):
+            print(f"  {corpus.stem}, {query['name']}: refused: {reason}")
+            table.add(f"{corpus.stem}, {state}: {query['name']}", "refused")
+            continue
+        bodies.append(body)
+        answers = [answer_of(connect(url), index, body) for _, url, _ in servers]
         if any(answer != answers[0] for answer in answers):
             print(f"  {corpus.stem}, {query['name']}: the answers differ: {answers}")
-        for server in servers:
-            load.run(server, index, [query["body"]])
-        rounds = [[load.run(server, index, [query["body"]]) for server in servers] for _ in range(PAIRS)]
+        lengths = [run_length(connect(url), index, body) for _, url, _ in servers]
+        slowest = max(slowest, *lengths)
+        # The first pair warms both up.
+        _, *rounds = [[load.run(server, index, [body], 1, seconds) for server, seconds in zip(servers, lengths)] for _ in range(1 + PAIRS)]
         millis = [statistics.median(seen[0] for seen in column) for column in zip(*rounds)]
         cpu = [statistics.median(seen[1] for seen in column) if column[0][1] else None for column in zip(*rounds)]
         shown = [f"{value:.2f} ms" + (f" ({spent:.2f} ms cpu)" if spent else "") for value, spent in zip(millis, cpu)]
@@ -85,6 +105,5 @@ def measure(options, servers, corpus, index, state, connect, folder, table, fail
     if ratios:
         mean = math.exp(statistics.mean(math.log(ratio) for ratio in ratios))
         table.add(f"{corpus.stem}, {state}: share of the rival's time, geometric mean (highest)", f"{mean:.2f} ({max(ratios):.2f})")
-    bodies = [query["body"] for query in queries]
-    per_second = [1000 / spent if (spent := load.run(server, index, bodies, CLIENTS, 5)[1]) else None for server in servers]
+    per_second = [1000 / spent if (spent := load.run(server, index, bodies, CLIENTS, 5 * slowest)[1]) else None for server in servers]
     table.add(f"{corpus.stem}, {state}: searches per CPU-second, {CLIENTS} clients", *[f"{value:,.0f}" if value else "–" for value in per_second])
