@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use tandem_common::config::{Config, PortRange};
 use tandem_common::env::net::{self, TcpListener};
+use tandem_common::settings::catalogue::PUBLISH_HOST;
 use tandem_common::{Error, Result};
 
 /// Listens on the first free port of `ports` at `host`.
@@ -34,7 +35,7 @@ pub(crate) async fn listen(host: &str, ports: PortRange, insecure: bool) -> Resu
 /// # Errors
 /// A `transport.publish_host` without an address.
 pub(crate) async fn published(bound: SocketAddr, config: &Config) -> Result<SocketAddr> {
-    let told = config.text("transport.publish_host");
+    let told = PUBLISH_HOST.get(config);
     if !told.is_empty() {
         return Ok(SocketAddr::new(resolve(&told).await?, bound.port()));
     }

@@ -5,6 +5,7 @@ use std::path::Path;
 use tandem_common::config::Config;
 use tandem_common::env::fs;
 use tandem_common::env::user::{self, User};
+use tandem_common::settings::catalogue::{HTTP_HOST, NETWORK_HOST, RUN_AS};
 use tandem_common::{Error, Result, blocking};
 
 /// Docker and Podman put one of these into each container.
@@ -15,7 +16,7 @@ const MARKERS: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
 /// # Errors
 /// A value that is no user; a process that is not root and cannot write its data directory.
 pub(crate) async fn leave_root(config: &Config) -> Result<()> {
-    let (run_as, data) = (config.text("node.run_as"), config.data_path());
+    let (run_as, data) = (RUN_AS.get(config), config.data_path());
     if run_as.is_empty() {
         return Ok(());
     }
@@ -37,7 +38,7 @@ pub(crate) async fn leave_root(config: &Config) -> Result<()> {
 /// Says how to publish a REST port that is on the loopback of a container only by default.
 pub(crate) fn explain_loopback(config: &Config, http: SocketAddr) {
     let settings = config.settings();
-    let is_chosen = ["network.host", "http.host"].iter().any(|key| settings.get(key).is_some());
+    let is_chosen = [NETWORK_HOST.key, HTTP_HOST.key].iter().any(|key| settings.get(key).is_some());
     if !is_chosen && MARKERS.iter().any(|marker| fs::exists(Path::new(marker))) {
         let port = http.port();
         tracing::warn!(

@@ -21,6 +21,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::planted::{self, Bug};
+use tandem_common::settings::catalogue::NO_CLUSTER_MANAGER_BLOCK;
 use tandem_common::{Action, Context, Error, NodeId, Result, Settings, Tasks};
 use tandem_proto::cluster as wire;
 use tokio::sync::{mpsc, watch};
@@ -28,8 +29,6 @@ use tokio::sync::{mpsc, watch};
 pub use crate::coordination::discovery::DiscoveryConfig;
 pub use pending::PendingChange;
 
-/// What is refused without a cluster manager.
-const NO_MANAGER_BLOCK: &str = "cluster.no_cluster_manager_block";
 /// How long a write waits for the lease of its node.
 const LEASE_WAIT: Duration = Duration::from_secs(3);
 /// The pause before the cluster manager is asked again.
@@ -230,7 +229,7 @@ impl ClusterService {
     /// # Errors
     /// The no-cluster-manager block.
     pub fn check_reads(&self) -> Result<()> {
-        if self.state().setting(NO_MANAGER_BLOCK) == Some("all") { self.check_lease() } else { Ok(()) }
+        if NO_CLUSTER_MANAGER_BLOCK.text(&self.state()) == "all" { self.check_lease() } else { Ok(()) }
     }
 
     /// Whether this node may take writes: no other cluster manager can have decided without it.
@@ -547,7 +546,7 @@ mod tests {
         config.settings.set("path.data", "elsewhere");
         let service = ClusterService::start(config.clone(), &tasks).await.unwrap();
         let context = Context::with_timeout(tandem_common::Subject::Node, Action("t"), Duration::from_secs(30));
-        let is = |value: &'static str| move |state: &ClusterState| (state.setting(KEY) == Some(value)).then_some(());
+        let is = |value: &'static str| move |state: &ClusterState| (state.effective_settings().text(KEY) == Some(value)).then_some(());
         service.wait_for(&context, is("primaries")).await.unwrap();
         assert_eq!(service.state().configured.iter().count(), 1);
         service.submit(&context, set(KEY, "none")).await.unwrap();

@@ -1,7 +1,10 @@
 //! What every call carries: who asks, until when, as which task, under which opaque id.
 
 use crate::env::clock::{self, Instant};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The OpenSearch name of what a route or an RPC does, such as `indices:data/write/bulk`. Every door declares one.
@@ -39,6 +42,27 @@ pub struct Context {
     pub task: u64,
     /// The `X-Opaque-Id` of the request, if any.
     pub opaque_id: Option<String>,
+    /// What the response will warn of.
+    pub warnings: Warnings,
+}
+
+/// The warnings of one request, shared by the clones of its context.
+#[derive(Clone, Debug, Default)]
+pub struct Warnings(Arc<Mutex<BTreeSet<String>>>);
+
+impl Warnings {
+    /// Each becomes a header, and clients and proxies limit the size of headers.
+    const MAX: usize = 16;
+
+    /// Adds warnings; duplicates count once.
+    pub fn extend(&self, warnings: impl IntoIterator<Item = String>) {
+        self.0.lock().extend(warnings);
+    }
+
+    /// Takes the warnings out.
+    pub fn take(&self) -> Vec<String> {
+        std::mem::take(&mut *self.0.lock()).into_iter().take(Self::MAX).collect()
+    }
 }
 
 /// How long a call may take when its asker did not say (OpenSearch's default write timeout).
@@ -55,7 +79,15 @@ impl Context {
 
     /// A context for `subject` that ends after `timeout`.
     pub fn with_timeout(subject: Subject, action: Action, timeout: Duration) -> Self {
-        Self { subject, action, timeout, deadline: clock::now() + timeout, task: next_task(), opaque_id: None }
+        Self {
+            subject,
+            action,
+            timeout,
+            deadline: clock::now() + timeout,
+            task: next_task(),
+            opaque_id: None,
+            warnings: Warnings::default(),
+        }
     }
 
     /// The time left until the deadline; zero when it has passed.

@@ -20,6 +20,7 @@ use tandem_cluster::{ClusterConfig, ClusterService, DiscoveryConfig};
 use tandem_common::config::Config;
 use tandem_common::env::fs::File;
 use tandem_common::env::memory;
+use tandem_common::settings::catalogue::INDEX_BUFFER_SIZE;
 use tandem_common::{Action, Context, NodeId, Result, SessionId, Subject, Tasks, blocking};
 use tandem_engine::shard::IndexBuffer;
 
@@ -84,7 +85,7 @@ impl Node {
         let cluster = ClusterService::open(cluster_config, &tasks).await?;
         tasks.spawn("data-format", data_directory::record_format(data.clone(), cluster.watch()));
         let remotes = RemoteClusters::new(Arc::clone(&settings));
-        let buffer = IndexBuffer::from_setting(&config.text("indices.memory.index_buffer_size"), memory::total())?;
+        let buffer = IndexBuffer::from_setting(INDEX_BUFFER_SIZE.text(&config), memory::total())?;
         let indices = IndicesService::new(data.join("indices"), cluster.clone(), remotes.clone(), tasks.clone(), buffer);
         let memory = RequestMemory::new(&settings)?;
         let services = Services {

@@ -2,8 +2,8 @@
 
 use super::say;
 use std::process::ExitCode;
-use tandem_common::config::{Config, NODE_SETTINGS, Origin};
-use tandem_common::settings::{SettingValue, find};
+use tandem_common::config::{Config, Origin};
+use tandem_common::settings::{Effect, SettingValue, catalogue};
 
 /// Prints the table.
 pub(super) fn run(config: &Config) -> ExitCode {
@@ -19,9 +19,10 @@ fn table(config: &Config) -> String {
             SettingValue::List(items) => format!("[{}]", items.join(", ")),
             SettingValue::Null => String::new(),
         };
-        let doc = find(NODE_SETTINGS, &key).map_or("", |setting| setting.doc);
+        let (effect, doc) = catalogue::find(&key).map_or((Effect::Obeyed, ""), |setting| (setting.effect, setting.doc));
+        let effect = if effect == Effect::Obeyed { "" } else { "No effect. " };
         let mark = if origin == Origin::Default { ' ' } else { '*' };
-        text.push_str(&format!("{mark} {key}: {value}\n      {origin}. {doc}\n"));
+        text.push_str(&format!("{mark} {key}: {value}\n      {origin}. {effect}{doc}\n"));
     }
     for warning in &config.warnings {
         text.push_str(&format!("! {warning}\n"));
@@ -36,7 +37,7 @@ mod tests {
     #[test]
     fn what_was_set_is_marked() {
         let text = table(&Config::of([("cluster.name", "mine")]).unwrap());
-        assert!(text.contains("* cluster.name: mine\n      command line. Nodes join only"), "{text}");
+        assert!(text.contains("* cluster.name: mine\n      command line. A node joins only"), "{text}");
         assert!(text.contains("  http.port: 9200\n      default. "), "{text}");
     }
 }

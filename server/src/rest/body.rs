@@ -260,7 +260,8 @@ mod tests {
     use std::convert::Infallible;
     use std::io::Write as _;
     use tandem_common::Settings;
-    use tandem_node::action::memory::{IN_FLIGHT_LIMIT, RequestMemory};
+    use tandem_common::settings::catalogue::IN_FLIGHT_LIMIT;
+    use tandem_node::action::memory::RequestMemory;
 
     /// A body that must not be read.
     struct Untouched(SizeHint);
@@ -290,7 +291,7 @@ mod tests {
 
     fn permit(limit: &str) -> Permit {
         let mut settings = Settings::new();
-        settings.set(IN_FLIGHT_LIMIT, limit);
+        settings.set(IN_FLIGHT_LIMIT.key, limit);
         RequestMemory::new(&settings).unwrap().enter(Action("test"), None)
     }
 

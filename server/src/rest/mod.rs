@@ -61,8 +61,8 @@ pub(crate) use call::Call;
 pub use dispatch::Door;
 pub use listen::serve;
 pub use root::VERSION;
+pub use routes::Route;
 
-use routes::Route;
 use tandem_node::action::Services;
 
 /// What the handlers work with. Cheap to clone.
@@ -76,39 +76,43 @@ pub struct App {
     pub head_bytes_max: usize,
 }
 
-/// Every route, one family after the other.
-fn routes() -> Vec<Route> {
-    [
-        root::routes(),
-        document::routes(),
-        get::routes(),
-        update::routes(),
-        bulk::routes(),
-        search::routes(),
-        analyze::routes(),
-        indices::routes(),
-        aliases::routes(),
-        settings::routes(),
-        templates::routes(),
-        stats::routes(),
-        segments::routes(),
-        cluster::routes(),
-        allocation::routes(),
-        cluster_state::routes(),
-        cluster_stats::routes(),
-        routing::routes(),
-        recovery::routes(),
-        nodes::routes(),
-        tasks::routes(),
-        node_stats::routes(),
-        ccr::routes(),
-        ccr_bulk::routes(),
-        ccr_failover::routes(),
-        ccr_followers::routes(),
-        ccr_metrics::routes(),
-        ccr_rules::routes(),
-        ccr_stats::routes(),
-        cat::routes(),
+/// Every route, under the headings of `docs/api.md`.
+pub fn families() -> Vec<(&'static str, Vec<Route>)> {
+    vec![
+        ("Documents", [document::routes(), get::routes(), update::routes(), bulk::routes()].concat()),
+        ("Search", [search::routes(), analyze::routes()].concat()),
+        ("Indices", [indices::routes(), aliases::routes(), settings::routes(), templates::routes()].concat()),
+        ("Cluster", [root::routes(), cluster::routes(), allocation::routes(), cluster_state::routes(), routing::routes()].concat()),
+        (
+            "Monitoring",
+            [
+                stats::routes(),
+                segments::routes(),
+                recovery::routes(),
+                cluster_stats::routes(),
+                nodes::routes(),
+                node_stats::routes(),
+                tasks::routes(),
+            ]
+            .concat(),
+        ),
+        (
+            "Replication",
+            [
+                ccr::routes(),
+                ccr_bulk::routes(),
+                ccr_failover::routes(),
+                ccr_followers::routes(),
+                ccr_metrics::routes(),
+                ccr_rules::routes(),
+                ccr_stats::routes(),
+            ]
+            .concat(),
+        ),
+        ("Cat", cat::routes()),
     ]
-    .concat()
+}
+
+fn routes() -> Vec<Route> {
+    families().into_iter().flat_map(|(_, routes)| routes).collect()
 }

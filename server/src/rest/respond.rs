@@ -85,6 +85,13 @@ impl Answer {
         self
     }
 
+    /// With a `Warning` header for each text, in the form that OpenSearch's clients parse.
+    #[must_use]
+    pub(crate) fn with_warnings(self, warnings: &[String]) -> Self {
+        let header = |text| format!("299 OpenSearch-{}-unknown {text:?}", super::VERSION);
+        warnings.iter().fold(self, |answer, text| answer.with_header(http::header::WARNING, &header(text)))
+    }
+
     /// Indented unless `pretty=false` says otherwise.
     #[must_use]
     pub(crate) fn pretty_by_default(mut self) -> Self {

@@ -37,12 +37,15 @@ const MISSING_APIS: &[&str] = &[
 
 /// One entry of the route list. Without the name of its action none can be made.
 #[derive(Clone)]
-pub(crate) struct Route {
-    methods: &'static [Method],
+pub struct Route {
+    /// Its HTTP methods.
+    pub methods: &'static [Method],
     /// Segments that are literal or, in braces, named.
-    pub(crate) path: &'static str,
-    action: Action,
-    params: &'static [&'static [&'static str]],
+    pub path: &'static str,
+    /// OpenSearch's name of what it does.
+    pub action: Action,
+    /// The parameters that it takes besides the common ones, in groups.
+    pub params: &'static [&'static [&'static str]],
     served: MethodRouter<At>,
 }
 
@@ -94,11 +97,12 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<At> {
     let handler = move |State(app): State<App>, call: Call| {
         let task = app.services.task_manager.begin(&call.context, CANCELLABLE.contains(&call.context.action.0));
         let counter = (call.context.action.0 == SEARCH).then(|| Arc::clone(&app.services.requests));
+        let warnings = call.context.warnings.clone();
         let answer = handler(app, call);
         async move {
             let _counted = counter.as_ref().map(|counter| counter.begin_search());
             tokio::select! {
-                answer = answer => Outcome(answer),
+                answer = answer => Outcome(answer.map(|answer| answer.with_warnings(&warnings.take()))),
                 reason = task.cancelled() => Outcome(Err(Error::TaskCancelled { reason })),
             }
         }

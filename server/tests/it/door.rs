@@ -1,77 +1,11 @@
 //! The REST door over one node, called in process.
 
-use bytes::Bytes;
+use crate::test_door::TestDoor;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use http::{HeaderMap, Request};
-use http_body_util::{BodyExt as _, Full};
-use serde_json::{Value, json};
+use serde_json::json;
 use std::io::{Read as _, Write as _};
-use tandem_common::config::Config;
-use tandem_node::{Addresses, Node};
-use tandem_search::rest::{App, Door};
-
-struct TestDoor {
-    door: Door,
-    node: Node,
-    _folder: tempfile::TempDir,
-}
-
-struct Got {
-    status: u16,
-    headers: HeaderMap,
-    bytes: Bytes,
-}
-
-impl Got {
-    fn json(&self) -> Value {
-        serde_json::from_slice(&self.bytes).unwrap_or_else(|_| panic!("not JSON: {}", self.text()))
-    }
-
-    fn text(&self) -> String {
-        String::from_utf8_lossy(&self.bytes).into_owned()
-    }
-
-    fn header(&self, name: &str) -> &str {
-        self.headers.get(name).map_or("", |value| value.to_str().unwrap())
-    }
-}
-
-impl TestDoor {
-    async fn open() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let config = Config::of([("path.data", folder.path().to_str().unwrap()), ("node.name", "n1"), ("cluster.name", "c1")]).unwrap();
-        // Nobody connects to these: the door is called in process.
-        let addresses = Addresses { http: "127.0.0.1:1".parse().unwrap(), transport: "127.0.0.1:2".parse().unwrap() };
-        let node = Node::open(config, addresses).await.unwrap();
-        node.join().await;
-        let app = App { services: node.services().clone(), content_bytes_max: 1 << 20, head_bytes_max: 16 << 10 };
-        Self { door: Door::new(app), node, _folder: folder }
-    }
-
-    async fn send(&self, method: &str, uri: &str, body: impl Into<Bytes>, headers: &[(&str, &str)]) -> Got {
-        let mut request = Request::builder().method(method).uri(uri);
-        for (name, value) in headers {
-            request = request.header(*name, *value);
-        }
-        let response = self.door.handle(request.body(Full::new(body.into())).unwrap()).await;
-        let (head, body) = response.into_parts();
-        Got { status: head.status.as_u16(), headers: head.headers, bytes: body.collect().await.unwrap().to_bytes() }
-    }
-
-    async fn get(&self, uri: &str) -> Got {
-        self.send("GET", uri, "", &[]).await
-    }
-
-    async fn with(&self, method: &str, uri: &str, body: Value) -> Got {
-        self.send(method, uri, body.to_string(), &[("content-type", "application/json")]).await
-    }
-
-    async fn lines(&self, uri: &str, body: &str) -> Got {
-        self.send("POST", uri, body.to_owned(), &[("content-type", "application/x-ndjson")]).await
-    }
-}
 
 #[tokio::test]
 async fn what_no_route_takes_is_refused_as_opensearch_does() {

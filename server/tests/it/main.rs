@@ -1,4 +1,7 @@
-//! Tests of the whole top floor, and of the order in the house.
+//! Tests of the REST API in process, of the generated documentation, and of the source tree.
 
 mod door;
+mod reference;
+mod settings;
+mod test_door;
 mod tidy;

@@ -34,12 +34,12 @@ const PURE: [&str; 11] = [
     "src/rest/render.rs",
 ];
 
-fn server() -> PathBuf {
+pub(crate) fn server() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Every Rust file at or below `path`, with its text.
-fn sources(path: &Path) -> Vec<(PathBuf, String)> {
+pub(crate) fn sources(path: &Path) -> Vec<(PathBuf, String)> {
     if path.extension().is_some_and(|extension| extension == "rs") {
         return vec![(path.to_owned(), String::from_utf8(fs::read(path).unwrap()).unwrap())];
     }

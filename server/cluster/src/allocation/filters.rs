@@ -3,7 +3,14 @@
 use crate::state::DiscoveryNode;
 use std::collections::BTreeMap;
 use std::fmt;
-use tandem_common::{Settings, pattern};
+use tandem_common::settings::catalogue::{
+    ALLOCATION_EXCLUDE, ALLOCATION_INCLUDE, ALLOCATION_REQUIRE, INDEX_ALLOCATION_EXCLUDE, INDEX_ALLOCATION_INCLUDE,
+    INDEX_ALLOCATION_REQUIRE,
+};
+use tandem_common::{Setting, Settings, pattern};
+
+/// What the allocation settings of an index begin with.
+pub(super) const OF_INDEX: &str = "index.routing.allocation";
 
 /// Values by attribute.
 type Values = BTreeMap<String, Vec<String>>;
@@ -28,17 +35,23 @@ pub(crate) struct Filter {
 }
 
 impl Filters {
-    /// Those whose keys begin with `prefix.require.` and so on.
-    pub(crate) fn of(settings: &Settings, prefix: &str) -> Self {
-        // Nearly always there is none, and this is asked for every copy and node.
-        if !settings.has_below(prefix) {
+    pub(crate) fn of_cluster(settings: &Settings) -> Self {
+        Self::of(settings, [ALLOCATION_REQUIRE, ALLOCATION_INCLUDE, ALLOCATION_EXCLUDE])
+    }
+
+    pub(crate) fn of_index(settings: &Settings) -> Self {
+        // Few indices have a filter, and this runs for every copy and node.
+        if !settings.has_below(OF_INDEX) {
             return Self::default();
         }
-        let filter = |kind: &str, all: bool| {
-            let prefix = format!("{prefix}.{kind}.");
+        Self::of(settings, [INDEX_ALLOCATION_REQUIRE, INDEX_ALLOCATION_INCLUDE, INDEX_ALLOCATION_EXCLUDE])
+    }
+
+    fn of(settings: &Settings, [require, include, exclude]: [Setting<String>; 3]) -> Self {
+        let filter = |setting: Setting<String>, all: bool| {
             let mut values = Values::new();
             for (key, _) in settings.iter() {
-                let Some(attribute) = key.strip_prefix(&prefix) else { continue };
+                let Some(attribute) = key.strip_prefix(setting.prefix()) else { continue };
                 let list = settings.list(key).unwrap_or_default();
                 if !list.is_empty() {
                     values.insert(attribute.to_owned(), list);
@@ -46,7 +59,7 @@ impl Filters {
             }
             Filter { values, all }
         };
-        Self { require: filter("require", true), include: filter("include", false), exclude: filter("exclude", false) }
+        Self { require: filter(require, true), include: filter(include, false), exclude: filter(exclude, false) }
     }
 
     /// Whether none is set.

@@ -16,8 +16,6 @@ pub(crate) mod rules;
 #[cfg(test)]
 mod tests;
 
-pub use rules::{DISK_FLOOD, DISK_HIGH, DISK_LOW, DISK_THRESHOLD};
-
 use crate::command::Facts;
 use crate::state::{AllocationAttempt, ClusterState, CopyState, IndexMetadata, ShardRouting, Unassigned, UnassignedReason};
 use deciders::{Verdict, may_allocate};

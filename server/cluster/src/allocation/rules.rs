@@ -1,8 +1,13 @@
-//! The cluster settings that say where copies may go, read.
+//! The allocation settings of the cluster, parsed.
 
 use super::filters::Filters;
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::Settings;
+use tandem_common::settings::catalogue::{
+    ALLOCATION_ENABLE, ALLOW_REBALANCE, AWARENESS, CONCURRENT_REBALANCE, CONCURRENT_RECOVERIES, DISK_HIGH, DISK_LOW, DISK_THRESHOLD,
+    FORCED_AWARENESS, INCOMING_RECOVERIES, INITIAL_PRIMARIES, INITIAL_REPLICAS, OUTGOING_RECOVERIES, REBALANCE_ENABLE,
+    TOTAL_SHARDS_PER_NODE,
+};
 
 /// Which copies may be given a node (`cluster.routing.allocation.enable`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,56 +118,32 @@ pub(crate) struct Rules {
     pub(crate) disk_high: String,
 }
 
-pub(crate) const ENABLE: &str = "cluster.routing.allocation.enable";
-pub(crate) const REBALANCE: &str = "cluster.routing.rebalance.enable";
-pub(crate) const ALLOW_REBALANCE: &str = "cluster.routing.allocation.allow_rebalance";
-pub(crate) const CONCURRENT_REBALANCE: &str = "cluster.routing.allocation.cluster_concurrent_rebalance";
-pub(crate) const RECOVERIES: &str = "cluster.routing.allocation.node_concurrent_recoveries";
-pub(crate) const INCOMING: &str = "cluster.routing.allocation.node_concurrent_incoming_recoveries";
-pub(crate) const OUTGOING: &str = "cluster.routing.allocation.node_concurrent_outgoing_recoveries";
-pub(crate) const INITIAL_PRIMARIES: &str = "cluster.routing.allocation.node_initial_primaries_recoveries";
-pub(crate) const INITIAL_REPLICAS: &str = "cluster.routing.allocation.node_initial_replicas_recoveries";
-pub(crate) const AWARENESS: &str = "cluster.routing.allocation.awareness.attributes";
-pub(crate) const SHARDS_PER_NODE: &str = "cluster.routing.allocation.total_shards_per_node";
-/// Whether the disks of nodes are looked at.
-pub const DISK_THRESHOLD: &str = "cluster.routing.allocation.disk.threshold_enabled";
-/// The first watermark.
-pub const DISK_LOW: &str = "cluster.routing.allocation.disk.watermark.low";
-/// The second.
-pub const DISK_HIGH: &str = "cluster.routing.allocation.disk.watermark.high";
-/// The third.
-pub const DISK_FLOOD: &str = "cluster.routing.allocation.disk.watermark.flood_stage";
-const FORCED: &str = "cluster.routing.allocation.awareness.force.";
-
 impl Rules {
     pub(crate) fn of(settings: &Settings) -> Self {
-        let number = |key: &str, default: i64| settings.text(key).and_then(|text| text.parse::<i64>().ok()).unwrap_or(default);
-        let size = |key: &str, default: i64| usize::try_from(number(key, default)).unwrap_or(0);
-        let text = |key: &str, default: &str| settings.text(key).unwrap_or(default).to_owned();
-        let recoveries = number(RECOVERIES, 2);
+        let recoveries = CONCURRENT_RECOVERIES.get(settings);
         let mut forced_values: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for (key, _) in settings.iter() {
-            let attribute = key.strip_prefix(FORCED).and_then(|rest| rest.strip_suffix(".values"));
+            let attribute = key.strip_prefix(FORCED_AWARENESS.prefix()).and_then(|rest| rest.strip_suffix(".values"));
             if let Some(attribute) = attribute {
                 forced_values.entry(attribute.to_owned()).or_default().extend(settings.list(key).unwrap_or_default());
             }
         }
         Self {
-            enable: Enable::parse(settings.text(ENABLE).unwrap_or_default()),
-            rebalance: Rebalance::parse(settings.text(REBALANCE).unwrap_or_default()),
-            allow_rebalance: AllowRebalance::parse(settings.text(ALLOW_REBALANCE).unwrap_or_default()),
-            concurrent_rebalance: usize::try_from(number(CONCURRENT_REBALANCE, 2)).ok(),
-            incoming: size(INCOMING, recoveries),
-            outgoing: size(OUTGOING, recoveries),
-            initial_primaries: size(INITIAL_PRIMARIES, 4),
-            initial_replicas: size(INITIAL_REPLICAS, 4),
-            awareness: settings.list(AWARENESS).unwrap_or_default(),
+            enable: Enable::parse(ALLOCATION_ENABLE.text(settings)),
+            rebalance: Rebalance::parse(REBALANCE_ENABLE.text(settings)),
+            allow_rebalance: AllowRebalance::parse(ALLOW_REBALANCE.text(settings)),
+            concurrent_rebalance: usize::try_from(CONCURRENT_REBALANCE.get(settings)).ok(),
+            incoming: INCOMING_RECOVERIES.explicit(settings).unwrap_or(recoveries),
+            outgoing: OUTGOING_RECOVERIES.explicit(settings).unwrap_or(recoveries),
+            initial_primaries: INITIAL_PRIMARIES.get(settings),
+            initial_replicas: INITIAL_REPLICAS.get(settings),
+            awareness: AWARENESS.get(settings),
             forced_values,
-            filters: Filters::of(settings, "cluster.routing.allocation"),
-            shards_per_node: number(SHARDS_PER_NODE, -1),
-            disk: settings.text(DISK_THRESHOLD) != Some("false"),
-            disk_low: text(DISK_LOW, "85%"),
-            disk_high: text(DISK_HIGH, "90%"),
+            filters: Filters::of_cluster(settings),
+            shards_per_node: TOTAL_SHARDS_PER_NODE.get(settings),
+            disk: DISK_THRESHOLD.get(settings),
+            disk_low: DISK_LOW.get(settings),
+            disk_high: DISK_HIGH.get(settings),
         }
     }
 }

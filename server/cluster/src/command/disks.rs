@@ -6,10 +6,8 @@ use crate::state::{ClusterState, DiskLevel, DiskPressure};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use tandem_common::settings::catalogue::BLOCKS_READ_ONLY_ALLOW_DELETE;
 use tandem_common::{NodeId, Result};
-
-/// What keeps an index from being written to because a disk is full.
-const BLOCK: &str = "index.blocks.read_only_allow_delete";
 
 /// The disks that are full to a watermark; the others are not listed. An index with a copy on a disk that is full to the flood
 /// stage takes no writes until none of its disks is full to the high watermark.
@@ -35,7 +33,7 @@ impl UpdateDisks {
         for index in indices.values_mut() {
             let copies = routing.get(&index.uuid).into_iter().flat_map(|routing| routing.shards.iter().flatten());
             let nodes: BTreeSet<NodeId> = copies.filter_map(|copy| copy.node.clone()).collect();
-            let blocked = index.setting_is_true(BLOCK);
+            let blocked = BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings);
             // What an operator has set by hand stays until the disk says otherwise.
             let change = match blocked {
                 false => !nodes.is_disjoint(&flooded),
@@ -46,9 +44,9 @@ impl UpdateDisks {
                 index.settings_version += 1;
                 let settings = Arc::make_mut(&mut index.settings);
                 if blocked {
-                    settings.remove(BLOCK);
+                    settings.remove(BLOCKS_READ_ONLY_ALLOW_DELETE.key);
                 } else {
-                    settings.set(BLOCK, "true");
+                    settings.set(BLOCKS_READ_ONLY_ALLOW_DELETE.key, "true");
                 }
             }
         }

@@ -5,10 +5,8 @@ use crate::allocation::{Scope, allocate};
 use crate::state::{ClusterState, IndexState, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::settings::catalogue::VERIFIED_BEFORE_CLOSE;
 use tandem_common::{IndexUuid, Result};
-
-/// What a closed index says about itself: everything was on disk before it was closed.
-const VERIFIED_BEFORE_CLOSE: &str = "index.verified_before_close";
 
 /// Opens or closes indices.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -36,10 +34,10 @@ impl SetIndexState {
             let settings = Arc::make_mut(&mut index.settings);
             index.settings_version += 1;
             if self.state == IndexState::Close {
-                settings.set(VERIFIED_BEFORE_CLOSE, "true");
+                settings.set(VERIFIED_BEFORE_CLOSE.key, "true");
                 continue;
             }
-            settings.remove(VERIFIED_BEFORE_CLOSE);
+            settings.remove(VERIFIED_BEFORE_CLOSE.key);
             // A store that is opened again serves under a new session and a new term.
             let routing = state.routing.get_mut(&index.uuid).map(Arc::make_mut).into_iter();
             for copy in routing.flat_map(|routing| routing.shards.iter_mut().flatten()).filter(|copy| copy.is_assigned()) {

@@ -34,7 +34,7 @@ pub use facts::Facts;
 pub use index_state::SetIndexState;
 pub use nodes::{NodeJoined, NodeLeft};
 pub use put_mapping::{PutMapping, ReplaceMapping};
-pub use replication::{LEADER_INDEX_SETTING, PauseReplication, ResumeReplication, StartReplication, StopReplication};
+pub use replication::{PauseReplication, ResumeReplication, StartReplication, StopReplication};
 pub use replication_delta::{FinishDelta, FollowAgain, FollowFork, WantedDeltas};
 pub use replication_metadata::{AbandonReplication, ChangeOverrides, SyncFollower};
 pub use replication_rules::{DeleteFollowRule, PauseFollowRule, PutFollowRule};

@@ -6,11 +6,8 @@ use crate::state::{ClusterState, DiscoveryNode, FEATURE_LEVEL, Unassigned, Unass
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::planted::{self, Bug};
-use tandem_common::{NodeId, Result, SessionId, Settings, units};
-
-/// How long the node of a replica is waited for before the replica is made anew elsewhere, milliseconds
-/// (`index.unassigned.node_left.delayed_timeout`, 1m).
-const DELAYED_TIMEOUT_MILLIS: i64 = 60_000;
+use tandem_common::settings::catalogue::NODE_LEFT_DELAY;
+use tandem_common::{NodeId, Result, SessionId, Settings};
 
 /// A node has joined.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -94,8 +91,7 @@ fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: UnassignedReaso
     }
     for index in indices.values() {
         let Some(routing) = routing.get_mut(&index.uuid).map(Arc::make_mut) else { continue };
-        let timeout = index.settings.text("index.unassigned.node_left.delayed_timeout");
-        let delay = timeout.and_then(delay_millis).unwrap_or(DELAYED_TIMEOUT_MILLIS);
+        let delay = delay_millis(&index.settings);
         for copies in &mut routing.shards {
             // A copy on its way to another node is given up when either end goes; what it was to replace stays.
             copies.retain(|copy| copy.relocates.is_none() || copy.node.as_ref() != Some(node));
@@ -107,7 +103,8 @@ fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: UnassignedReaso
     }
 }
 
-fn delay_millis(text: &str) -> Option<i64> {
-    let delay = units::parse_time(text, "index.unassigned.node_left.delayed_timeout").ok()??;
-    i64::try_from(delay.as_millis()).ok()
+/// How long the replicas of a lost node stay unassigned. Every release takes -1 for the default.
+fn delay_millis(settings: &Settings) -> i64 {
+    let delays = [NODE_LEFT_DELAY.get(settings), NODE_LEFT_DELAY.default_value()];
+    delays.into_iter().find_map(|delay| i64::try_from(delay?.as_millis()).ok()).unwrap_or_default()
 }

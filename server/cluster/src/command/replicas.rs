@@ -4,13 +4,12 @@ use super::Facts;
 use crate::state::{ClusterState, IndexMetadata, IndexRouting, ShardRouting, Unassigned, UnassignedReason};
 use std::sync::Arc;
 use tandem_common::settings;
-
-const EXPAND: &str = "index.auto_expand_replicas";
+use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, NUMBER_OF_REPLICAS};
 
 /// How many replicas an index is to have with so many data nodes; `None` when these have no say, are too few for what it asks, or
 /// it has as many. Pure.
 fn by_nodes(index: &IndexMetadata, data_nodes: u32) -> Option<u32> {
-    let (min, max) = settings::replicas(EXPAND, index.settings.text(EXPAND)?).ok()??;
+    let (min, max) = settings::replicas(AUTO_EXPAND_REPLICAS.key, AUTO_EXPAND_REPLICAS.text(&index.settings)).ok()??;
     let most = data_nodes.checked_sub(1)?;
     (min <= most).then_some(most.min(max)).filter(|wanted| *wanted != index.number_of_replicas())
 }
@@ -18,7 +17,7 @@ fn by_nodes(index: &IndexMetadata, data_nodes: u32) -> Option<u32> {
 /// Gives an index the number of replicas that the data nodes make.
 pub(super) fn expand(index: &mut IndexMetadata, data_nodes: u32) {
     if let Some(wanted) = by_nodes(index, data_nodes) {
-        Arc::make_mut(&mut index.settings).set("index.number_of_replicas", wanted.to_string());
+        Arc::make_mut(&mut index.settings).set(NUMBER_OF_REPLICAS.key, wanted.to_string());
     }
 }
 

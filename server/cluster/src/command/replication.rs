@@ -6,10 +6,8 @@ use super::{CreateIndex, Facts, WantedDeltas};
 use crate::state::{ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::settings::catalogue::LEADER_INDEX;
 use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
-
-/// The setting that names what an index follows.
-pub const LEADER_INDEX_SETTING: &str = "index.plugins.replication.follower.leader_index";
 
 /// An index is to follow another cluster's.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -197,7 +195,7 @@ impl StopReplication {
             return DeleteIndex { uuids: vec![uuid] }.apply(state);
         }
         let index = Arc::make_mut(index);
-        if Arc::make_mut(&mut index.settings).remove(LEADER_INDEX_SETTING).is_some() {
+        if Arc::make_mut(&mut index.settings).remove(LEADER_INDEX.key).is_some() {
             index.settings_version += 1;
         }
         index.origin = IndexOrigin::Empty;

@@ -2,7 +2,7 @@
 
 use super::replication::{entry_of, in_use, stale};
 use super::shards::{copies_of, metadata_of};
-use super::{Facts, LEADER_INDEX_SETTING, PrimaryClaim, SyncFollower};
+use super::{Facts, PrimaryClaim, SyncFollower};
 use crate::allocation::{Scope, allocate};
 use crate::state::{
     ClusterState, DeltaOutcome, IndexOrigin, IndexState, ReplicationEntry, ReplicationState, ShardDelta, ShardRouting, Unassigned,
@@ -11,6 +11,7 @@ use crate::state::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::mapping::Mapping;
+use tandem_common::settings::catalogue::LEADER_INDEX;
 use tandem_common::{IndexUuid, Result, Settings};
 
 /// An index that is there becomes the follower of one whose history it shares. From here on it takes no writes; what it has
@@ -67,7 +68,7 @@ impl FollowAgain {
         let index = index.filter(|index| index.uuid == self.follower_uuid && index.state == IndexState::Open);
         let index = Arc::make_mut(index.ok_or_else(|| stale(&self.follower_index))?);
         let leader = format!("{}:{}", self.leader_alias, self.leader_index);
-        Arc::make_mut(&mut index.settings).set(LEADER_INDEX_SETTING, leader);
+        Arc::make_mut(&mut index.settings).set(LEADER_INDEX.key, leader);
         index.settings_version += 1;
         index.mapping = Arc::new(self.mapping.clone());
         index.origin =
@@ -238,7 +239,7 @@ mod tests {
         assert_eq!(state.write_blocks(index)[0].id, 1000);
         assert!(index.shards.iter().zip(&terms).all(|(shard, before)| shard.primary_term > *before));
         assert_eq!(index.settings.text("index.refresh_interval"), Some("7s"));
-        assert_eq!(index.settings.text(LEADER_INDEX_SETTING), Some("west:l"));
+        assert_eq!(index.settings.text(LEADER_INDEX.key), Some("west:l"));
         assert!(index.aliases.contains_key("anew") && index.mapping.version == 3);
         assert!(entry.deltas.len() == 2 && entry.deltas.values().all(|delta| delta.wanted() == Some(77)));
         assert_eq!(entry.taken_over, LeaderVersions { settings: 4, aliases: 5 });

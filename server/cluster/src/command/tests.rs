@@ -3,6 +3,7 @@
 use super::*;
 use crate::state::{CopyState, DiscoveryNode, FEATURE_LEVEL, IndexOrigin, ReplicationState, ShardRouting, health};
 use tandem_common::mapping::Mapping;
+use tandem_common::settings::catalogue::{LEADER_INDEX, MAX_BUCKETS};
 use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, SessionId, Settings};
 
 pub(super) fn facts() -> Facts {
@@ -104,7 +105,7 @@ fn a_report_of_a_copy_that_is_not_expected_is_refused() {
 
 fn start_replication(name: &str) -> Command {
     let mut index = create(name, 1, 0);
-    index.settings.set(LEADER_INDEX_SETTING, "east:l");
+    index.settings.set(LEADER_INDEX.key, "east:l");
     Command::StartReplication(Box::new(StartReplication {
         follower_index: name.into(),
         leader_alias: "east".into(),
@@ -139,7 +140,7 @@ fn a_stopped_follower_enters_new_histories_under_terms_of_a_new_block() {
     assert!(state.write_blocks(index).is_empty());
     assert_eq!(index.shards[0].history, HistoryId("new".into()));
     assert_eq!(index.shards[0].primary_term.0, (6 << 20) + 7);
-    assert!(index.settings.get(LEADER_INDEX_SETTING).is_none());
+    assert!(index.settings.get(LEADER_INDEX.key).is_none());
 }
 
 #[test]
@@ -518,9 +519,9 @@ fn transient_settings_live_as_long_as_a_process_that_was_told_of_them() {
     state.transient.set("search.max_buckets", "7");
     for node in ["n1", "n2"] {
         joined_as(node, 2).apply(&mut state, &mut facts()).unwrap();
-        assert_eq!(state.setting("search.max_buckets"), Some("7"), "after the restart of {node}");
+        assert_eq!(MAX_BUCKETS.explicit_text(&state), Some("7"), "after the restart of {node}");
     }
     let Command::NodeJoined(first) = joined_as("n1", 3) else { unreachable!() };
     Command::NodeJoined(NodeJoined { full_restart: true, ..first }).apply(&mut state, &mut facts()).unwrap();
-    assert_eq!(state.setting("search.max_buckets"), None);
+    assert_eq!(MAX_BUCKETS.explicit_text(&state), None);
 }

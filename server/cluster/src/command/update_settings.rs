@@ -5,6 +5,7 @@ use crate::allocation::{Scope, allocate};
 use crate::state::{ClusterState, IndexMetadata, IndexState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::settings::catalogue::NUMBER_OF_REPLICAS;
 use tandem_common::{IndexUuid, Result, Settings};
 
 /// Changes cluster settings; null removes.
@@ -78,9 +79,9 @@ impl UpdateIndexSettings {
 impl UpdateIndexSettings {
     /// How many copies more open indices will have.
     fn added_copies(&self, state: &ClusterState) -> usize {
-        let Some(wanted) = self.changes.text("index.number_of_replicas").and_then(|text| text.parse::<usize>().ok()) else { return 0 };
+        let Some(wanted) = NUMBER_OF_REPLICAS.explicit(&self.changes) else { return 0 };
         let changing = state.indices.values().filter(|index| self.uuids.contains(&index.uuid) && index.state == IndexState::Open);
-        let more = |index: &IndexMetadata| wanted.saturating_sub(index.number_of_replicas() as usize).saturating_mul(index.shards.len());
+        let more = |index: &IndexMetadata| (wanted.saturating_sub(index.number_of_replicas()) as usize).saturating_mul(index.shards.len());
         changing.map(|index| more(index)).sum()
     }
 }

@@ -10,7 +10,11 @@ use crate::state::DiscoveryNode;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::{clock, rng};
-use tandem_common::{Action, Context, NodeId, SessionId, Setting, Tasks};
+use tandem_common::settings::catalogue::{
+    FOLLOWER_CHECK_INTERVAL, FOLLOWER_CHECK_RETRIES, FOLLOWER_CHECK_TIMEOUT, LEADER_CHECK_INTERVAL, LEADER_CHECK_RETRIES,
+    LEADER_CHECK_TIMEOUT,
+};
+use tandem_common::{Action, Context, NodeId, SessionId, Tasks};
 use tandem_proto::cluster as wire;
 use tokio_stream::StreamExt as _;
 
@@ -25,36 +29,39 @@ const ELECT_SPREAD: u64 = 70;
 const ELECT_SPREAD_MAX: u64 = 1_000;
 const ACTION: Action = Action("internal:coordination/fault_detection/follower_check");
 
-/// With how much silence a process is put up with: `interval`, `timeout` and `retry_count` of `cluster.fault_detection.*_check`.
-/// OpenSearch's defaults allow 30 s.
+/// One direction of fault detection. OpenSearch's defaults take 30 s to detect a failure.
 #[derive(Clone, Copy)]
-struct Patience {
-    /// A process that has not been heard of for this long is asked.
-    silence: Duration,
-    /// It has this long to answer, …
-    ask: Duration,
-    /// … this often. A process that is gone refuses at once.
-    times: i64,
+enum Check {
+    /// A node checks the cluster manager.
+    Leader,
+    /// The cluster manager checks a node.
+    Follower,
 }
 
-impl Patience {
-    /// As it is set now, with the cluster manager (`leader`) or with the others (`follower`).
-    fn with(service: &ClusterService, whom: &str) -> Self {
+struct CheckSettings {
+    /// After this long without a heartbeat the peer is probed.
+    interval: Duration,
+    /// The timeout of one probe. A dead process refuses the connection at once.
+    timeout: Duration,
+    retries: i64,
+}
+
+impl Check {
+    fn settings(self, service: &ClusterService) -> CheckSettings {
+        let (interval, timeout, retries) = match self {
+            Check::Leader => (LEADER_CHECK_INTERVAL, LEADER_CHECK_TIMEOUT, LEADER_CHECK_RETRIES),
+            Check::Follower => (FOLLOWER_CHECK_INTERVAL, FOLLOWER_CHECK_TIMEOUT, FOLLOWER_CHECK_RETRIES),
+        };
         let state = service.state();
-        let key = |name: &str| format!("cluster.fault_detection.{whom}_check.{name}");
-        let time = |name| state.defined_setting(&key(name), Setting::time).flatten().unwrap_or(BEAT_INTERVAL).max(ASK_PAUSE);
-        Self {
-            silence: time("interval"),
-            ask: time("timeout"),
-            times: state.defined_setting(&key("retry_count"), Setting::int).unwrap_or(1),
-        }
+        let [interval, timeout] = [interval, timeout].map(|setting| setting.get(&state).unwrap_or(BEAT_INTERVAL).max(ASK_PAUSE));
+        CheckSettings { interval, timeout, retries: retries.get(&state) }
     }
 }
 
 /// Resolves once the process at `address` is gone; says what was seen.
-async fn gone(service: &ClusterService, address: &str, whom: &str, is_it: impl Fn(&DiscoveryNode) -> bool) -> &'static str {
+async fn gone(service: &ClusterService, address: &str, check: Check, is_it: impl Fn(&DiscoveryNode) -> bool) -> &'static str {
     loop {
-        let Patience { silence, ask: limit, times } = Patience::with(service, whom);
+        let CheckSettings { interval: silence, timeout: limit, retries: times } = check.settings(service);
         // A process that is stopped keeps its connections and answers nothing.
         let watching = clock::timeout(silence, service.peers.watch(address)).await;
         let reason = match watching {
@@ -65,7 +72,7 @@ async fn gone(service: &ClusterService, address: &str, whom: &str, is_it: impl F
                     return "another process has its address";
                 }
                 loop {
-                    match clock::timeout(Patience::with(service, whom).silence, beats.next()).await {
+                    match clock::timeout(check.settings(service).interval, beats.next()).await {
                         Some(Some(Ok(wire::Beat {}))) => {}
                         Some(_) => break "disconnected",
                         None => break "followers check retry count exceeded",
@@ -143,7 +150,7 @@ async fn watch_member(service: ClusterService, node: DiscoveryNode, ends: tandem
     let reason = tokio::select! {
         biased;
         () = ends.cancelled() => return,
-        reason = gone(&service, &node.transport_address, "follower", |found| found.id == node.id && found.session == session) => reason,
+        reason = gone(&service, &node.transport_address, Check::Follower, |found| found.id == node.id && found.session == session) => reason,
     };
     tracing::warn!(node = node.name, reason, "a node is gone");
     let left = NodeLeft { node: node.id, session, reason: reason.to_owned() };
@@ -181,7 +188,7 @@ async fn watch_manager(service: ClusterService) {
         tokio::select! {
             biased;
             () = other_leader => continue,
-            reason = gone(&service, &address, "leader", |found| found.id.raft_id() == leader.id) => {
+            reason = gone(&service, &address, Check::Leader, |found| found.id.raft_id() == leader.id) => {
                 tracing::warn!(reason, "the cluster manager is gone");
             }
         }

@@ -1,24 +1,28 @@
 //! The lower bounds of time settings.
 //!
-//! They stand apart from the catalogues because they hold only for what a request changes: an index, a template or a leader with a
+//! They stand apart from the catalogue because they hold only for what a request changes: an index, a template or a leader with a
 //! lower value from an earlier release goes on working.
 
+use tandem_common::settings::catalogue::{
+    DISK_CHECK_INTERVAL, FOLLOWER_CHECK_INTERVAL, FOLLOWER_CHECK_TIMEOUT, LEADER_CHECK_INTERVAL, LEADER_CHECK_TIMEOUT, NODE_LEFT_DELAY,
+    RETENTION_LEASE_PERIOD, SEARCH_IDLE_AFTER, TRANSLOG_SYNC_INTERVAL,
+};
 use tandem_common::units::parse_time;
 use tandem_common::{Error, Result, Settings, pattern};
 
 /// Keys with their lowest values, as OpenSearch prints them.
 const LOWEST: [(&str, &str); 11] = [
-    ("cluster.fault_detection.follower_check.interval", "100ms"),
-    ("cluster.fault_detection.follower_check.timeout", "1ms"),
-    ("cluster.fault_detection.leader_check.interval", "100ms"),
-    ("cluster.fault_detection.leader_check.timeout", "1ms"),
-    ("cluster.info.update.interval", "10s"),
+    (FOLLOWER_CHECK_INTERVAL.definition().key, "100ms"),
+    (FOLLOWER_CHECK_TIMEOUT.definition().key, "1ms"),
+    (LEADER_CHECK_INTERVAL.definition().key, "100ms"),
+    (LEADER_CHECK_TIMEOUT.definition().key, "1ms"),
+    (DISK_CHECK_INTERVAL.definition().key, "10s"),
     ("index.indexing.slowlog.threshold.*", "-1"),
-    ("index.search.idle.after", "0m"),
+    (SEARCH_IDLE_AFTER.definition().key, "0m"),
     ("index.search.slowlog.threshold.*", "-1"),
-    ("index.soft_deletes.retention_lease.period", "0ms"),
-    ("index.translog.sync_interval", "100ms"),
-    ("index.unassigned.node_left.delayed_timeout", "0ms"),
+    (RETENTION_LEASE_PERIOD.definition().key, "0ms"),
+    (TRANSLOG_SYNC_INTERVAL.definition().key, "100ms"),
+    (NODE_LEFT_DELAY.definition().key, "0ms"),
 ];
 
 /// Checks those of `changes` that differ from the `present` settings.

@@ -1,8 +1,8 @@
 //! Green, yellow, red: derived, never stored.
 
 use super::{ClusterState, CopyState, IndexMetadata, ShardRouting};
-use crate::allocation::rules::AWARENESS;
 use std::collections::BTreeMap;
+use tandem_common::settings::catalogue::AWARENESS;
 
 /// The health of a shard, an index or the cluster, from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -69,7 +69,7 @@ pub struct NodesOfValue {
 pub fn of_attributes(state: &ClusterState, attribute: Option<&str>) -> Vec<(String, BTreeMap<String, NodesOfValue>)> {
     let attributes = match attribute {
         Some(attribute) => vec![attribute.to_owned()],
-        None => state.effective_settings().list(AWARENESS).unwrap_or_default(),
+        None => AWARENESS.get(state),
     };
     let of = |attribute: String| {
         let mut values: BTreeMap<String, NodesOfValue> = BTreeMap::new();

@@ -5,6 +5,7 @@ use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::mapping::Mapping;
+use tandem_common::settings::catalogue::{INDEX_HIDDEN, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS};
 use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, ShardId};
 
 /// The metadata of one index.
@@ -94,7 +95,7 @@ impl IndexMetadata {
 
     /// How many replicas each shard should have.
     pub fn number_of_replicas(&self) -> u32 {
-        self.settings.text("index.number_of_replicas").and_then(|text| text.parse().ok()).unwrap_or(1)
+        NUMBER_OF_REPLICAS.get(&self.settings)
     }
 
     /// How many copies all its shards should have together.
@@ -105,20 +106,12 @@ impl IndexMetadata {
     /// Over how many slots documents are routed; shards are equal groups of them (OpenSearch's `number_of_routing_shards`).
     pub fn number_of_routing_shards(&self) -> u32 {
         let shards = self.number_of_shards().max(1);
-        self.settings
-            .text("index.number_of_routing_shards")
-            .and_then(|text| text.parse().ok())
-            .unwrap_or_else(|| default_routing_shards(shards))
-    }
-
-    /// Whether a boolean setting is on.
-    pub fn setting_is_true(&self, key: &str) -> bool {
-        self.settings.text(key) == Some("true")
+        NUMBER_OF_ROUTING_SHARDS.explicit(&self.settings).unwrap_or_else(|| default_routing_shards(shards))
     }
 
     /// Whether wildcards pass it over.
     pub fn is_hidden(&self) -> bool {
-        self.setting_is_true("index.hidden")
+        INDEX_HIDDEN.get(&self.settings)
     }
 
     /// Whether each of its shards has held its data once: a copy of another cluster's index does when it has arrived.

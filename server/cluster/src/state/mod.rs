@@ -20,7 +20,6 @@ pub use replication::{DeltaOutcome, FollowRule, LeaderVersions, ReplicationEntry
 pub use routing::{AllocationAttempt, CopyState, IndexRouting, ShardRouting, Unassigned, UnassignedReason};
 pub use templates::{ComponentTemplate, IndexTemplate, Layers, LegacyTemplate, TemplateParts, Templates};
 
-use crate::settings::CLUSTER_SETTINGS;
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,7 +27,11 @@ use std::fmt;
 use std::sync::Arc;
 use tandem_common::error::BlockReason;
 use tandem_common::planted::{self, Bug};
-use tandem_common::settings::{Setting, find};
+use tandem_common::settings::catalogue::{
+    BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE, CLUSTER_READ_ONLY,
+    CLUSTER_READ_ONLY_ALLOW_DELETE, MAX_SHARDS_PER_NODE, USER_METADATA,
+};
+use tandem_common::settings::{SettingSource, SettingValue};
 use tandem_common::{Error, IndexUuid, NodeId, Result, SessionId, Settings};
 
 /// Everything the cluster agrees on.
@@ -82,9 +85,6 @@ pub struct VotingExclusion {
 
 /// The feature level of this build; `docs/upgrades.md` says what each one brought.
 pub const FEATURE_LEVEL: u32 = 2;
-
-/// Cluster settings that only carry notes of users, of any size.
-const USER_METADATA: &str = "cluster.metadata.";
 
 /// One member.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -143,6 +143,13 @@ fn role_letter(role: &str) -> Option<char> {
         "ingest" => Some('i'),
         "remote_cluster_client" => Some('r'),
         _ => None,
+    }
+}
+
+/// Transient settings override persistent ones, which override the configuration of the cluster manager.
+impl SettingSource for ClusterState {
+    fn setting(&self, key: &str) -> Option<&SettingValue> {
+        [&self.transient, &self.persistent, &self.configured].into_iter().find_map(|settings| settings.get(key))
     }
 }
 
@@ -206,20 +213,10 @@ impl ClusterState {
         self.indices.values().filter(|index| index.aliases.contains_key(name)).collect()
     }
 
-    /// A cluster setting: transient before persistent before configured.
-    pub fn setting(&self, key: &str) -> Option<&str> {
-        [&self.transient, &self.persistent, &self.configured].into_iter().find_map(|settings| settings.text(key))
-    }
-
-    /// A cluster setting that has a definition, read by it: what is set, else the default.
-    pub fn defined_setting<T>(&self, key: &str, read: impl FnOnce(&Setting, &Settings) -> T) -> Option<T> {
-        find(CLUSTER_SETTINGS, key).map(|setting| read(setting, &self.effective_settings()))
-    }
-
     /// Every cluster setting that is set and has an effect, transient before persistent before configured.
     pub fn effective_settings(&self) -> Settings {
         let all = [&self.configured, &self.persistent, &self.transient].into_iter().flat_map(Settings::iter);
-        all.filter(|(key, _)| !key.starts_with(USER_METADATA)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
+        all.filter(|(key, _)| !key.starts_with(USER_METADATA.prefix())).map(|(key, value)| (key.to_owned(), value.clone())).collect()
     }
 
     /// Refuses a node of a release that the cluster has left behind.
@@ -268,7 +265,7 @@ impl ClusterState {
     /// OpenSearch's refusal.
     pub fn check_shards_limit(&self, added: usize) -> Result<()> {
         let nodes = self.data_nodes() as usize;
-        let per_node = self.setting("cluster.max_shards_per_node").and_then(|text| text.parse().ok()).unwrap_or(SHARDS_PER_NODE_MAX);
+        let per_node = MAX_SHARDS_PER_NODE.get(self);
         let most = nodes.saturating_mul(per_node);
         let open = self.indices.values().filter(|index| index.state == IndexState::Open);
         let present: usize = open.map(|index| index.copies_configured()).sum();
@@ -284,9 +281,9 @@ impl ClusterState {
 
     /// What blocks every change in the cluster but lifting it.
     pub fn global_blocks(&self) -> Vec<BlockReason> {
-        let is_on = |key| self.setting(key) == Some("true");
-        let read_only = is_on("cluster.blocks.read_only").then(|| block(6, "cluster read-only (api)", "FORBIDDEN"));
-        let allow_delete = is_on("cluster.blocks.read_only_allow_delete")
+        let read_only = CLUSTER_READ_ONLY.get(self).then(|| block(6, "cluster read-only (api)", "FORBIDDEN"));
+        let allow_delete = CLUSTER_READ_ONLY_ALLOW_DELETE
+            .get(self)
             .then(|| block(ALLOW_DELETE_BLOCK, "cluster read-only / allow delete (api)", "FORBIDDEN"));
         read_only.into_iter().chain(allow_delete).collect()
     }
@@ -294,7 +291,7 @@ impl ClusterState {
     /// What blocks writing documents into an index, beside [`Self::global_blocks`]: those need not be looked at for each document.
     pub fn write_blocks(&self, index: &IndexMetadata) -> Vec<BlockReason> {
         let mut blocks: Vec<BlockReason> = self.own_blocks(index).into_iter().filter(|block| block.id != METADATA_BLOCK).collect();
-        if index.setting_is_true("index.blocks.write") {
+        if BLOCKS_WRITE.get(&index.settings) {
             blocks.push(block(8, "index write (api)", "FORBIDDEN"));
         }
         blocks
@@ -302,7 +299,7 @@ impl ClusterState {
 
     /// What blocks reading documents of an index.
     pub fn read_blocks(&self, index: &IndexMetadata) -> Vec<BlockReason> {
-        if index.setting_is_true("index.blocks.read") { vec![block(7, "index read (api)", "FORBIDDEN")] } else { Vec::new() }
+        if BLOCKS_READ.get(&index.settings) { vec![block(7, "index read (api)", "FORBIDDEN")] } else { Vec::new() }
     }
 
     /// What blocks changing an index itself: its mapping, settings, aliases; and, but for [`ALLOW_DELETE_BLOCK`] and [`DISK_BLOCK`],
@@ -316,17 +313,17 @@ impl ClusterState {
     /// What of an index itself blocks changing it.
     fn own_blocks(&self, index: &IndexMetadata) -> Vec<BlockReason> {
         let mut blocks = Vec::new();
-        if index.setting_is_true("index.blocks.read_only") {
+        if BLOCKS_READ_ONLY.get(&index.settings) {
             blocks.push(block(5, "index read-only (api)", "FORBIDDEN"));
         }
-        if index.setting_is_true("index.blocks.metadata") {
+        if BLOCKS_METADATA.get(&index.settings) {
             blocks.push(block(METADATA_BLOCK, "index metadata (api)", "FORBIDDEN"));
         }
         let follows = self.replications.get(&index.name).is_some_and(|entry| entry.follows(index));
         if follows && !planted::is(Bug::FollowerNotBlocked) {
             blocks.push(block(REPLICATION_BLOCK, "index read-only(cross-cluster-replication)", "FORBIDDEN"));
         }
-        if index.setting_is_true("index.blocks.read_only_allow_delete") {
+        if BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings) {
             let description = "disk usage exceeded flood-stage watermark, index has read-only-allow-delete block";
             blocks.push(block(DISK_BLOCK, description, "TOO_MANY_REQUESTS"));
         }
@@ -358,9 +355,6 @@ fn others<'a, K: Ord, V>(one: &'a BTreeMap<K, Arc<V>>, other: &'a BTreeMap<K, Ar
         }
     })
 }
-
-/// How many copies a data node takes (`cluster.max_shards_per_node`).
-const SHARDS_PER_NODE_MAX: usize = 1_000;
 
 /// The number of the block on follower indices.
 pub const REPLICATION_BLOCK: u32 = 1000;

@@ -2,17 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::time::Duration;
-use tandem_common::settings::{SettingValue, parse_bool};
-use tandem_common::{Error, Result, Settings, units};
+use tandem_common::settings::SettingValue;
+use tandem_common::settings::catalogue::{
+    CONNECTIONS_PER_CLUSTER, REMOTE_COMPRESS, REMOTE_MODE, REMOTE_NODE_CONNECTIONS, REMOTE_PING_SCHEDULE, REMOTE_PROXY_ADDRESS,
+    REMOTE_PROXY_CONNECTIONS, REMOTE_SEEDS, REMOTE_SERVER_NAME, REMOTE_SKIP_UNAVAILABLE,
+};
+use tandem_common::{Error, Result, Settings};
 
 /// What the settings of remote clusters begin with.
 pub(super) const PREFIX: &str = "cluster.remote.";
-/// How many nodes of any remote cluster to connect to, unless its own settings say.
-const CONNECTIONS: &str = "cluster.remote.connections_per_cluster";
-/// How many connections OpenSearch makes to the nodes of a cluster …
-const NODE_CONNECTIONS: u32 = 3;
-/// … and to the one address of a cluster.
-const PROXY_CONNECTIONS: u32 = 18;
 
 /// How the addresses of a remote cluster are meant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -74,23 +72,19 @@ impl RemoteSettings {
 
     /// What cannot be read counts as not set.
     fn of(settings: &Settings, alias: &str) -> Self {
-        let key = |name: &str| format!("{PREFIX}{alias}.{name}");
-        let text = |name: &str| settings.text(&key(name));
-        let is_true = |name: &str| text(name).is_some_and(|text| parse_bool(text).unwrap_or(false));
-        let mode = text("mode").and_then(|text| RemoteMode::named(text).ok()).unwrap_or_default();
-        let (name, connections, usual) = match mode {
-            RemoteMode::Sniff => ("seeds", text("node_connections").or(settings.text(CONNECTIONS)), NODE_CONNECTIONS),
-            RemoteMode::Proxy => ("proxy_address", text("proxy_socket_connections"), PROXY_CONNECTIONS),
+        let mode = REMOTE_MODE.explicit_for(alias, settings).and_then(|text| RemoteMode::named(&text).ok()).unwrap_or_default();
+        let (key, connections, default) = match mode {
+            RemoteMode::Sniff => (REMOTE_SEEDS.key_for(alias), REMOTE_NODE_CONNECTIONS, CONNECTIONS_PER_CLUSTER.get(settings)),
+            RemoteMode::Proxy => (REMOTE_PROXY_ADDRESS.key_for(alias), REMOTE_PROXY_CONNECTIONS, REMOTE_PROXY_CONNECTIONS.default_value()),
         };
-        let ping_schedule = text("transport.ping_schedule").and_then(|text| units::parse_time(text, "").ok().flatten());
         Self {
             mode,
-            addresses: addresses(settings, &key(name)),
-            server_name: text("server_name").unwrap_or_default().to_owned(),
-            connections_max: connections.and_then(|text| text.trim().parse().ok()).unwrap_or(usual),
-            ping_schedule: ping_schedule.filter(|time| !time.is_zero()),
-            compress: is_true("transport.compress"),
-            skip_unavailable: is_true("skip_unavailable"),
+            addresses: addresses(settings, &key),
+            server_name: REMOTE_SERVER_NAME.explicit_for(alias, settings).unwrap_or_default(),
+            connections_max: connections.explicit_for(alias, settings).unwrap_or(default),
+            ping_schedule: REMOTE_PING_SCHEDULE.explicit_for(alias, settings).flatten().filter(|time| !time.is_zero()),
+            compress: REMOTE_COMPRESS.explicit_for(alias, settings).unwrap_or_default(),
+            skip_unavailable: REMOTE_SKIP_UNAVAILABLE.explicit_for(alias, settings).unwrap_or_default(),
         }
     }
 }
@@ -179,7 +173,7 @@ mod tests {
         let mut both = both;
         both["mode"] = "Proxy".into();
         let proxy = RemoteSettings::all(&settings(json!({"x": both})));
-        assert_eq!((proxy["x"].mode, proxy["x"].connections_max), (RemoteMode::Proxy, PROXY_CONNECTIONS));
+        assert_eq!((proxy["x"].mode, proxy["x"].connections_max), (RemoteMode::Proxy, 18));
         assert_eq!(proxy["x"].addresses, ["p:1"]);
         assert!(RemoteSettings::all(&settings(json!({"x": {"mode": "proxy", "seeds": ["a:1"]}}))).is_empty());
     }

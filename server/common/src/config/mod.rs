@@ -1,19 +1,21 @@
-//! What a node is told at start: a file, the environment, the command line, in rising precedence.
+//! The configuration of a node: a file, the environment and the command line, in rising precedence.
 //!
-//! *What it is*: the settings of one process with the origin of each. · *Types to know*: [`Config`], [`ConfigSources`],
-//! [`PortRange`]. · **Invariants**: every key is in [`NODE_SETTINGS`] and its value fits; nothing here changes after the
-//! start. · *How it fails*: [`Error::Settings`] with the nearest known key, or the line of the file. · *How it is
-//! tested*: beside the code.
+//! - *What it is*: the settings of one process, each with its origin.
+//! - *Types to know*: [`Config`], [`ConfigSources`], [`PortRange`].
+//! - **Invariants**: values are validated against the settings catalogue; nothing changes after the start.
+//! - *How it fails*: [`Error::Settings`] with the nearest known key, or the line of the file.
+//! - *How it is tested*: unit tests.
 
-mod catalogue;
 mod yaml;
-
-pub use catalogue::NODE_SETTINGS;
 
 use crate::env::fs;
 use crate::error::{Error, Result};
-use crate::settings::{self, Setting, SettingValue, Settings};
-use crate::units;
+use crate::settings::catalogue::{
+    ACCEPT_OLD_METADATA, CLUSTER_NAME, DATA_PATH, DISCOVERY_TYPE, HTTP_HOST, HTTP_PORT, INITIAL_CLUSTER_MANAGER_NODES,
+    INITIAL_MASTER_NODES, MAX_CONTENT_LENGTH, MAX_HEADER_SIZE, NETWORK_HOST, NODE_ATTRIBUTES, NODE_NAME, NODE_ROLES, SECURITY_DISABLED,
+    SEED_HOSTS, TRANSPORT_HOST, TRANSPORT_PORT, of_configuration,
+};
+use crate::settings::{self, Definition, Effect, Setting, SettingScope, SettingSource, SettingValue, Settings};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -72,7 +74,7 @@ pub struct Config {
     file: Option<PathBuf>,
     /// Whether the node may listen beyond loopback without TLS and authentication.
     pub insecure: bool,
-    /// What an operator should know: variables that look like settings but are none.
+    /// Settings and variables that have no effect.
     pub warnings: Vec<String>,
 }
 
@@ -112,11 +114,10 @@ impl Config {
 
     /// Whoever asks for security must not get an open node.
     fn refuse_security(&self) -> Result<()> {
-        const KEY: &str = "plugins.security.disabled";
-        match self.entries.get(KEY) {
-            Some((_, origin)) if settings::parse_bool(&self.text(KEY)) == Ok(false) => Err(Error::Settings {
+        match self.entries.get(SECURITY_DISABLED.key) {
+            Some((_, origin)) if !SECURITY_DISABLED.get(self) => Err(Error::Settings {
                 reason: format!(
-                    "[{KEY}] is false ({origin}), but {NO_SECURITY}. Remove the setting or set it to true to start an open node"
+                    "[{SECURITY_DISABLED}] is false ({origin}), but {NO_SECURITY}. Remove the setting or set it to true to start an open node"
                 ),
             }),
             _ => Ok(()),
@@ -159,22 +160,23 @@ impl Config {
             }
         } else if matches!((name, value), ("OPENSEARCH_INITIAL_ADMIN_PASSWORD", _) | ("DISABLE_SECURITY_PLUGIN", "false")) {
             self.warnings.push(format!("the variable {name} has no effect. {NO_SECURITY}"));
-        } else if name.contains('.') && name.split('.').next().is_some_and(is_root_word) {
+        } else if is_meant_as_setting(name) {
             self.set(name, one(), Origin::Environment(name.to_owned()))?;
         }
         Ok(())
     }
 
     fn set(&mut self, key: &str, value: SettingValue, origin: Origin) -> Result<()> {
-        let Some(setting) = settings::find(NODE_SETTINGS, key) else {
-            let hint = match settings::nearest(NODE_SETTINGS.iter().map(|known| known.key), key) {
-                Some(known) => format!(" did you mean [{known}]?"),
-                None => " see `tandem config` for all settings".to_owned(),
-            };
-            return Err(Error::Settings { reason: format!("unknown setting [{key}] ({origin}){hint}") });
-        };
-        setting.check(key, &value).map_err(|error| Error::Settings { reason: format!("{error} ({key}, {origin})") })?;
-        let key = if key == "cluster.initial_master_nodes" { "cluster.initial_cluster_manager_nodes" } else { key };
+        match checked(key, &value, &origin) {
+            Ok(setting) => self.warnings.extend(setting.warning(&value)),
+            // Earlier releases started with anything under `search.`, and their configurations must keep starting.
+            Err(error) if key.starts_with("search.") => {
+                self.warnings.push(format!("ignored: {error}"));
+                return Ok(());
+            }
+            Err(error) => return Err(error),
+        }
+        let key = if key == INITIAL_MASTER_NODES.key { INITIAL_CLUSTER_MANAGER_NODES.key } else { key };
         self.entries.insert(key.to_owned(), (value, origin));
         Ok(())
     }
@@ -186,55 +188,33 @@ impl Config {
 
     /// Every effective value with its origin, defaults included, in the order of the keys.
     pub fn effective(&self) -> Vec<(String, SettingValue, Origin)> {
-        let mut all: BTreeMap<String, (SettingValue, Origin)> = NODE_SETTINGS
-            .iter()
-            .filter(|setting| !setting.key.contains('*') && setting.key != "cluster.initial_master_nodes")
+        let mut all: BTreeMap<String, (SettingValue, Origin)> = listed()
+            .filter(|setting| !setting.key.contains('*') && setting.key != INITIAL_MASTER_NODES.key)
             .map(|setting| (setting.key.to_owned(), (SettingValue::One(setting.default.to_owned()), Origin::Default)))
             .collect();
         all.extend(self.entries.clone());
         all.into_iter().map(|(key, (value, origin))| (key, value, origin)).collect()
     }
 
-    /// The value of `key` as one text, or its default; empty when it has neither. A list is joined with commas.
-    pub fn text(&self, key: &str) -> String {
-        match self.entries.get(key) {
-            Some((SettingValue::One(text), _)) => text.clone(),
-            Some((SettingValue::List(items), _)) => items.join(","),
-            Some((SettingValue::Null, _)) | None => default_of(key).to_owned(),
-        }
-    }
-
-    /// The value of `key` as a list, or its default.
-    pub fn list(&self, key: &str) -> Vec<String> {
-        match self.entries.get(key) {
-            Some((SettingValue::List(items), _)) => items.clone(),
-            _ => self.text(key).split(',').map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect(),
-        }
-    }
-
-    /// Whether `key` is `true`.
-    pub fn bool(&self, key: &str) -> bool {
-        self.text(key) == "true"
-    }
-
     /// `cluster.name`.
     pub fn cluster_name(&self) -> String {
-        self.text("cluster.name")
+        CLUSTER_NAME.get(self)
     }
 
     /// `node.name`, if it was set.
     pub fn node_name(&self) -> Option<String> {
-        Some(self.text("node.name")).filter(|name| !name.is_empty())
+        Some(NODE_NAME.get(self)).filter(|name| !name.is_empty())
     }
 
     /// `node.roles`.
     pub fn node_roles(&self) -> Vec<String> {
-        self.list("node.roles")
+        NODE_ROLES.get(self)
     }
 
     /// The labels under `node.attr.`, without that prefix.
     pub fn node_attributes(&self) -> BTreeMap<String, String> {
-        self.entries.keys().filter_map(|key| Some((key.strip_prefix("node.attr.")?.to_owned(), self.text(key)))).collect()
+        let names = self.entries.keys().filter_map(|key| key.strip_prefix(NODE_ATTRIBUTES.prefix()));
+        names.map(|name| (name.to_owned(), NODE_ATTRIBUTES.explicit_for(name, self).unwrap_or_default())).collect()
     }
 
     /// The configuration folder: that of the file, or `config` in the working directory where there is no file.
@@ -244,22 +224,22 @@ impl Config {
 
     /// `path.data`.
     pub fn data_path(&self) -> PathBuf {
-        PathBuf::from(self.text("path.data"))
+        PathBuf::from(DATA_PATH.get(self))
     }
 
     /// The host for the REST port: a name or an address.
     pub fn http_host(&self) -> String {
-        self.host("http.host")
+        self.host(&HTTP_HOST)
     }
 
     /// The host for the port of other nodes: a name or an address.
     pub fn transport_host(&self) -> String {
-        self.host("transport.host")
+        self.host(&TRANSPORT_HOST)
     }
 
-    fn host(&self, key: &str) -> String {
-        let own = self.text(key);
-        let host = if own.is_empty() { self.text("network.host") } else { own };
+    fn host(&self, setting: &Setting<String>) -> String {
+        let own = setting.get(self);
+        let host = if own.is_empty() { NETWORK_HOST.get(self) } else { own };
         match host.as_str() {
             "_local_" | "localhost" => "127.0.0.1".to_owned(),
             "_site_" | "_global_" | "_all_" => "0.0.0.0".to_owned(),
@@ -272,7 +252,7 @@ impl Config {
     /// # Errors
     /// A text that is neither a port nor a range of ports.
     pub fn http_ports(&self) -> Result<PortRange> {
-        PortRange::parse("http.port", &self.text("http.port"))
+        PortRange::parse(HTTP_PORT.key, &HTTP_PORT.get(self))
     }
 
     /// `transport.port`.
@@ -280,27 +260,27 @@ impl Config {
     /// # Errors
     /// A text that is neither a port nor a range of ports.
     pub fn transport_ports(&self) -> Result<PortRange> {
-        PortRange::parse("transport.port", &self.text("transport.port"))
+        PortRange::parse(TRANSPORT_PORT.key, &TRANSPORT_PORT.get(self))
     }
 
     /// `discovery.seed_hosts`.
     pub fn seed_hosts(&self) -> Vec<String> {
-        self.list("discovery.seed_hosts")
+        SEED_HOSTS.get(self)
     }
 
     /// `discovery.accept_old_metadata`.
     pub fn accepts_old_metadata(&self) -> bool {
-        self.bool("discovery.accept_old_metadata")
+        ACCEPT_OLD_METADATA.get(self)
     }
 
     /// `cluster.initial_cluster_manager_nodes`.
     pub fn initial_cluster_manager_nodes(&self) -> Vec<String> {
-        self.list("cluster.initial_cluster_manager_nodes")
+        INITIAL_CLUSTER_MANAGER_NODES.get(self)
     }
 
     /// Whether the node forms a cluster of its own at once: it was told so, or was told of nobody else.
     pub fn is_single_node(&self) -> bool {
-        match self.text("discovery.type").as_str() {
+        match DISCOVERY_TYPE.get(self).as_str() {
             "single-node" => true,
             "" => self.seed_hosts().is_empty() && self.initial_cluster_manager_nodes().is_empty(),
             _ => false,
@@ -309,13 +289,12 @@ impl Config {
 
     /// `http.max_content_length`, in bytes.
     pub fn http_content_bytes_max(&self) -> usize {
-        usize::try_from(units::parse_bytes(&self.text("http.max_content_length"), "http.max_content_length").unwrap_or(-1))
-            .unwrap_or(100 << 20)
+        usize::try_from(MAX_CONTENT_LENGTH.get(self)).unwrap_or_else(|_| MAX_CONTENT_LENGTH.default_value() as usize)
     }
 
     /// `http.max_header_size`, in bytes.
     pub fn http_header_bytes_max(&self) -> usize {
-        usize::try_from(units::parse_bytes(&self.text("http.max_header_size"), "http.max_header_size").unwrap_or(-1)).unwrap_or(16 << 10)
+        usize::try_from(MAX_HEADER_SIZE.get(self)).unwrap_or_else(|_| MAX_HEADER_SIZE.default_value() as usize)
     }
 }
 
@@ -338,12 +317,33 @@ impl PortRange {
     }
 }
 
-fn default_of(key: &str) -> &'static str {
-    settings::find(NODE_SETTINGS, key).map_or("", |setting: &Setting| setting.default)
+impl SettingSource for Config {
+    fn setting(&self, key: &str) -> Option<&SettingValue> {
+        self.entries.get(key).map(|(value, _)| value).filter(|value| **value != SettingValue::Null)
+    }
 }
 
-fn is_root_word(word: &str) -> bool {
-    NODE_SETTINGS.iter().any(|setting| setting.key.split('.').next() == Some(word))
+fn checked(key: &str, value: &SettingValue, origin: &Origin) -> Result<&'static Definition> {
+    let Some(setting) = of_configuration().find(|setting| setting.matches(key)) else {
+        let hint = match settings::nearest(of_configuration().map(|known| known.key), key) {
+            Some(known) => format!(" did you mean [{known}]?"),
+            None => " see `tandem config` for all settings".to_owned(),
+        };
+        return Err(Error::Settings { reason: format!("unknown setting [{key}] ({origin}){hint}") });
+    };
+    setting.check(key, value).map_err(|error| Error::Settings { reason: format!("{error} ({key}, {origin})") })?;
+    Ok(setting)
+}
+
+/// The settings that are listed with their defaults: those of the node, and those of the cluster that are obeyed.
+fn listed() -> impl Iterator<Item = &'static Definition> {
+    of_configuration().filter(|setting| setting.scope == SettingScope::Node || setting.effect == Effect::Obeyed)
+}
+
+/// Whether a variable is meant as a setting, as `cluster.nmae` is and `java.home` is not.
+fn is_meant_as_setting(name: &str) -> bool {
+    let root = name.split_once('.').map(|(root, _)| root);
+    listed().any(|setting| setting.key.split('.').next() == root) || of_configuration().any(|setting| setting.matches(name))
 }
 
 /// The key that `CLUSTER_REMOTE_LEADER_SEEDS` means: dots became underscores, so the known key that explains the most
@@ -351,11 +351,10 @@ fn is_root_word(word: &str) -> bool {
 fn key_of_variable(name: &str) -> Option<String> {
     let name = name.to_lowercase();
     let flat = |key: &str| key.replace(['.', '-'], "_");
-    if let Some(setting) = NODE_SETTINGS.iter().find(|setting| flat(setting.key) == name) {
+    if let Some(setting) = of_configuration().find(|setting| flat(setting.key) == name) {
         return Some(setting.key.to_owned());
     }
-    NODE_SETTINGS
-        .iter()
+    of_configuration()
         .filter_map(|setting| {
             let (before, after) = setting.key.split_once('*')?;
             let middle = name.strip_prefix(&flat(before))?.strip_suffix(&flat(after))?;
@@ -409,6 +408,7 @@ mod tests {
             ("CLUSTER_REMOTE_MY_LEADER_PROXY_ADDRESS", Some("cluster.remote.my_leader.proxy_address")),
             ("DISCOVERY_SEED_HOSTS", Some("discovery.seed_hosts")),
             ("NODE_ATTR_RACK", Some("node.attr.rack")),
+            ("CLUSTER_ROUTING_ALLOCATION_DISK_WATERMARK_LOW", Some("cluster.routing.allocation.disk.watermark.low")),
             ("PORT_9200_TCP", None),
         ] {
             assert_eq!(key_of_variable(name).as_deref(), key, "{name}");
@@ -443,5 +443,13 @@ mod tests {
             assert!(!config.is_single_node());
         }
         assert!(Config::default().is_single_node());
+    }
+
+    #[test]
+    fn a_setting_that_is_not_obeyed_starts_the_node_with_a_warning() {
+        for (key, value) in [("http.cors.enabled", "true"), ("search.nosuch", "1"), ("search.allow_expensive_queries", "false")] {
+            let warnings = Config::of([(key, value)]).unwrap().warnings;
+            assert!(matches!(&warnings[..], [warning] if warning.contains(key)), "{warnings:?}");
+        }
     }
 }

@@ -12,6 +12,7 @@ use super::{
 use crate::error::{Error, Result};
 use crate::json::{Fields, Node as Json, NodeValue, parse_with_breaks};
 use crate::settings::Settings;
+use crate::settings::catalogue::{MAPPING_DEPTH_LIMIT, NESTED_OBJECTS_LIMIT};
 use leaf_value::{immense_term, is_immense};
 use serde_json::{Map, Value};
 use std::collections::HashMap;
@@ -29,27 +30,22 @@ static UNKNOWN_OBJECT: LazyLock<ObjectNode> = LazyLock::new(ObjectNode::default)
 /// How much of a document is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DocumentLimits {
-    /// How deep its objects and arrays may nest: `index.mapping.depth.limit`, 20 unless set.
+    /// How deep its objects and arrays may nest: `index.mapping.depth.limit`.
     pub depth: usize,
-    /// How many values of nested objects it may have: `index.mapping.nested_objects.limit`, 10,000 unless set.
+    /// How many values of nested objects it may have: `index.mapping.nested_objects.limit`.
     pub nested_objects: usize,
 }
 
 impl Default for DocumentLimits {
     fn default() -> Self {
-        DocumentLimits { depth: DEPTH_LIMIT, nested_objects: 10_000 }
+        Self::from_settings(&Settings::new())
     }
 }
 
 impl DocumentLimits {
     /// The limits that the settings of an index give.
     pub fn from_settings(settings: &Settings) -> Self {
-        let limit = |key: &str, default: usize| settings.text(key).and_then(|text| text.parse().ok()).unwrap_or(default);
-        let standard = DocumentLimits::default();
-        DocumentLimits {
-            depth: limit("index.mapping.depth.limit", standard.depth),
-            nested_objects: limit("index.mapping.nested_objects.limit", standard.nested_objects),
-        }
+        DocumentLimits { depth: MAPPING_DEPTH_LIMIT.get(settings), nested_objects: NESTED_OBJECTS_LIMIT.get(settings) }
     }
 }
 

@@ -2,6 +2,10 @@
 
 use super::ValueDefaults;
 use crate::settings::Settings;
+use crate::settings::catalogue::{
+    FIELD_NAME_LENGTH_LIMIT, INDEX_ANALYSIS, INDEX_SIMILARITY, MAPPING_COERCE, MAPPING_DEPTH_LIMIT, MAPPING_IGNORE_MALFORMED,
+    NESTED_FIELDS_LIMIT, TOTAL_FIELDS_LIMIT,
+};
 use std::collections::BTreeSet;
 
 /// The languages that have an analyzer of their name in every index.
@@ -57,13 +61,13 @@ pub struct MappingRules {
     pub(super) trusts_names: bool,
     /// Whether the name of a field may be whitespace alone.
     pub(super) takes_blank_names: bool,
-    /// `index.mapping.total_fields.limit`, 1,000 unless set.
+    /// `index.mapping.total_fields.limit`.
     pub total_fields_max: usize,
-    /// `index.mapping.depth.limit`, 20 unless set.
+    /// `index.mapping.depth.limit`.
     pub depth_max: usize,
-    /// `index.mapping.field_name_length.limit`, in characters; 50,000 unless set.
+    /// `index.mapping.field_name_length.limit`, in characters.
     pub field_name_length_max: usize,
-    /// `index.mapping.nested_fields.limit`, 50 unless set.
+    /// `index.mapping.nested_fields.limit`.
     pub nested_fields_max: usize,
     /// `index.mapping.coerce` and `index.mapping.ignore_malformed`.
     pub value_defaults: ValueDefaults,
@@ -71,18 +75,7 @@ pub struct MappingRules {
 
 impl Default for MappingRules {
     fn default() -> Self {
-        MappingRules {
-            analyzers: BTreeSet::new(),
-            normalizers: BTreeSet::new(),
-            similarities: BTreeSet::new(),
-            trusts_names: false,
-            takes_blank_names: true,
-            total_fields_max: 1_000,
-            depth_max: 20,
-            field_name_length_max: 50_000,
-            nested_fields_max: 50,
-            value_defaults: ValueDefaults::default(),
-        }
+        Self::from_settings(&Settings::new())
     }
 }
 
@@ -93,21 +86,19 @@ impl MappingRules {
             let below = settings.iter().filter_map(|(key, _)| key.strip_prefix(prefix)?.split('.').next().map(str::to_owned));
             below.collect()
         };
-        let limit = |key: &str, default: usize| settings.text(key).and_then(|text| text.parse().ok()).unwrap_or(default);
-        let standard = MappingRules::default();
         MappingRules {
-            analyzers: names_below("index.analysis.analyzer."),
-            normalizers: names_below("index.analysis.normalizer."),
-            similarities: names_below("index.similarity."),
+            analyzers: names_below(&INDEX_ANALYSIS.key_for("analyzer.")),
+            normalizers: names_below(&INDEX_ANALYSIS.key_for("normalizer.")),
+            similarities: names_below(INDEX_SIMILARITY.prefix()),
             trusts_names: false,
             takes_blank_names: true,
-            total_fields_max: limit("index.mapping.total_fields.limit", standard.total_fields_max),
-            depth_max: limit("index.mapping.depth.limit", standard.depth_max),
-            field_name_length_max: limit("index.mapping.field_name_length.limit", standard.field_name_length_max),
-            nested_fields_max: limit("index.mapping.nested_fields.limit", standard.nested_fields_max),
+            total_fields_max: TOTAL_FIELDS_LIMIT.get(settings),
+            depth_max: MAPPING_DEPTH_LIMIT.get(settings),
+            field_name_length_max: FIELD_NAME_LENGTH_LIMIT.get(settings),
+            nested_fields_max: NESTED_FIELDS_LIMIT.get(settings),
             value_defaults: ValueDefaults {
-                ignore_malformed: settings.text("index.mapping.ignore_malformed") == Some("true"),
-                coerce: settings.text("index.mapping.coerce") != Some("false"),
+                ignore_malformed: MAPPING_IGNORE_MALFORMED.get(settings),
+                coerce: MAPPING_COERCE.get(settings),
             },
         }
     }

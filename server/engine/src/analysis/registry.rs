@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 use tandem_common::mapping::field_types::split_typed_analyzer;
 use tandem_common::mapping::{ANALYSIS_LANGUAGES, Mapping};
+use tandem_common::settings::catalogue::{INDEX_ANALYSIS, MAX_NGRAM_DIFF, MAX_SHINGLE_DIFF};
 use tandem_common::{Error, Result, Settings};
 use tantivy::tokenizer::{TextAnalyzer, TokenizerManager};
 
@@ -140,8 +141,8 @@ impl AnalyzerRegistry {
             let normalizer = workshop.normalizer(&name)?;
             registry.normalizers.insert(name, Arc::new(normalizer));
         }
-        let mut kept = settings.under("index.analysis.");
-        for key in ["index.max_ngram_diff", "index.max_shingle_diff"] {
+        let mut kept = settings.under(INDEX_ANALYSIS.prefix());
+        for key in [MAX_NGRAM_DIFF.key, MAX_SHINGLE_DIFF.key] {
             if let Some(value) = settings.get(key) {
                 kept.insert(key, value.clone());
             }

@@ -1,6 +1,7 @@
 //! The settings below one name, such as those of `index.analysis.filter.my_stop`, read with OpenSearch's errors.
 
 use super::word_files::read_lines;
+use tandem_common::settings::catalogue::{MAX_NGRAM_DIFF, MAX_SHINGLE_DIFF};
 use tandem_common::settings::parse_bool;
 use tandem_common::{Error, Result, Settings};
 
@@ -15,8 +16,7 @@ pub(super) struct Limits {
 
 impl Limits {
     pub(super) fn of(settings: &Settings) -> Limits {
-        let limit = |key: &str, default: usize| settings.text(key).and_then(|text| text.parse().ok()).unwrap_or(default);
-        Limits { ngram_diff_max: limit("index.max_ngram_diff", 1), shingle_diff_max: limit("index.max_shingle_diff", 3) }
+        Limits { ngram_diff_max: MAX_NGRAM_DIFF.get(settings), shingle_diff_max: MAX_SHINGLE_DIFF.get(settings) }
     }
 }
 

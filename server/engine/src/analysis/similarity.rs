@@ -3,6 +3,7 @@
 use super::scoring::{AfterEffect, BasicModel, Distribution, Independence, Lambda, Model, Normalization};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::json::java_double;
+use tandem_common::settings::catalogue::INDEX_SIMILARITY;
 use tandem_common::settings::parse_bool;
 use tandem_common::{Error, Result, Settings};
 
@@ -32,7 +33,7 @@ impl Similarities {
     /// A similarity that does not exist, has no such settings, or has the name of one that every index has.
     pub fn new(settings: &Settings) -> Result<Self> {
         let names: BTreeSet<&str> =
-            settings.iter().filter_map(|(key, _)| key.strip_prefix("index.similarity.")?.split('.').next()).collect();
+            settings.iter().filter_map(|(key, _)| key.strip_prefix(INDEX_SIMILARITY.prefix())?.split('.').next()).collect();
         let mut found = BTreeMap::new();
         for name in names {
             let prefix = format!("index.similarity.{name}.");

@@ -16,12 +16,10 @@ use serde_json::{Map, Value};
 use std::net::Ipv6Addr;
 use tandem_common::mapping::field_types::{DateFormat, GeoPoint, Moment, print_ip, split_flat_entry};
 use tandem_common::mapping::{FieldType, LeafField};
+use tandem_common::settings::catalogue::MAX_DOCVALUE_FIELDS;
 use tandem_common::{Error, Result, Settings, pattern};
 use tantivy::DocAddress;
 use tantivy::columnar::{Column, DynamicColumn, HasAssociatedColumnType};
-
-/// `index.max_docvalue_fields_search` unless set.
-const DOCVALUE_FIELDS_DEFAULT: usize = 100;
 
 /// One document as a search shows it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -90,7 +88,7 @@ pub(super) fn docvalue_fields<'s>(context: &QueryContext<'s>, source: &'s Search
             fields.push((name.as_str(), format.as_deref()));
         }
     }
-    let (count, limit) = (fields.len(), context.limit("index.max_docvalue_fields_search", DOCVALUE_FIELDS_DEFAULT));
+    let (count, limit) = (fields.len(), MAX_DOCVALUE_FIELDS.get(context.settings));
     if count > limit {
         return Err(Error::illegal_argument(format!(
             "Trying to retrieve too many docvalue_fields. Must be less than or equal to: [{limit}] but was [{count}]. \

@@ -10,6 +10,7 @@ use super::sort_keys::{SortKey, no_columns, unsortable};
 use crate::shard::columns::seq_no_of;
 use std::sync::Arc;
 use tandem_common::mapping::{FieldType, Mapping};
+use tandem_common::settings::catalogue::INDEX_SORT;
 use tandem_common::{Error, Result, Settings};
 use tantivy::{DocId, SegmentReader};
 
@@ -37,10 +38,10 @@ pub fn check_index_sort(settings: &Settings, mapping: &Mapping) -> Result<()> {
 }
 
 fn read(settings: &Settings) -> Result<Vec<SortSpec>> {
-    let fields = settings.list("index.sort.field").unwrap_or_default();
+    let fields = settings.list(&INDEX_SORT.key_for("field")).unwrap_or_default();
     let mut specs: Vec<SortSpec> = fields.iter().map(|field| SortSpec::by(field)).collect();
     for (key, _) in settings.iter() {
-        let option = match key.strip_prefix("index.sort.") {
+        let option = match key.strip_prefix(INDEX_SORT.prefix()) {
             None | Some("field") => continue,
             Some(option @ ("order" | "mode" | "missing")) => option,
             Some(_) => return Err(Error::Settings { reason: format!("unknown setting [{key}]") }),

@@ -25,12 +25,10 @@ use crate::shard::searcher::ShardSearcher;
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use tandem_common::env::clock;
+use tandem_common::settings::catalogue::MAX_RESULT_WINDOW;
 use tandem_common::{Error, Result, Settings};
 use tantivy::query::{EnableScoring, Query as IndexQuery, Weight};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED};
-
-/// `index.max_result_window` unless set.
-const RESULT_WINDOW_DEFAULT: usize = 10_000;
 
 /// Whether a total is exact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -246,7 +244,7 @@ pub(super) fn compare_winners<'s>(specs: impl IntoIterator<Item = &'s SortSpec>,
 }
 
 fn check_window(source: &SearchSource, settings: &Settings) -> Result<()> {
-    let window = settings.text("index.max_result_window").and_then(|text| text.parse().ok()).unwrap_or(RESULT_WINDOW_DEFAULT);
+    let window = MAX_RESULT_WINDOW.get(settings);
     let asked = source.from().saturating_add(source.size());
     if asked <= window {
         return Ok(());

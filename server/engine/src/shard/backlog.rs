@@ -7,6 +7,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use tandem_common::settings::catalogue::INDEX_BUFFER_SIZE;
 use tandem_common::{Error, Result, SeqNo, ShardId, units};
 use tokio::sync::Notify;
 use tokio::sync::futures::Notified;
@@ -66,7 +67,7 @@ impl IndexBuffer {
     /// # Errors
     /// A text that is neither.
     pub fn from_setting(text: &str, memory: u64) -> Result<Self> {
-        let key = "indices.memory.index_buffer_size";
+        let key = INDEX_BUFFER_SIZE.key;
         let bytes = match text.trim().strip_suffix('%') {
             Some(share) => {
                 let share: f64 = share.trim().parse().map_err(|_| Error::parse(format!("failed to parse [{key}] with value [{text}]")))?;

@@ -65,7 +65,6 @@ pub use replica::CopyProgress;
 pub use request_cache::{RequestCache, RequestCacheStats};
 pub use searcher::ShardSearcher;
 pub use seqno::{Fork, Lineage, RetentionLease, TermStart};
-pub use settings::SETTINGS;
 pub use stats::{SearchTotals, SegmentStats, ShardStats, Total};
 pub use store::stored_segments;
 

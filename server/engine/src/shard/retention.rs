@@ -5,6 +5,7 @@ use super::Inner;
 use super::planted::{self, Bug};
 use tandem_common::env::clock;
 use tandem_common::env::fs::{self, DiskSpace};
+use tandem_common::settings::catalogue::RETENTION_MAX_BYTES;
 use tandem_common::units::format_bytes;
 use tandem_common::{Result, SeqNo};
 
@@ -19,7 +20,7 @@ const DISK_FLOOR: u64 = 1000;
 
 /// What leases may keep, of what they keep now, and which bound that is. Pure.
 fn bytes_max(kept: u64, setting: u64, disk: Option<DiskSpace>) -> (u64, &'static str) {
-    let setting = (setting, "index.soft_deletes.retention.max_bytes");
+    let setting = (setting, RETENTION_MAX_BYTES.key);
     let Some(DiskSpace { total, available }) = disk else { return setting };
     let share = (total / DISK_SHARE, "a share of the disk");
     let full = (available < total / 100 * DISK_LEFT_HUNDREDTHS).then_some(((kept / 2).max(total / DISK_FLOOR), "the disk is nearly full"));

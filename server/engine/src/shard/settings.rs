@@ -2,88 +2,13 @@
 
 use std::time::Duration;
 use tandem_common::mapping::DocumentLimits;
-use tandem_common::settings::SettingKind;
-use tandem_common::{Setting, SettingScope, Settings};
+use tandem_common::settings::catalogue::{
+    FLUSH_THRESHOLD, GC_DELETES, GENERATION_THRESHOLD, REFRESH_INTERVAL, RETENTION_LEASE_PERIOD, RETENTION_MAX_BYTES, SEARCH_IDLE_AFTER,
+    TRANSLOG_DURABILITY, TRANSLOG_SYNC_INTERVAL,
+};
+use tandem_common::{Setting, Settings};
 
-const DURABILITY: Setting = Setting {
-    key: "index.translog.durability",
-    default: "REQUEST",
-    scope: SettingScope::IndexDynamic,
-    kind: SettingKind::OneOf(&["request", "async"]),
-    doc: "When a write is acknowledged: once it is durable, or once it is written to the file.",
-};
-const SYNC_INTERVAL: Setting = Setting {
-    key: "index.translog.sync_interval",
-    default: "5s",
-    scope: SettingScope::IndexDynamic,
-    kind: SettingKind::Time,
-    doc: "How often the log is made durable when writes do not wait for it.",
-};
-const FLUSH_THRESHOLD: Setting = Setting {
-    key: "index.translog.flush_threshold_size",
-    default: "512mb",
-    scope: SettingScope::IndexDynamic,
-    kind: SettingKind::Bytes,
-    doc: "The index is made durable when the log above it is larger than this.",
-};
-const GENERATION_THRESHOLD: Setting = Setting {
-    key: "index.translog.generation_threshold_size",
-    default: "64mb",
-    scope: SettingScope::IndexDynamic,
-    kind: SettingKind::Bytes,
-    doc: "The log begins a new file when the newest is larger than this.",
-};
-const REFRESH_INTERVAL: Setting = Setting {
-    key: "index.refresh_interval",
-    default: "",
-    scope: SettingScope::IndexDynamic,
-    kind: SettingKind::Time,
-    doc: "How often new documents become searchable; -1 for only when asked, unset for as soon as it costs little.",
-};
-const SEARCH_IDLE_AFTER: Setting = Setting {
-    key: "index.search.idle.after",
-    default: "30s",
-    scope: SettingScope::IndexDynamic,
-    kind: SettingKind::Time,
-    doc: "How long after a search new documents are still made searchable in a hurry, unless there is a refresh interval.",
-};
-const GC_DELETES: Setting = Setting {
-    key: "index.gc_deletes",
-    default: "60s",
-    scope: SettingScope::IndexDynamic,
-    kind: SettingKind::Time,
-    doc: "How long the version of a deleted document is remembered.",
-};
-const LEASE_PERIOD: Setting = Setting {
-    key: "index.soft_deletes.retention_lease.period",
-    default: "12h",
-    scope: SettingScope::IndexDynamic,
-    kind: SettingKind::Time,
-    doc: "How long a retention lease lives without being renewed.",
-};
-
-const RETENTION_BYTES: Setting = Setting {
-    key: "index.soft_deletes.retention.max_bytes",
-    default: "-1",
-    scope: SettingScope::IndexDynamic,
-    kind: SettingKind::Bytes,
-    doc: "How much history of a shard leases may keep; beyond, the lowest lease ends. -1 for no bound but that of the disk.",
-};
-
-/// Every setting of this room.
-pub const SETTINGS: &[Setting] = &[
-    DURABILITY,
-    SYNC_INTERVAL,
-    FLUSH_THRESHOLD,
-    GENERATION_THRESHOLD,
-    REFRESH_INTERVAL,
-    SEARCH_IDLE_AFTER,
-    GC_DELETES,
-    LEASE_PERIOD,
-    RETENTION_BYTES,
-];
-
-/// When what was applied becomes searchable.
+/// When a shard refreshes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RefreshInterval {
     /// As soon as it costs little.
@@ -94,7 +19,7 @@ pub(super) enum RefreshInterval {
     Every(Duration),
 }
 
-/// The settings, read.
+/// The settings, parsed.
 #[derive(Clone, Debug)]
 pub(super) struct ShardSettings {
     pub(super) asynchronous: bool,
@@ -112,22 +37,22 @@ pub(super) struct ShardSettings {
 impl ShardSettings {
     /// Values that cannot be read count as not set; they were checked when they were set.
     pub(super) fn new(settings: &Settings) -> Self {
-        let bytes = |setting: Setting| u64::try_from(setting.bytes(settings)).unwrap_or(u64::MAX).max(1);
-        let refresh_interval = match settings.text(REFRESH_INTERVAL.key) {
+        let bytes = |setting: Setting<i64>| u64::try_from(setting.get(settings)).unwrap_or(u64::MAX).max(1);
+        let refresh_interval = match REFRESH_INTERVAL.explicit(settings) {
             None => RefreshInterval::Adaptive,
-            Some(_) => REFRESH_INTERVAL.time(settings).map_or(RefreshInterval::Never, RefreshInterval::Every),
+            Some(interval) => interval.map_or(RefreshInterval::Never, RefreshInterval::Every),
         };
         Self {
-            asynchronous: DURABILITY.text(settings).eq_ignore_ascii_case("async"),
-            sync_interval: SYNC_INTERVAL.time(settings).unwrap_or(Duration::from_secs(5)),
+            asynchronous: TRANSLOG_DURABILITY.text(settings).eq_ignore_ascii_case("async"),
+            sync_interval: TRANSLOG_SYNC_INTERVAL.get(settings).or_else(|| TRANSLOG_SYNC_INTERVAL.default_value()).unwrap_or_default(),
             flush_threshold_bytes: bytes(FLUSH_THRESHOLD),
             generation_threshold_bytes: bytes(GENERATION_THRESHOLD),
             refresh_interval,
-            search_idle_after: SEARCH_IDLE_AFTER.time(settings).unwrap_or_default(),
-            gc_deletes: GC_DELETES.time(settings).unwrap_or_default(),
+            search_idle_after: SEARCH_IDLE_AFTER.get(settings).unwrap_or_default(),
+            gc_deletes: GC_DELETES.get(settings).unwrap_or_default(),
             document_limits: DocumentLimits::from_settings(settings),
-            lease_period: LEASE_PERIOD.time(settings),
-            retention_bytes_max: u64::try_from(RETENTION_BYTES.bytes(settings)).unwrap_or(u64::MAX),
+            lease_period: RETENTION_LEASE_PERIOD.get(settings),
+            retention_bytes_max: u64::try_from(RETENTION_MAX_BYTES.get(settings)).unwrap_or(u64::MAX),
         }
     }
 }

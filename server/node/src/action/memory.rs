@@ -9,21 +9,13 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tandem_common::env::memory;
-use tandem_common::settings::Settings;
+use tandem_common::settings::catalogue::{IN_FLIGHT_LIMIT, INDEXING_PRESSURE_LIMIT, MAX_BUCKETS, REQUEST_BREAKER_LIMIT};
+use tandem_common::settings::{Setting, Settings};
 use tandem_common::{Action, Error, Result, units};
 use tandem_engine::search::{AggregationLimits, AggregationMemory};
 
-/// The limit on all bodies: a dynamic setting of the cluster, over that of the node.
-pub const IN_FLIGHT_LIMIT: &str = "network.breaker.inflight_requests.limit";
-/// The limit on the bodies of writes: a setting of the node.
-pub const WRITES_LIMIT: &str = "indexing_pressure.memory.limit";
-/// The limit on what aggregations build: a dynamic setting of the cluster, over that of the node.
-pub const AGGREGATIONS_LIMIT: &str = "indices.breaker.request.limit";
 /// A body is in memory as it came and once more as it was understood.
 pub const OVERHEAD: u64 = 2;
-/// How many buckets an answer may have.
-const BUCKETS_MAX: &str = "search.max_buckets";
-const BUCKETS_DEFAULT: usize = 65_535;
 /// What `cluster:` actions may take beyond the limit: whoever wants to look after a flooded node must get through.
 const RESERVE_BYTES: u64 = 16 << 20;
 
@@ -101,10 +93,10 @@ impl RequestMemory {
     }
 
     fn of(settings: &Settings, total: u64) -> Result<Self> {
-        let limit = |key: &str, default: &str| units::parse_memory(settings.text(key).unwrap_or(default), key, total);
-        let (in_flight_limit, writes_limit) = (limit(IN_FLIGHT_LIMIT, "25%")?, limit(WRITES_LIMIT, "10%")?);
+        let limit = |setting: Setting<String>| units::parse_memory(setting.text(settings), setting.key, total);
+        let (in_flight_limit, writes_limit) = (limit(IN_FLIGHT_LIMIT)?, limit(INDEXING_PRESSURE_LIMIT)?);
         let (in_flight, writes) = (Account::default(), Account::default());
-        let (aggregations_limit, aggregations) = (limit(AGGREGATIONS_LIMIT, "30%")?, Arc::default());
+        let (aggregations_limit, aggregations) = (limit(REQUEST_BREAKER_LIMIT)?, Arc::default());
         let shared = Shared { total, in_flight_limit, writes_limit, in_flight, writes, aggregations_limit, aggregations };
         Ok(Self { shared: Arc::new(shared) })
     }
@@ -119,7 +111,7 @@ impl RequestMemory {
     }
 
     fn in_flight_limit(&self, setting: Option<&str>) -> u64 {
-        let changed = setting.and_then(|text| units::parse_memory(text, IN_FLIGHT_LIMIT, self.shared.total).ok());
+        let changed = setting.and_then(|text| units::parse_memory(text, IN_FLIGHT_LIMIT.key, self.shared.total).ok());
         changed.unwrap_or(self.shared.in_flight_limit)
     }
 }
@@ -127,20 +119,19 @@ impl RequestMemory {
 impl Services {
     /// A permit for a request that does `action`; bytes are added as they become known.
     pub fn enter(&self, action: Action) -> Permit {
-        self.memory.enter(action, self.cluster.state().setting(IN_FLIGHT_LIMIT))
+        self.memory.enter(action, IN_FLIGHT_LIMIT.explicit_text(&self.cluster.state()))
     }
 
     /// What the aggregations of a search may take.
     pub fn aggregation_limits(&self) -> AggregationLimits {
-        let state = self.cluster.state();
-        let buckets_max = state.setting(BUCKETS_MAX).and_then(|text| text.parse().ok()).unwrap_or(BUCKETS_DEFAULT);
+        let buckets_max = MAX_BUCKETS.get(&self.cluster_settings());
         AggregationLimits::new(buckets_max, Arc::clone(&self.memory.shared.aggregations), self.aggregations_limit())
     }
 
     fn aggregations_limit(&self) -> u64 {
         let state = self.cluster.state();
-        let changed = state.setting(AGGREGATIONS_LIMIT);
-        let changed = changed.and_then(|text| units::parse_memory(text, AGGREGATIONS_LIMIT, self.memory.shared.total).ok());
+        let changed = REQUEST_BREAKER_LIMIT.explicit_text(&state);
+        let changed = changed.and_then(|text| units::parse_memory(text, REQUEST_BREAKER_LIMIT.key, self.memory.shared.total).ok());
         changed.unwrap_or(self.memory.shared.aggregations_limit)
     }
 
@@ -153,7 +144,7 @@ impl Services {
     /// The bodies in flight, those of all requests and those of writes.
     pub fn memory_use(&self) -> (MemoryUse, MemoryUse) {
         let shared = &self.memory.shared;
-        let limit = self.memory.in_flight_limit(self.cluster.state().setting(IN_FLIGHT_LIMIT));
+        let limit = self.memory.in_flight_limit(IN_FLIGHT_LIMIT.explicit_text(&self.cluster.state()));
         (shared.in_flight.shown(limit), shared.writes.shown(shared.writes_limit))
     }
 }
@@ -246,7 +237,7 @@ mod tests {
 
     fn account(in_flight: &str, writes: &str) -> RequestMemory {
         let mut settings = Settings::new();
-        settings.set(IN_FLIGHT_LIMIT, in_flight).set(WRITES_LIMIT, writes);
+        settings.set(IN_FLIGHT_LIMIT.key, in_flight).set(INDEXING_PRESSURE_LIMIT.key, writes);
         RequestMemory::of(&settings, 1 << 30).unwrap()
     }
 

@@ -23,6 +23,7 @@ use std::sync::atomic::AtomicU64;
 use tandem_cluster::ClusterService;
 use tandem_cluster::transport::RemoteClusters;
 use tandem_common::env::machine::Machine;
+use tandem_common::settings::SettingSource;
 use tandem_common::{Settings, Tasks};
 
 /// What the actions work with. Cheap to clone.
@@ -56,6 +57,13 @@ pub struct Services {
     pub requests: Arc<monitor::request_stats::RequestCounter>,
     /// Who is connected to the REST door.
     pub connections: Arc<ConnectionCounts>,
+}
+
+impl Services {
+    /// The cluster settings as they hold on this node: the cluster state overrides the node's configuration.
+    pub fn cluster_settings(&self) -> impl SettingSource + use<> {
+        (self.cluster.state(), Arc::clone(&self.settings))
+    }
 }
 
 /// Connections of clients, counted by the door.

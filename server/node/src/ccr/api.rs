@@ -5,7 +5,6 @@ use super::follower::metadata;
 use super::leader;
 use super::names;
 use super::overrides;
-use super::settings;
 pub use super::status::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails, status};
 use super::status::{lease_of, shard_ref};
 use crate::action::Services;
@@ -14,14 +13,14 @@ use crate::action::ask::{Question, ask, figures};
 use crate::action::resolve;
 use std::time::Duration;
 use tandem_cluster::command::{
-    ChangeOverrides, CreateIndex, LEADER_INDEX_SETTING, PauseReplication, ResumeReplication, StartReplication, StopReplication,
-    WantedDeltas,
+    ChangeOverrides, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication, WantedDeltas,
 };
 use tandem_cluster::settings as index_settings;
 use tandem_cluster::state::{IndexOrigin, IndexState, ReplicationEntry, ReplicationState};
 use tandem_cluster::{ClusterState, Command, IndexMetadata, index_names};
 use tandem_common::env::{clock, rng};
 use tandem_common::planted::{self, Bug};
+use tandem_common::settings::catalogue::{BLOCK_START, LEADER_INDEX, warnings};
 use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings};
 use tandem_engine::analysis::AnalyzerRegistry;
 use tandem_proto::history as wire;
@@ -73,10 +72,11 @@ pub async fn start(services: &Services, context: &Context, request: StartRequest
     overrides::refuse_files(&request.settings)?;
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
-    if state.setting(settings::BLOCK_START) == Some("true") {
+    if BLOCK_START.get(&state) {
         return Err(Error::Forbidden { reason: "[FORBIDDEN] Replication START block is set".into() });
     }
     overrides::refuse_other_shards(&request.settings, &described)?;
+    context.warnings.extend(warnings(&request.settings));
     let starting = Context::with_timeout(context.subject.clone(), context.action, START_LIMIT);
     let restored = if state.indices.contains_key(&request.follower_index) {
         let leader = again::Leader { alias: &alias, cluster: &answer.cluster_uuid, index: &described };
@@ -199,7 +199,7 @@ fn follower_index(request: &StartRequest, alias: &str, leader: &str, leader_meta
             None => drop(settings.remove(key)),
         }
     }
-    settings.set(LEADER_INDEX_SETTING, format!("{alias}:{leader}"));
+    settings.set(LEADER_INDEX.key, format!("{alias}:{leader}"));
     create_index::complete(&mut settings, &request.follower_index, &uuid);
     let origin = IndexOrigin::Leader { alias: alias.to_owned(), index: leader.to_owned(), uuid: leader_metadata.uuid.clone() };
     let mapping = tandem_common::mapping::Mapping::clone(&leader_metadata.mapping);
@@ -438,6 +438,7 @@ async fn start_anew(services: &Services, context: &Context, entry: &ReplicationE
 #[tandem_common::boxed]
 pub async fn update(services: &Services, context: &Context, index: &str, overrides: Settings) -> Result<()> {
     index_settings::check_overrides(&overrides)?;
+    context.warnings.extend(warnings(&overrides));
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     entry_of(&state, index)?;

@@ -6,7 +6,7 @@
 use super::again::{self, Obstacle};
 use super::api::{self, StartRequest};
 use super::ask::{Answer, FIGURES_LIMIT, Question, ask};
-use super::{names, settings, stats, status};
+use super::{names, stats, status};
 use crate::action::Services;
 use crate::action::monitor::tasks::TaskId;
 pub use crate::indices::bulk_tasks::BulkStatus;
@@ -16,6 +16,7 @@ use std::time::Duration;
 use tandem_cluster::state::{IndexState, ReplicationState};
 use tandem_cluster::{ClusterState, index_names};
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::settings::catalogue::{BULK_BATCH_SIZE, BULK_POLL_MINUTES};
 use tandem_common::{Action, Context, Error, Result, Subject, pattern};
 use tandem_proto::history as wire;
 
@@ -235,8 +236,8 @@ fn refusal(state: &ClusterState, verb: Verb, index: &str) -> Option<String> {
 
 async fn run(services: &Services, verb: Verb, alias: Option<String>, todo: &[String], task: &BulkTask) {
     let state = services.cluster.state();
-    let batch = usize::try_from(settings::int(&state, settings::BULK_BATCH)).unwrap_or(1).max(1);
-    let minutes = u64::try_from(settings::int(&state, settings::BULK_MINUTES)).unwrap_or(1);
+    let batch = BULK_BATCH_SIZE.get(&state).max(1);
+    let minutes = u64::from(BULK_POLL_MINUTES.get(&state));
     let deadline = clock::now() + Duration::from_secs(60 * minutes);
     for names in todo.chunks(batch) {
         if task.is_cancelled() {

@@ -10,12 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::IndexMetadata;
 use tandem_common::env::clock;
-use tandem_common::settings::find;
+use tandem_common::settings::catalogue::RETENTION_LEASE_PERIOD;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo};
 use tandem_proto::history as wire;
-
-/// How long a lease lives without being renewed.
-const PERIOD: &str = "index.soft_deletes.retention_lease.period";
 
 /// An index of another cluster that follows one of this.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -104,7 +101,7 @@ async fn of(services: &Services, context: &Context, indices: &[Arc<IndexMetadata
 
 /// The followers of one index by the figures of its primaries. Pure.
 fn followers_of<'a>(index: &IndexMetadata, primaries: impl Iterator<Item = &'a CopyFigures>, now_millis: i64) -> Vec<Follower> {
-    let period = find(tandem_cluster::settings::INDEX_SETTINGS, PERIOD).and_then(|setting| setting.time(&index.settings));
+    let period = RETENTION_LEASE_PERIOD.get(&index.settings);
     let mut followers: BTreeMap<Holder<'_>, Follower> = BTreeMap::new();
     for copy in primaries {
         for lease in &copy.leases {

@@ -17,7 +17,6 @@ mod names;
 mod overrides;
 pub mod promote;
 pub mod rules;
-mod settings;
 pub mod stats;
 pub mod status;
 pub mod verify;

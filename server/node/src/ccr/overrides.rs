@@ -1,13 +1,16 @@
 //! The settings that override a leader's in a new follower, and what is refused of them.
 
 use tandem_cluster::IndexMetadata;
-use tandem_cluster::command::LEADER_INDEX_SETTING;
 use tandem_cluster::settings as index_settings;
+use tandem_common::settings::catalogue::{
+    INDEX_ANALYSIS, LEADER_INDEX, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, ROUTING_PARTITION_SIZE,
+};
 use tandem_common::{Error, Result, Settings};
 use tandem_engine::analysis::has_word_file;
 
 /// The settings by which a document finds its shard.
-pub(super) const ROUTING: &[&str] = &["index.number_of_shards", "index.number_of_routing_shards", "index.routing_partition_size"];
+pub(super) const ROUTING: &[&str] =
+    &[NUMBER_OF_SHARDS.definition().key, NUMBER_OF_ROUTING_SHARDS.definition().key, ROUTING_PARTITION_SIZE.definition().key];
 
 /// Checks them as those of any new index; but what it follows may be named, which has no effect.
 ///
@@ -15,7 +18,7 @@ pub(super) const ROUTING: &[&str] = &["index.number_of_shards", "index.number_of
 /// Unknown or private settings, bad values.
 pub(super) fn check(overrides: &Settings) -> Result<()> {
     let mut own = overrides.clone();
-    own.remove(LEADER_INDEX_SETTING);
+    own.remove(LEADER_INDEX.key);
     index_settings::check_create(&own)
 }
 
@@ -25,7 +28,7 @@ pub(super) fn check(overrides: &Settings) -> Result<()> {
 /// `validation_exception` for data, `resource_not_found_exception` for analyzers.
 pub(super) fn refuse_files(overrides: &Settings) -> Result<()> {
     index_settings::check_data_path(overrides)?;
-    let names_file = |key: &&str| key.starts_with("index.analysis.") && key.ends_with("path");
+    let names_file = |key: &&str| key.starts_with(INDEX_ANALYSIS.prefix()) && key.ends_with("path");
     let mut files = overrides.iter().map(|(key, _)| key).filter(names_file).filter_map(|key| Some((key, overrides.text(key)?)));
     match files.find(|(_, path)| !has_word_file(path)) {
         Some((key, path)) => Err(Error::ResourceNotFound { reason: format!("IOException while reading {key}: {path}") }),
@@ -52,7 +55,7 @@ mod tests {
     #[test]
     fn the_first_file_that_is_named_is_missing() {
         let mut overrides = Settings::new();
-        overrides.set("index.analysis.filter.s.type", "synonym").set(LEADER_INDEX_SETTING, "a:b");
+        overrides.set("index.analysis.filter.s.type", "synonym").set(LEADER_INDEX.key, "a:b");
         assert!(refuse_files(&overrides).is_ok() && check(&overrides).is_ok());
         overrides.set("index.analysis.filter.s.synonyms_path", "no/such.txt");
         let reason = "IOException while reading index.analysis.filter.s.synonyms_path: no/such.txt".to_owned();

@@ -6,6 +6,7 @@ use std::time::Duration;
 use tandem_cluster::Command;
 use tandem_cluster::command::{DeleteFollowRule, PauseFollowRule, PutFollowRule};
 use tandem_cluster::state::FollowRule;
+use tandem_common::settings::catalogue::warnings;
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_proto::history as wire;
 
@@ -45,6 +46,7 @@ pub async fn put(services: &Services, context: &Context, request: RuleRequest) -
     remote.watch_indices(wire::WatchIndicesRequest::default(), ASK_LIMIT).await?;
     resolve::refuse_read_only(&state)?;
     overrides::check(&rule.settings)?;
+    context.warnings.extend(warnings(&rule.settings));
     match services.cluster.submit(context, Command::PutFollowRule(PutFollowRule { rule })).await {
         Err(cause @ Error::AlreadyExists { .. }) => Err(Error::FollowRuleExists { cause: Box::new(cause) }),
         other => other.map(|_| ()),

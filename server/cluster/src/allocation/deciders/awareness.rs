@@ -3,10 +3,10 @@
 
 use super::{Said, no, yes};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};
-use crate::allocation::rules::AWARENESS;
 use crate::state::IndexMetadata;
 use std::collections::BTreeSet;
 use tandem_common::NodeId;
+use tandem_common::settings::catalogue::AWARENESS;
 
 pub(super) fn minds(landscape: &Landscape, _: &IndexMetadata) -> bool {
     !landscape.rules.awareness.is_empty()

@@ -3,8 +3,8 @@
 
 use super::{Said, no, yes};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};
-use crate::allocation::rules::{DISK_HIGH, DISK_LOW};
 use crate::state::{DiskLevel, DiskPressure, IndexMetadata};
+use tandem_common::settings::catalogue::{DISK_HIGH, DISK_LOW};
 
 pub(super) fn minds(landscape: &Landscape, _: &IndexMetadata) -> bool {
     landscape.nodes.values().any(|view| view.disk.is_some())
@@ -17,7 +17,7 @@ pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, n
     let Some(disk) = node.disk else { return yes(|| "enough disk for shard on node".into()) };
     if disk.level >= DiskLevel::High {
         let high = &landscape.rules.disk_high;
-        return no(move || above("high", DISK_HIGH, high, disk));
+        return no(move || above("high", DISK_HIGH.key, high, disk));
     }
     if subject.is_new_primary() {
         return yes(|| {
@@ -26,7 +26,7 @@ pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, n
         });
     }
     let low = &landscape.rules.disk_low;
-    no(move || above("low", DISK_LOW, low, disk))
+    no(move || above("low", DISK_LOW.key, low, disk))
 }
 
 pub(super) fn remain<'a>(landscape: &'a Landscape, _: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {

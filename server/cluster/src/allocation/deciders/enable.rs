@@ -2,18 +2,16 @@
 
 use super::{Said, no, yes};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};
-use crate::allocation::rules::{ENABLE, Enable, REBALANCE, Rebalance};
-
-const INDEX_ENABLE: &str = "index.routing.allocation.enable";
-const INDEX_REBALANCE: &str = "index.routing.rebalance.enable";
+use crate::allocation::rules::{Enable, Rebalance};
+use tandem_common::settings::catalogue::{ALLOCATION_ENABLE, INDEX_ALLOCATION_ENABLE, INDEX_REBALANCE_ENABLE, REBALANCE_ENABLE};
 
 pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, _: &'a NodeView) -> Said<'a> {
     if subject.by_hand {
         return yes(|| "explicitly ignoring any disabling of allocation due to manual allocation commands via the reroute API".into());
     }
-    let of_index = subject.index.settings.text(INDEX_ENABLE).map(Enable::parse);
+    let of_index = INDEX_ALLOCATION_ENABLE.explicit_text(&subject.index.settings).map(Enable::parse);
     let enable = of_index.unwrap_or(landscape.rules.enable);
-    let due_to = move || setting(of_index.map(|_| INDEX_ENABLE), ENABLE, enable.as_str());
+    let due_to = move || setting(of_index.map(|_| INDEX_ALLOCATION_ENABLE.key), ALLOCATION_ENABLE.key, enable.as_str());
     match enable {
         Enable::All => yes(|| "all allocations are allowed".into()),
         Enable::None => no(move || format!("no allocations are allowed due to {}", due_to())),
@@ -25,9 +23,9 @@ pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, _
 }
 
 pub(super) fn rebalance<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>) -> Said<'a> {
-    let of_index = subject.index.settings.text(INDEX_REBALANCE).map(Rebalance::parse);
+    let of_index = INDEX_REBALANCE_ENABLE.explicit_text(&subject.index.settings).map(Rebalance::parse);
     let rebalance = of_index.unwrap_or(landscape.rules.rebalance);
-    let due_to = move || setting(of_index.map(|_| INDEX_REBALANCE), REBALANCE, rebalance.as_str());
+    let due_to = move || setting(of_index.map(|_| INDEX_REBALANCE_ENABLE.key), REBALANCE_ENABLE.key, rebalance.as_str());
     match (rebalance, subject.copy.primary) {
         (Rebalance::All, _) => yes(|| "all rebalancing is allowed".into()),
         (Rebalance::None, _) => no(move || format!("no rebalancing is allowed due to {}", due_to())),

@@ -1,18 +1,16 @@
 //! Operators may name the nodes that copies may be on (`index.routing.allocation.*`, `cluster.routing.allocation.*`).
 
 use super::{Said, no, yes};
-use crate::allocation::filters::Filters;
+use crate::allocation::filters::{Filters, OF_INDEX};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};
 use crate::state::IndexMetadata;
-
-const OF_INDEX: &str = "index.routing.allocation";
 
 pub(super) fn minds(landscape: &Landscape, index: &IndexMetadata) -> bool {
     !landscape.rules.filters.are_empty() || index.settings.has_below(OF_INDEX)
 }
 
 pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {
-    let of_index = Filters::of(&subject.index.settings, OF_INDEX);
+    let of_index = Filters::of_index(&subject.index.settings);
     let of_cluster = &landscape.rules.filters;
     refused(of_cluster, node, "cluster", "cluster.routing.allocation", "")
         // The dot after the key is OpenSearch's own.

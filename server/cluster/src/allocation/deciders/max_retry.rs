@@ -4,13 +4,11 @@ use super::{Said, no, yes};
 use crate::allocation::describe;
 use crate::allocation::landscape::{Landscape, NodeView, Subject};
 use crate::state::IndexMetadata;
-
-/// OpenSearch's default of `index.allocation.max_retries`.
-const ATTEMPTS_MAX: u32 = 5;
+use tandem_common::settings::catalogue::ALLOCATION_MAX_RETRIES;
 
 /// How often a copy of this index is tried.
 pub(crate) fn attempts_max(index: &IndexMetadata) -> u32 {
-    index.settings.text("index.allocation.max_retries").and_then(|text| text.parse().ok()).unwrap_or(ATTEMPTS_MAX)
+    ALLOCATION_MAX_RETRIES.get(&index.settings)
 }
 
 pub(super) fn allocate<'a>(_: &'a Landscape, subject: &'a Subject<'a>, _: &'a NodeView) -> Said<'a> {

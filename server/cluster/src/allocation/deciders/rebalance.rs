@@ -2,7 +2,8 @@
 
 use super::{Said, no, throttle, yes};
 use crate::allocation::landscape::{Landscape, Subject};
-use crate::allocation::rules::{ALLOW_REBALANCE, AllowRebalance, CONCURRENT_REBALANCE};
+use crate::allocation::rules::AllowRebalance;
+use tandem_common::settings::catalogue::{ALLOW_REBALANCE, CONCURRENT_REBALANCE};
 
 pub(super) fn only_when_active<'a>(_: &'a Landscape, subject: &'a Subject<'a>) -> Said<'a> {
     match subject.copies.iter().all(|copy| copy.is_started() || copy.is_target()) {

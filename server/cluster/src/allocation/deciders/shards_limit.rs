@@ -2,13 +2,11 @@
 
 use super::{Said, no, yes};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};
-use crate::allocation::rules::SHARDS_PER_NODE;
 use crate::state::IndexMetadata;
-
-const OF_INDEX: &str = "index.routing.allocation.total_shards_per_node";
+use tandem_common::settings::catalogue::{INDEX_SHARDS_PER_NODE, TOTAL_SHARDS_PER_NODE};
 
 pub(super) fn minds(landscape: &Landscape, index: &IndexMetadata) -> bool {
-    landscape.rules.shards_per_node > 0 || index.settings.get(OF_INDEX).is_some()
+    landscape.rules.shards_per_node > 0 || index.settings.get(INDEX_SHARDS_PER_NODE.key).is_some()
 }
 
 pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {
@@ -20,7 +18,7 @@ pub(super) fn remain<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, nod
 }
 
 fn judge<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView, too_many: fn(i64, i64) -> bool) -> Said<'a> {
-    let index_limit = subject.index.settings.text(OF_INDEX).and_then(|text| text.parse::<i64>().ok()).unwrap_or(-1);
+    let index_limit = INDEX_SHARDS_PER_NODE.get(&subject.index.settings);
     let cluster_limit = landscape.rules.shards_per_node;
     if index_limit <= 0 && cluster_limit <= 0 {
         return yes(move || {
@@ -32,12 +30,16 @@ fn judge<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeV
     let all = i64::try_from(node.copies).unwrap_or(i64::MAX);
     let of_index = subject.of_index.get(&node.node.id).map_or(0, |count| i64::try_from(*count).unwrap_or(i64::MAX));
     if cluster_limit > 0 && too_many(all, cluster_limit) {
-        return no(move || format!("too many shards [{all}] allocated to this node, cluster setting [{SHARDS_PER_NODE}={cluster_limit}]"));
+        return no(move || {
+            format!("too many shards [{all}] allocated to this node, cluster setting [{TOTAL_SHARDS_PER_NODE}={cluster_limit}]")
+        });
     }
     if index_limit > 0 && too_many(of_index, index_limit) {
         let index = &subject.index.name;
         return no(move || {
-            format!("too many shards [{of_index}] allocated to this node for index [{index}], index setting [{OF_INDEX}={index_limit}]")
+            format!(
+                "too many shards [{of_index}] allocated to this node for index [{index}], index setting [{INDEX_SHARDS_PER_NODE}={index_limit}]"
+            )
         });
     }
     yes(move || {

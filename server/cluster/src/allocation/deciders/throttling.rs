@@ -2,8 +2,10 @@
 
 use super::{Said, no, throttle, yes};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};
-use crate::allocation::rules::{INCOMING, INITIAL_PRIMARIES, INITIAL_REPLICAS, OUTGOING, RECOVERIES};
 use crate::state::UnassignedReason;
+use tandem_common::settings::catalogue::{
+    CONCURRENT_RECOVERIES, INCOMING_RECOVERIES, INITIAL_PRIMARIES, INITIAL_REPLICAS, OUTGOING_RECOVERIES,
+};
 
 pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {
     let rules = &landscape.rules;
@@ -27,8 +29,8 @@ pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, n
         return throttle(move || {
             format!(
                 "reached the limit of incoming shard recoveries [{incoming}], cluster setting [{}={incoming}] (can also be set via [{}])",
-                key(INCOMING),
-                key(RECOVERIES)
+                key(INCOMING_RECOVERIES),
+                key(CONCURRENT_RECOVERIES)
             )
         });
     }
@@ -38,8 +40,8 @@ pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, n
                 "reached the limit of outgoing shard recoveries [{outgoing}] on the node [{}] which holds the primary, cluster setting \
                  [{}={outgoing}] (can also be set via [{}])",
                 primary.node.id,
-                key(OUTGOING),
-                key(RECOVERIES)
+                key(OUTGOING_RECOVERIES),
+                key(CONCURRENT_RECOVERIES)
             )
         });
     }

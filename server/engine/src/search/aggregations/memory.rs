@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use tandem_common::settings::catalogue::{MAX_INNER_RESULT_WINDOW, MAX_REGEX_LENGTH};
 use tandem_common::{Error, Result, Settings};
 
 /// The memory that all aggregations of a node take.
@@ -35,17 +36,18 @@ pub struct Limits {
 impl Limits {
     /// `shared` counts the bytes of everybody who shares a limit.
     pub fn new(buckets_max: usize, shared: Arc<AggregationMemory>, bytes_max: u64) -> Self {
-        Limits { buckets_max, regex_length_max: 1_000, hits_max: 100, shared, bytes_max }
+        Limits {
+            buckets_max,
+            regex_length_max: MAX_REGEX_LENGTH.default_value(),
+            hits_max: MAX_INNER_RESULT_WINDOW.default_value(),
+            shared,
+            bytes_max,
+        }
     }
 
     /// With what the settings of an index say.
     pub(in crate::search) fn of_index(&self, settings: &Settings) -> Self {
-        let number = |key: &str, otherwise: usize| settings.text(key).and_then(|text| text.parse().ok()).unwrap_or(otherwise);
-        Limits {
-            regex_length_max: number("index.max_regex_length", self.regex_length_max),
-            hits_max: number("index.max_inner_result_window", self.hits_max),
-            ..self.clone()
-        }
+        Limits { regex_length_max: MAX_REGEX_LENGTH.get(settings), hits_max: MAX_INNER_RESULT_WINDOW.get(settings), ..self.clone() }
     }
 
     /// The usual number of buckets, and no limit of bytes.

@@ -3,7 +3,7 @@
 use super::field::text_term;
 use super::rewrite::Rewrite;
 use super::similarity::by_bm25;
-use super::{Built, CLAUSES_DEFAULT, QueryContext, text as shown, whole};
+use super::{Built, EXPANSIONS_MAX, QueryContext, text as shown, whole};
 use std::collections::BTreeMap;
 use tandem_common::json::Node;
 use tandem_common::mapping::{FieldType, LeafField};
@@ -89,7 +89,7 @@ impl FuzzyOptions {
         match key {
             "fuzziness" => self.fuzziness = Some(Fuzziness::parse(value)?),
             "prefix_length" => self.prefix_length = size(value)?,
-            "max_expansions" => self.expansions_max = size(value)?.min(CLAUSES_DEFAULT),
+            "max_expansions" => self.expansions_max = size(value)?.min(EXPANSIONS_MAX),
             "fuzzy_transpositions" => self.transpositions = super::flag(value)?,
             "fuzzy_rewrite" => self.rewrite = Rewrite::read(value)?,
             _ => return Ok(false),

@@ -57,14 +57,15 @@ use std::rc::Rc;
 use std::sync::Arc;
 use tandem_common::json::{Node, Place, parse_tree};
 use tandem_common::mapping::FieldType;
+use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
 use tandem_common::settings::nearest;
 use tandem_common::{Error, Result, Settings};
 use tantivy::Term;
 use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, Query as IndexQuery, TermQuery, TermSetQuery};
 use tantivy::schema::IndexRecordOption;
 
-/// How many clauses a bool or a match may have unless the cluster says otherwise (`indices.query.bool.max_clause_count`).
-const CLAUSES_DEFAULT: usize = 1_024;
+/// The most terms that one fuzzy word or one phrase expands to.
+const EXPANSIONS_MAX: usize = 1_024;
 
 /// How deep queries may nest, which bounds recursion.
 const DEPTH_MAX: usize = 100;
@@ -162,7 +163,7 @@ impl<'c> QueryContext<'c> {
             settings,
             now_millis,
             scope: None,
-            clauses_max: CLAUSES_DEFAULT,
+            clauses_max: MAX_CLAUSE_COUNT.default_value(),
             leaves: Rc::default(),
             automata: Rc::default(),
         }
@@ -170,12 +171,10 @@ impl<'c> QueryContext<'c> {
 
     /// For a search that knows how many clauses a query may have.
     pub(super) fn of(shard: &'c ShardSearcher, settings: &'c Settings, now_millis: i64, source: &SearchSource) -> Self {
-        QueryContext { clauses_max: source.clauses_max.unwrap_or(CLAUSES_DEFAULT), ..Self::new(shard, settings, now_millis) }
-    }
-
-    /// A limit that the index may set.
-    pub(super) fn limit(&self, key: &str, default: usize) -> usize {
-        self.settings.text(key).and_then(|text| text.trim().parse().ok()).unwrap_or(default)
+        QueryContext {
+            clauses_max: source.clauses_max.unwrap_or_else(|| MAX_CLAUSE_COUNT.default_value()),
+            ..Self::new(shard, settings, now_millis)
+        }
     }
 
     /// Counts parts of the query that are no combination of others, and refuses it once it has too many of them altogether.

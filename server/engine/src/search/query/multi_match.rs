@@ -9,6 +9,7 @@ use super::{Built, Common, Kind, Query, QueryContext, boosted, nothing, number, 
 use serde_json::Value;
 use tandem_common::json::Node;
 use tandem_common::mapping::FieldType;
+use tandem_common::settings::catalogue::QUERY_DEFAULT_FIELD;
 use tandem_common::{Error, Result};
 use tantivy::query::DisjunctionMaxQuery;
 
@@ -104,7 +105,7 @@ pub(super) fn or_default_fields(context: &QueryContext<'_>, fields: &[(String, f
     if !fields.is_empty() {
         return Ok(fields.to_vec());
     }
-    match context.settings.list("index.query.default_field") {
+    match QUERY_DEFAULT_FIELD.explicit(context.settings) {
         // An empty list means no field, and none has this name.
         Some(names) if names.is_empty() => Ok(vec![(String::new(), 1.0)]),
         Some(names) if names != ["*"] => names.iter().map(|name| field_and_boost(name)).collect(),

@@ -19,6 +19,7 @@ use super::{
 };
 use serde_json::Value;
 use tandem_common::json;
+use tandem_common::settings::catalogue::QUERY_STRING_LENIENT;
 use tandem_common::{Error, Result};
 use tantivy::query::{BooleanQuery, Occur};
 
@@ -115,7 +116,7 @@ impl QueryStringQuery {
         let clauses = parse_syntax(escaped.as_deref().unwrap_or(text), self.all_words).map_err(|Syntax(detail)| failed(detail))?;
         let fields = or_default_fields(context, &self.fields)?;
         let every = fields.is_empty() || fields.iter().any(|(field, _)| field == "*");
-        let lenient = self.lenient.unwrap_or(every);
+        let lenient = self.lenient.unwrap_or_else(|| every || QUERY_STRING_LENIENT.get(context.settings));
         let fields = if every { Vec::new() } else { fields };
         let builder = Builder { context, query: self, lenient };
         let built = builder.clauses(&clauses, &fields).map_err(|error| match error {

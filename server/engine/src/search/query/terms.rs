@@ -4,11 +4,9 @@ use super::field::{FieldTarget, exact_term, raw_text_term, term_query};
 use super::{Built, Common, Kind, Query, QueryContext, any_of, constant, nothing, parsing_at, text_of, unsupported};
 use serde_json::Value;
 use tandem_common::json::{Node, NodeValue};
+use tandem_common::settings::catalogue::MAX_TERMS_COUNT;
 use tandem_common::{Error, Result};
 use tantivy::query::BooleanQuery;
-
-/// `index.max_terms_count` unless set.
-const TERMS_DEFAULT: usize = 65_536;
 
 #[derive(Clone, Debug)]
 pub(super) struct TermsQuery {
@@ -55,7 +53,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
 impl TermsQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let target = FieldTarget::find(context, &self.field);
-        let limit = context.limit("index.max_terms_count", TERMS_DEFAULT);
+        let limit = MAX_TERMS_COUNT.get(context.settings);
         if self.values.len() > limit && !matches!(target, FieldTarget::Unmapped) {
             let count = self.values.len();
             let reason = format!(

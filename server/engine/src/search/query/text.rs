@@ -1,7 +1,7 @@
 //! Scores and tokens of text fields.
 
 use super::similarity::is_constant;
-use super::{Built, CLAUSES_DEFAULT, QueryContext};
+use super::{Built, EXPANSIONS_MAX, QueryContext};
 use crate::analysis::AnalyzerRegistry;
 use std::sync::Arc;
 use tandem_common::Result;
@@ -137,7 +137,7 @@ pub(super) fn words(context: &QueryContext<'_>, query: &str, analyzer: &str, tex
         let token = stream.token();
         words.push(Word { text: token.text.clone(), position: token.position });
         // A phrase is one clause, however long; only not without end.
-        if query != "match_phrase" || words.len() > CLAUSES_DEFAULT {
+        if query != "match_phrase" || words.len() > EXPANSIONS_MAX {
             context.check_clauses(words.len())?;
         }
     }

@@ -4,14 +4,11 @@ use crate::action::{Services, resolve};
 use serde_json::Value;
 use tandem_cluster::Command;
 use tandem_cluster::command::UpdateClusterSettings;
-use tandem_cluster::settings::{CLUSTER_SETTINGS, check_cluster};
+use tandem_cluster::settings::check_cluster;
 use tandem_cluster::transport::check_remotes;
-use tandem_common::config::NODE_SETTINGS;
-use tandem_common::settings::{SettingValue, find};
+use tandem_common::settings::catalogue::{CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, all, scope_of, warnings};
+use tandem_common::settings::{SettingScope, SettingValue};
 use tandem_common::{Context, Error, Result, Settings};
-
-/// What stops all changes in the cluster.
-const BLOCKS: [&str; 2] = ["cluster.blocks.read_only", "cluster.blocks.read_only_allow_delete"];
 
 /// The settings of the cluster.
 #[derive(Clone, Debug)]
@@ -33,7 +30,8 @@ pub async fn get(services: &Services, _context: &Context) -> Result<ClusterSetti
     let state = services.cluster.state();
     let mut configured = Settings::clone(&services.settings);
     configured.apply(&state.configured);
-    let defaults = super::defaults::of(CLUSTER_SETTINGS.iter().chain(NODE_SETTINGS), configured, &[&state.persistent, &state.transient]);
+    let defaults =
+        super::defaults::of(all().filter(|setting| !setting.scope.is_index()), configured, &[&state.persistent, &state.transient]);
     Ok(ClusterSettingsResponse { persistent: state.persistent.clone(), transient: state.transient.clone(), defaults })
 }
 
@@ -54,13 +52,15 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
         return Err(Error::invalid_request("no settings to update"));
     }
     // The block on all changes is lifted by a change of nothing else.
-    let lifts = persistent.len() + transient.len() == 1 && persistent.iter().chain(transient.iter()).all(|(key, _)| BLOCKS.contains(&key));
+    let blocks = [CLUSTER_READ_ONLY.key, CLUSTER_READ_ONLY_ALLOW_DELETE.key];
+    let lifts = persistent.len() + transient.len() == 1 && persistent.iter().chain(transient.iter()).all(|(key, _)| blocks.contains(&key));
     if !lifts {
         resolve::refuse_read_only(&services.cluster.state())?;
     }
     for (settings, name) in [(&persistent, "persistent"), (&transient, "transient")] {
         refuse_static(settings, name)?;
         check_cluster(settings, name)?;
+        context.warnings.extend(warnings(settings));
     }
     // Either part has to make sense without the other.
     let state = services.cluster.state();
@@ -81,7 +81,7 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
 
 fn refuse_static(settings: &Settings, section: &str) -> Result<()> {
     for (key, _) in settings.iter().filter(|(key, _)| !key.contains('*')) {
-        if find(CLUSTER_SETTINGS, key).is_none() && find(NODE_SETTINGS, key).is_some() {
+        if scope_of(key) == Some(SettingScope::Node) {
             return Err(Error::Settings { reason: format!("{section} setting [{key}], not dynamically updateable") });
         }
     }

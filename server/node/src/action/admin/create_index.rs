@@ -9,6 +9,11 @@ use tandem_cluster::state::{AliasMetadata, CopyState, IndexOrigin, Templates};
 use tandem_cluster::{Command, index_names, settings};
 use tandem_common::env::clock;
 use tandem_common::mapping::Mapping;
+use tandem_common::settings::Definition;
+use tandem_common::settings::catalogue::{
+    CREATION_DATE, INDEX_HIDDEN, INDEX_UUID, INDEX_VERSION_CREATED, NUMBER_OF_REPLICAS, NUMBER_OF_SHARDS, PROVIDED_NAME, REPLICATION_TYPE,
+    warnings,
+};
 use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, Settings};
 use tandem_engine::analysis::AnalyzerRegistry;
 use tandem_engine::search::check_index_sort;
@@ -36,7 +41,7 @@ fn version_name(id: u32) -> String {
 /// # Errors
 /// `illegal_argument_exception`.
 pub(crate) fn check_version(leader: &str, settings: &Settings) -> Result<()> {
-    match settings.text("index.version.created").and_then(|id| id.parse().ok()) {
+    match INDEX_VERSION_CREATED.explicit(settings) {
         Some(id) if id > VERSION_CREATED => Err(Error::illegal_argument(format!(
             "Leader index[{leader}] is on higher version [{}] than follower [{}]",
             version_name(id),
@@ -82,6 +87,7 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
     };
     resolve::refuse_blocked(&request.index, blocks)?;
     let command = build(&request, &state.templates)?;
+    context.warnings.extend(warnings(&command.settings));
     let uuid = command.uuid.clone();
     let state = services.cluster.submit(context, Command::CreateIndex(command)).await?;
     let replicas = state.index_by_uuid(&uuid).map_or(0, |index| index.number_of_replicas());
@@ -145,7 +151,7 @@ fn build(request: &CreateIndexRequest, templates: &Templates) -> Result<CreateIn
     let own = Settings::from_json(parts.settings)?.with_index_prefix();
     settings::check_create(&own)?;
     settings::check_time_bounds(&own, None)?;
-    let mut layers = templates.layers(&request.index, own.text("index.hidden") == Some("true"));
+    let mut layers = templates.layers(&request.index, INDEX_HIDDEN.get(&own));
     layers.settings.apply(&own);
     // A template may be older than a rule for settings.
     settings::check_create(&layers.settings)?;
@@ -173,16 +179,16 @@ fn build(request: &CreateIndexRequest, templates: &Templates) -> Result<CreateIn
 
 /// Everything that a new index must say about itself.
 pub(crate) fn complete(settings: &mut Settings, name: &str, uuid: &IndexUuid) {
-    for (key, default) in [("index.number_of_shards", "1"), ("index.number_of_replicas", "1"), ("index.replication.type", "DOCUMENT")] {
+    for Definition { key, default, .. } in [*NUMBER_OF_SHARDS, *NUMBER_OF_REPLICAS, *REPLICATION_TYPE] {
         if settings.get(key).is_none() {
             settings.set(key, default);
         }
     }
     settings
-        .set("index.uuid", uuid.as_str())
-        .set("index.creation_date", clock::wall_millis().to_string())
-        .set("index.provided_name", name)
-        .set("index.version.created", VERSION_CREATED.to_string());
+        .set(INDEX_UUID.key, uuid.as_str())
+        .set(CREATION_DATE.key, clock::wall_millis().to_string())
+        .set(PROVIDED_NAME.key, name)
+        .set(INDEX_VERSION_CREATED.key, VERSION_CREATED.to_string());
 }
 
 /// The command for a new index whose settings are complete; everything random is made here.
@@ -194,9 +200,8 @@ pub(crate) fn new_index(
     aliases: BTreeMap<String, AliasMetadata>,
     origin: IndexOrigin,
 ) -> CreateIndex {
-    let number = |key: &str, default: usize| settings.text(key).and_then(|text| text.parse().ok()).unwrap_or(default);
-    let shards = number("index.number_of_shards", 1);
-    let creation_date = settings.text("index.creation_date").and_then(|text| text.parse().ok()).unwrap_or(0);
+    let shards = NUMBER_OF_SHARDS.get(&settings);
+    let creation_date = CREATION_DATE.get(&settings);
     CreateIndex {
         name,
         uuid,

@@ -1,19 +1,20 @@
 //! The defaults of settings as they are shown: a list setting is a list, however it was written and also when it is empty.
 
 use tandem_common::Settings;
-use tandem_common::settings::{Setting, SettingKind, SettingScope, SettingValue};
+use tandem_common::settings::catalogue::{DATA_PATH, HTTP_HOST, NETWORK_HOST, PUBLISH_HOST, TRANSPORT_HOST};
+use tandem_common::settings::{Definition, Setting, SettingKind, SettingScope, SettingValue};
 
 /// Lists in OpenSearch, of which Tandem takes one item.
-const LISTS_OF_ONE: [&str; 5] = ["path.data", "network.host", "http.host", "transport.host", "transport.publish_host"];
+const LISTS_OF_ONE: [Setting<String>; 5] = [DATA_PATH, NETWORK_HOST, HTTP_HOST, TRANSPORT_HOST, PUBLISH_HOST];
 
 /// The defaults of a catalogue, overridden by what the node was `configured` with, without the settings in `explicit`.
-pub(super) fn of<'a>(catalogue: impl IntoIterator<Item = &'a Setting>, configured: Settings, explicit: &[&Settings]) -> Settings {
+pub(super) fn of<'a>(catalogue: impl IntoIterator<Item = &'a Definition>, configured: Settings, explicit: &[&Settings]) -> Settings {
     let mut defaults = configured;
     for setting in catalogue.into_iter().filter(|setting| !setting.key.contains('*') && setting.scope != SettingScope::IndexPrivate) {
         if defaults.get(setting.key).is_none() && !setting.default.is_empty() {
             defaults.set(setting.key, setting.default);
         }
-        if matches!(setting.kind, SettingKind::List) || LISTS_OF_ONE.contains(&setting.key) {
+        if matches!(setting.kind, SettingKind::List) || LISTS_OF_ONE.iter().any(|list| list.key == setting.key) {
             defaults.insert(setting.key, SettingValue::List(defaults.list(setting.key).unwrap_or_default()));
         }
     }
@@ -27,13 +28,13 @@ pub(super) fn of<'a>(catalogue: impl IntoIterator<Item = &'a Setting>, configure
 mod tests {
     use super::*;
     use serde_json::json;
-    use tandem_common::config::NODE_SETTINGS;
+    use tandem_common::settings::catalogue::of_configuration;
 
     #[test]
     fn a_list_is_shown_as_one_however_it_was_configured() {
         for (configured, shown) in [(json!("/a"), json!(["/a"])), (json!("/a,/b"), json!(["/a", "/b"])), (json!(["/a"]), json!(["/a"]))] {
             let configured = Settings::from_json(&json!({"path.repo": configured})).unwrap();
-            assert_eq!(of(NODE_SETTINGS, configured, &[]).to_flat_json()["path.repo"], shown);
+            assert_eq!(of(of_configuration(), configured, &[]).to_flat_json()["path.repo"], shown);
         }
     }
 }

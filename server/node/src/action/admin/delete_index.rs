@@ -6,6 +6,7 @@ use crate::action::{IndexNames, Services};
 use tandem_cluster::Command;
 use tandem_cluster::command::DeleteIndex;
 use tandem_cluster::state::{ALLOW_DELETE_BLOCK, DISK_BLOCK};
+use tandem_common::settings::catalogue::DESTRUCTIVE_REQUIRES_NAME;
 use tandem_common::{Context, Error, IndexUuid, Result};
 
 /// Deletes the indices that the expression names.
@@ -16,7 +17,7 @@ use tandem_common::{Context, Error, IndexUuid, Result};
 pub async fn execute(services: &Services, context: &Context, indices: IndexNames) -> Result<Acknowledged> {
     let state = services.cluster.state();
     let wild = indices.names.is_empty() || indices.names.iter().any(|name| name.contains('*') || name == "_all");
-    if wild && state.setting("action.destructive_requires_name") == Some("true") {
+    if wild && DESTRUCTIVE_REQUIRES_NAME.get(&services.cluster_settings()) {
         return Err(Error::illegal_argument("Wildcard expressions or all indices are not allowed"));
     }
     let found = resolve::indices(&state, &indices, Purpose::Delete)?;

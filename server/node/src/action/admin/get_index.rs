@@ -4,7 +4,7 @@ use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
 use serde_json::{Map, Value};
 use tandem_cluster::IndexMetadata;
-use tandem_cluster::settings::INDEX_SETTINGS;
+use tandem_common::settings::catalogue::of_index;
 use tandem_common::{Context, Error, Result, Settings};
 
 /// One index, as its parts are shown.
@@ -38,7 +38,7 @@ fn describe(index: &IndexMetadata) -> IndexDescription {
         aliases: index.aliases_json(),
         mappings: index.mapping.to_json(),
         settings: Settings::clone(&index.settings),
-        defaults: super::defaults::of(INDEX_SETTINGS, Settings::new(), &[&index.settings]),
+        defaults: super::defaults::of(of_index(), Settings::new(), &[&index.settings]),
     }
 }
 

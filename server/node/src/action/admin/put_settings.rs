@@ -8,6 +8,9 @@ use tandem_cluster::command::UpdateIndexSettings;
 use tandem_cluster::state::IndexState;
 use tandem_cluster::{Command, IndexMetadata, settings};
 use tandem_common::mapping::{Mapping, MappingRules};
+use tandem_common::settings::catalogue::{
+    BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ANALYSIS, INDEX_SIMILARITY, warnings,
+};
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_engine::analysis::AnalyzerRegistry;
 
@@ -46,11 +49,12 @@ pub async fn execute(
     for index in found.iter().filter(|_| !lifts) {
         resolve::refuse_blocked(&index.name, state.metadata_blocks(index))?;
     }
-    if changes.iter().any(|(key, _)| key.starts_with("index.analysis.") || key.starts_with("index.similarity.")) {
+    if changes.iter().any(|(key, _)| key.starts_with(INDEX_ANALYSIS.prefix()) || key.starts_with(INDEX_SIMILARITY.prefix())) {
         for index in &found {
             check_analysis(index, &changes, preserve_existing)?;
         }
     }
+    context.warnings.extend(warnings(&changes));
     let update = UpdateIndexSettings { uuids: found.iter().map(|index| index.uuid.clone()).collect(), changes, preserve_existing };
     services.cluster.submit(context, Command::UpdateIndexSettings(update)).await?;
     Ok(Acknowledged { acknowledged: true })
@@ -67,6 +71,6 @@ fn check_analysis(index: &IndexMetadata, changes: &Settings, preserve_existing: 
 
 /// Whether a change does nothing but lift, or set, one of the blocks that stand in the way of changes: that must always be possible.
 fn lifts_blocks(changes: &Settings) -> bool {
-    const BLOCKS: [&str; 3] = ["index.blocks.metadata", "index.blocks.read_only", "index.blocks.read_only_allow_delete"];
-    changes.len() == 1 && changes.iter().all(|(key, _)| BLOCKS.contains(&key))
+    let blocks = [BLOCKS_METADATA.key, BLOCKS_READ_ONLY.key, BLOCKS_READ_ONLY_ALLOW_DELETE.key];
+    changes.len() == 1 && changes.iter().all(|(key, _)| blocks.contains(&key))
 }

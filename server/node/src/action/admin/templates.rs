@@ -9,6 +9,7 @@ use tandem_cluster::command::{DeleteTemplates, NewTemplate, PutTemplate, Templat
 use tandem_cluster::state::{AliasMetadata, IndexTemplate, Layers, LegacyTemplate, Templates};
 use tandem_cluster::{Command, settings};
 use tandem_common::mapping::{Mapping, MappingRules, compose};
+use tandem_common::settings::catalogue::{INDEX_HIDDEN, warnings};
 use tandem_common::{Context, Error, Result, Settings, pattern};
 use tandem_engine::analysis::AnalyzerRegistry;
 
@@ -72,7 +73,7 @@ fn new_composable(templates: &Templates, name: &str, body: &[u8], create: bool) 
         return Err(Error::invalid_request("index template priority must be >= 0"));
     }
     let settings = template.template.as_ref().and_then(|parts| parts.settings.clone()).unwrap_or_default();
-    if template.index_patterns.iter().any(|pattern| pattern == "*") && settings.get("index.hidden").is_some() {
+    if template.index_patterns.iter().any(|pattern| pattern == "*") && settings.get(INDEX_HIDDEN.key).is_some() {
         return Err(Error::invalid_request("global composable templates may not specify the setting index.hidden"));
     }
     let command = PutTemplate { name: name.to_owned(), create, template: NewTemplate::Composable(template.clone()) };
@@ -107,8 +108,8 @@ pub async fn put_legacy(
     put(services, context, PutTemplate { name: name.to_owned(), create, template: NewTemplate::Legacy(template) }).await
 }
 
-/// Checks what differs from the template that is replaced.
-fn check_time_bounds(present: &Templates, PutTemplate { name, template, .. }: &PutTemplate) -> Result<()> {
+/// Checks the time settings that differ from the template that is replaced, and warns of settings without effect.
+fn review_settings(context: &Context, present: &Templates, PutTemplate { name, template, .. }: &PutTemplate) -> Result<()> {
     let (new, old) = match template {
         NewTemplate::Component(new) => {
             (new.template.settings.as_ref(), present.components.get(name).and_then(|old| old.template.settings.as_ref()))
@@ -119,11 +120,12 @@ fn check_time_bounds(present: &Templates, PutTemplate { name, template, .. }: &P
         ),
         NewTemplate::Legacy(new) => (Some(&new.settings), present.legacy.get(name).map(|old| &old.settings)),
     };
+    context.warnings.extend(new.into_iter().flat_map(warnings));
     new.map_or(Ok(()), |new| settings::check_time_bounds(new, old))
 }
 
 async fn put(services: &Services, context: &Context, command: PutTemplate) -> Result<Acknowledged> {
-    check_time_bounds(&services.cluster.state().templates, &command)?;
+    review_settings(context, &services.cluster.state().templates, &command)?;
     resolve::refuse_read_only(&services.cluster.state())?;
     services.cluster.submit(context, Command::PutTemplate(command)).await?;
     Ok(Acknowledged { acknowledged: true })

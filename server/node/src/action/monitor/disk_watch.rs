@@ -5,31 +5,28 @@ use crate::action::Services;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::Command;
-use tandem_cluster::allocation::{DISK_FLOOD, DISK_HIGH, DISK_LOW, DISK_THRESHOLD};
 use tandem_cluster::command::UpdateDisks;
 use tandem_cluster::state::{DiskLevel, DiskPressure};
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, NodeId, Result, Settings, units};
+use tandem_common::settings::SettingSource;
+use tandem_common::settings::catalogue::{DISK_CHECK_INTERVAL, DISK_FLOOD, DISK_HIGH, DISK_LOW, DISK_THRESHOLD};
+use tandem_common::{Action, Context, NodeId, Result, Setting, units};
 
-const INTERVAL: &str = "cluster.info.update.interval";
-const INTERVAL_DEFAULT: Duration = Duration::from_secs(30);
 /// The shortest interval that is heeded, as in OpenSearch.
 const INTERVAL_MIN: Duration = Duration::from_secs(10);
 const ACTION: Action = Action("cluster:monitor/nodes/info");
 
-/// A watermark: from which share of a disk on it is reached, in thousandths; and, while nobody has set another, how much may be
-/// free at most, in bytes. A share of a large disk is more than anybody needs.
 struct Watermark {
-    key: &'static str,
+    setting: Setting<String>,
     level: DiskLevel,
-    used_per_mille: u64,
+    /// Until the watermark is set, a disk with this many bytes free is below it: a percentage of a large disk is more than anybody needs.
     headroom: u64,
 }
 
 const WATERMARKS: [Watermark; 3] = [
-    Watermark { key: DISK_FLOOD, level: DiskLevel::Flood, used_per_mille: 950, headroom: 2 << 30 },
-    Watermark { key: DISK_HIGH, level: DiskLevel::High, used_per_mille: 900, headroom: 5 << 30 },
-    Watermark { key: DISK_LOW, level: DiskLevel::Low, used_per_mille: 850, headroom: 10 << 30 },
+    Watermark { setting: DISK_FLOOD, level: DiskLevel::Flood, headroom: 2 << 30 },
+    Watermark { setting: DISK_HIGH, level: DiskLevel::High, headroom: 5 << 30 },
+    Watermark { setting: DISK_LOW, level: DiskLevel::Low, headroom: 10 << 30 },
 ];
 
 /// Begins to look.
@@ -42,26 +39,18 @@ pub(crate) fn start(services: &Services) {
             {
                 tracing::debug!(%error, "the disks of the nodes are looked at again later");
             }
-            let settings = settings_in_force(&services);
-            let interval = settings.text(INTERVAL).and_then(|text| units::parse_time(text, INTERVAL).ok().flatten());
-            clock::sleep(interval.unwrap_or(INTERVAL_DEFAULT).max(INTERVAL_MIN)).await;
+            let interval = DISK_CHECK_INTERVAL.get(&services.cluster_settings()).or_else(|| DISK_CHECK_INTERVAL.default_value());
+            clock::sleep(interval.unwrap_or_default().max(INTERVAL_MIN)).await;
         }
     });
 }
 
-/// The node's own settings hold until the cluster says otherwise.
-fn settings_in_force(services: &Services) -> Settings {
-    let mut settings = (*services.settings).clone();
-    settings.apply(&services.cluster.state().effective_settings());
-    settings
-}
-
 async fn look(services: &Services) -> Result<()> {
     let context = Context::background(ACTION);
-    let settings = settings_in_force(services);
+    let settings = services.cluster_settings();
     let known = services.cluster.state().disks.clone();
     let mut disks: BTreeMap<NodeId, DiskPressure> = BTreeMap::new();
-    if settings.text(DISK_THRESHOLD) != Some("false") {
+    if DISK_THRESHOLD.get(&settings) {
         for (node, figures) in node_stats::execute(services, &context, "data:true").await? {
             let pressure = match figures {
                 Ok(figures) => pressure(&settings, &figures.disk),
@@ -82,7 +71,7 @@ async fn look(services: &Services) -> Result<()> {
 }
 
 /// The highest watermark that a disk has reached. Pure.
-fn pressure(settings: &Settings, disk: &Disk) -> Option<DiskPressure> {
+fn pressure(settings: &impl SettingSource, disk: &Disk) -> Option<DiskPressure> {
     if disk.total == 0 {
         return None;
     }
@@ -93,12 +82,19 @@ fn pressure(settings: &Settings, disk: &Disk) -> Option<DiskPressure> {
 }
 
 /// With less than this many bytes free a disk of `total` bytes has reached a watermark.
-fn free_at(settings: &Settings, mark: &Watermark, total: u64) -> u64 {
+fn free_at(settings: &impl SettingSource, mark: &Watermark, total: u64) -> u64 {
+    match mark.setting.explicit_text(settings) {
+        Some(text) => free_bytes(text, mark.setting.key, total),
+        None => free_bytes(mark.setting.default, mark.setting.key, total).min(mark.headroom),
+    }
+}
+
+/// The free bytes that a watermark such as `85%`, `0.85` or `10gb` asks for.
+fn free_bytes(text: &str, key: &str, total: u64) -> u64 {
     let share = |used_per_mille: u64| {
         let free = u128::from(total) * u128::from(1_000u64.saturating_sub(used_per_mille)) / 1_000;
         u64::try_from(free).unwrap_or(u64::MAX)
     };
-    let Some(text) = settings.text(mark.key) else { return share(mark.used_per_mille).min(mark.headroom) };
     let number = |text: &str, factor: f64| {
         text.trim().parse::<f64>().ok().filter(|n| (0.0..=1_000.0 / factor).contains(n)).map(|n| (n * factor) as u64)
     };
@@ -108,13 +104,14 @@ fn free_at(settings: &Settings, mark: &Watermark, total: u64) -> u64 {
     // A share, as a fraction; or the bytes that must be free.
     match number(text, 1_000.0) {
         Some(fraction) => share(fraction),
-        None => units::parse_bytes(text, mark.key).ok().and_then(|bytes| u64::try_from(bytes).ok()).unwrap_or(0),
+        None => units::parse_bytes(text, key).ok().and_then(|bytes| u64::try_from(bytes).ok()).unwrap_or(0),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tandem_common::Settings;
 
     #[test]
     fn a_disk_has_reached_the_highest_watermark_that_applies() {
@@ -133,9 +130,9 @@ mod tests {
         assert_eq!(level(None, 10 * gigabyte, 400 << 20), Some(DiskLevel::Flood));
         // Of a large one what is free, unless a share was asked for.
         assert_eq!(level(None, 1_000 * gigabyte, 20 * gigabyte), None);
-        assert_eq!(level(Some((DISK_LOW, "85%")), 1_000 * gigabyte, 100 * gigabyte), Some(DiskLevel::Low));
-        assert_eq!(level(Some((DISK_LOW, "0.5")), 1_000 * gigabyte, 400 * gigabyte), Some(DiskLevel::Low));
-        assert_eq!(level(Some((DISK_FLOOD, "500gb")), 1_000 * gigabyte, 400 * gigabyte), Some(DiskLevel::Flood));
+        assert_eq!(level(Some((DISK_LOW.key, "85%")), 1_000 * gigabyte, 100 * gigabyte), Some(DiskLevel::Low));
+        assert_eq!(level(Some((DISK_LOW.key, "0.5")), 1_000 * gigabyte, 400 * gigabyte), Some(DiskLevel::Low));
+        assert_eq!(level(Some((DISK_FLOOD.key, "500gb")), 1_000 * gigabyte, 400 * gigabyte), Some(DiskLevel::Flood));
         assert_eq!(level(None, 0, 0), None);
     }
 }

@@ -15,7 +15,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use tandem_common::env::machine::MachineFigures;
 use tandem_common::env::{clock, fs, memory};
-use tandem_common::settings::SettingValue;
+use tandem_common::settings::catalogue::{DATA_PATH, INDEX_BUFFER_SIZE};
 use tandem_common::{Context, Error, Result, blocking};
 
 /// The figures that a node tells of itself, but for those of its shards.
@@ -119,7 +119,7 @@ pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
     .await?;
     let (in_flight, writes) = services.memory_use();
     let total = memory::total();
-    let buffer = services.settings.text("indices.memory.index_buffer_size").unwrap_or("10%");
+    let buffer = INDEX_BUFFER_SIZE.text(&services.settings);
     Ok(NodeFigures {
         timestamp: clock::wall_millis(),
         uptime_millis: u64::try_from(services.machine.uptime().as_millis()).unwrap_or(u64::MAX),
@@ -137,7 +137,7 @@ pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
         connections_opened: services.connections.opened.load(Ordering::Relaxed),
         processors: std::thread::available_parallelism().map_or(1, |count| u32::try_from(count.get()).unwrap_or(u32::MAX)),
         settings: (*services.settings).clone(),
-        index_buffer: tandem_common::units::parse_memory(buffer, "indices.memory.index_buffer_size", total).unwrap_or(0),
+        index_buffer: tandem_common::units::parse_memory(buffer, INDEX_BUFFER_SIZE.key, total).unwrap_or(0),
         response_times: services.response_times.all(),
         leader_readers: services.indices.leader_reads().readers(&services.cluster.state()),
     })
@@ -145,11 +145,7 @@ pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
 
 /// The data directory of this node.
 pub(super) fn data_path(services: &Services) -> String {
-    let path = match services.settings.get("path.data") {
-        Some(SettingValue::One(path)) => path.clone(),
-        Some(SettingValue::List(parts)) => parts.join(","),
-        Some(SettingValue::Null) | None => "./data".to_owned(),
-    };
+    let path = DATA_PATH.get(&services.settings);
     std::path::absolute(&path).map_or(path, |absolute| absolute.display().to_string())
 }
 

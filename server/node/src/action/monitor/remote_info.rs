@@ -4,6 +4,7 @@ use crate::action::Services;
 use std::time::Duration;
 use tandem_cluster::transport::{Contact, RemoteSettings};
 use tandem_common::env::clock;
+use tandem_common::settings::catalogue::INITIAL_CONNECT_TIMEOUT;
 use tandem_common::{Context, Result};
 
 /// One remote cluster.
@@ -19,8 +20,6 @@ pub struct RemoteInfo {
     pub contact: Contact,
 }
 
-const INITIAL_CONNECT_TIMEOUT: &str = "cluster.remote.initial_connect_timeout";
-
 /// How long a cluster may take to answer before it is shown as not connected.
 const GREETING_LIMIT: Duration = Duration::from_secs(1);
 
@@ -31,7 +30,7 @@ const GREETING_LIMIT: Duration = Duration::from_secs(1);
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, _context: &Context) -> Result<Vec<RemoteInfo>> {
     let remotes = services.remotes.list(&services.cluster.state());
-    let initial_connect_timeout = services.settings.text(INITIAL_CONNECT_TIMEOUT).unwrap_or("30s");
+    let initial_connect_timeout = INITIAL_CONNECT_TIMEOUT.text(&services.settings);
     let asked = remotes.iter().map(|remote| async move {
         let answered = matches!(clock::timeout(GREETING_LIMIT, remote.greet()).await, Some(Ok(())));
         let contact = Contact { is_connected: answered, ..remote.contact() };

@@ -4,11 +4,9 @@ use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, IndicesOptions, Services};
 use tandem_cluster::IndexMetadata;
 use tandem_common::mapping::FieldType;
+use tandem_common::settings::catalogue::MAX_TOKEN_COUNT;
 use tandem_common::{Context, Error, Result, blocking};
 use tandem_engine::analysis::{AnalyzeOutcome, AnalyzeRequest, AnalyzerRegistry, FieldAnalysis};
-
-/// How many tokens an answer holds, unless the index says otherwise.
-const TOKENS_MAX: usize = 10_000;
 
 /// What is asked.
 #[derive(Clone, Debug, Default)]
@@ -29,7 +27,7 @@ pub struct AnalyzeTextRequest {
 pub async fn execute(services: &Services, _context: &Context, request: AnalyzeTextRequest) -> Result<AnalyzeOutcome> {
     validate(&request)?;
     let AnalyzeTextRequest { index, field, mut analyze } = request;
-    analyze.token_count_max = TOKENS_MAX;
+    analyze.token_count_max = MAX_TOKEN_COUNT.default_value();
     let Some(name) = index else {
         let describes_itself =
             analyze.analyzer.is_some() || analyze.tokenizer.is_some() || !analyze.filters.is_empty() || !analyze.char_filters.is_empty();
@@ -39,9 +37,7 @@ pub async fn execute(services: &Services, _context: &Context, request: AnalyzeTe
         return blocking::run(move || AnalyzerRegistry::default().answer(&analyze)).await;
     };
     let index = index_named(services, name)?;
-    if let Some(limit) = index.settings.text("index.analyze.max_token_count").and_then(|text| text.parse().ok()) {
-        analyze.token_count_max = limit;
-    }
+    analyze.token_count_max = MAX_TOKEN_COUNT.get(&index.settings);
     analyze.of_index = true;
     if analyze.analyzer.is_none() && analyze.normalizer.is_none() {
         analyze.field = field.map(|field| analysis_of(&index, &field)).transpose()?.flatten();

@@ -7,15 +7,13 @@ use std::time::Duration;
 use tandem_cluster::state::{DiscoveryNode, IndexOrigin, ShardRouting};
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::settings::catalogue::ADAPTIVE_REPLICA_SELECTION;
 use tandem_common::{Context, Error, IndexUuid, NodeId, Result, pattern};
 
 /// How long a read waits for a shard of which no copy serves.
 pub(super) const NO_COPY_WAIT: Duration = Duration::from_secs(2);
 /// How long a read that met no copy waits for news of it before it looks again.
 const MOVED_WAIT: Duration = Duration::from_millis(50);
-
-/// Whether the copies that answer soonest are asked first, instead of each in turn.
-const ADAPTIVE: &str = "cluster.routing.use_adaptive_replica_selection";
 
 /// A copy that serves.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -155,7 +153,7 @@ pub(in crate::action) async fn of_shard(
     let waiting = services.cluster.wait_for(context, find);
     let found = clock::timeout(NO_COPY_WAIT, waiting).await.flatten();
     let mut found = found.ok_or_else(|| no_active_copy(index, shard))?;
-    if *preference == Preference::Any && services.cluster.state().setting(ADAPTIVE) != Some("false") {
+    if *preference == Preference::Any && ADAPTIVE_REPLICA_SELECTION.get(&services.cluster.state()) {
         services.response_times.arrange(&mut found);
     }
     Ok(found)

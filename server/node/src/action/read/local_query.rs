@@ -5,6 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::{clock, simulation};
 use tandem_common::planted::{self, Bug};
+use tandem_common::settings::Definition;
+use tandem_common::settings::catalogue::{
+    MAX_DOCVALUE_FIELDS, MAX_INNER_RESULT_WINDOW, MAX_TERMS_COUNT, QUERY_DEFAULT_FIELD, QUERY_STRING_LENIENT, REQUEST_CACHE_ENABLE,
+};
 use tandem_common::{Checkpoint, Error, Result, Settings, blocking};
 use tandem_engine::search::{
     AggregationLimits, Awaited, HeldMemory, Hit, QueryResult, SearchSource, Suggestion, Wanted, fetch_phase, query_phase_while, reduce,
@@ -16,8 +20,13 @@ use tandem_engine::shard::{IndexShard, ShardSearcher};
 const AGGREGATED_DOCUMENTS_MAX: u64 = 200_000;
 
 /// Dynamic settings that change what a search answers, and so belong to its key in the request cache.
-const SEARCH_SETTINGS: [&str; 4] =
-    ["index.query.default_field", "index.max_terms_count", "index.max_docvalue_fields_search", "index.max_inner_result_window"];
+const SEARCH_SETTINGS: [&Definition; 5] = [
+    QUERY_DEFAULT_FIELD.definition(),
+    QUERY_STRING_LENIENT.definition(),
+    MAX_TERMS_COUNT.definition(),
+    MAX_DOCVALUE_FIELDS.definition(),
+    MAX_INNER_RESULT_WINDOW.definition(),
+];
 
 /// What a copy answers to the query phase.
 pub(super) type Answered = (QueryResult, Vec<Vec<Suggestion>>, Option<Checkpoint>, usize);
@@ -119,9 +128,9 @@ impl LocalQuery {
 
     /// What a search finds, or what the same one found before in the same state of the shard.
     fn cached(&self, searcher: &ShardSearcher, search: impl FnOnce() -> Result<QueryResult>) -> Result<QueryResult> {
-        let enabled = self.settings.text("index.requests.cache.enable") != Some("false");
+        let enabled = REQUEST_CACHE_ENABLE.get(&self.settings);
         let Some(mut key) = self.source.cache_key(enabled) else { return search() };
-        key.extend(tandem_common::json::to_bytes(&SEARCH_SETTINGS.map(|name| self.settings.get(name)))?);
+        key.extend(tandem_common::json::to_bytes(&SEARCH_SETTINGS.map(|setting| self.settings.get(setting.key)))?);
         if let Some(known) = self.shard.request_cache().get(searcher, &key) {
             return Ok(known);
         }

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tandem_cluster::IndexMetadata;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
-use tandem_common::settings::Setting;
+use tandem_common::settings::catalogue::DEFAULT_SEARCH_TIMEOUT;
 use tandem_common::{Checkpoint, Context, Error, Result};
 use tandem_engine::search::{
     AggregationAnswer, HeldMemory, QueryResult, Reduced, SuggestRequest, Suggestion, TotalRelation, Winner, check_sort_types,
@@ -20,8 +20,6 @@ use tandem_engine::search::{
 };
 pub use tandem_engine::search::{Hit, SearchSource};
 
-/// How long a search takes at most that does not say.
-const DEFAULT_TIMEOUT: &str = "search.default_search_timeout";
 /// How often a search is tried whose copies go away under it.
 const TRIES: u32 = 3;
 
@@ -122,7 +120,7 @@ pub async fn execute(services: &Services, context: &Context, request: SearchRequ
     let began = clock::now();
     let mut request = request;
     if request.source.timeout.is_none() {
-        request.source.timeout = services.cluster.state().defined_setting(DEFAULT_TIMEOUT, Setting::time).flatten();
+        request.source.timeout = DEFAULT_SEARCH_TIMEOUT.get(&services.cluster_settings());
     }
     request.source.clauses_max = shards::clauses_max(services);
     let mut tries = 1;

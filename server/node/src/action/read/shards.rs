@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::error::ShardFailure;
+use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
 use tandem_common::{Error, Result, pattern};
 use tandem_engine::search::{Query, SearchSource};
 
@@ -52,7 +53,7 @@ pub(super) fn targets_for(
 
 /// How many clauses a query may have (`indices.query.bool.max_clause_count`); `None` when nobody said it.
 pub(super) fn clauses_max(services: &Services) -> Option<usize> {
-    services.cluster.state().setting("indices.query.bool.max_clause_count").and_then(|text| text.parse().ok())
+    MAX_CLAUSE_COUNT.explicit(&services.cluster_settings())
 }
 
 /// The filter that the names of an expression put on an index: none when it is named itself or by an alias without a filter.

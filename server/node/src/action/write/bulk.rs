@@ -15,6 +15,7 @@ use std::time::Duration;
 use tandem_cluster::state::IndexState;
 use tandem_cluster::{ClusterState, IndexMetadata, index_names};
 use tandem_common::env::clock;
+use tandem_common::settings::catalogue::AUTO_CREATE_INDEX;
 use tandem_common::{Context, Error, Result, ids, pattern};
 
 /// The longest id, in bytes.
@@ -156,18 +157,16 @@ async fn create_missing(services: &Services, context: &Context, items: &[Documen
         }
     }
     for name in wanted {
-        if let Err(error) = auto_create(services, context, &state, name).await {
+        if let Err(error) = auto_create(services, context, name).await {
             missing.insert(name.to_owned(), error);
         }
     }
     missing
 }
 
-async fn auto_create(services: &Services, context: &Context, state: &ClusterState, name: &str) -> Result<()> {
+async fn auto_create(services: &Services, context: &Context, name: &str) -> Result<()> {
     index_names::validate(name)?;
-    let key = "action.auto_create_index";
-    let rule = state.setting(key).or_else(|| services.settings.text(key)).unwrap_or("true");
-    if !auto_create_allowed(rule, name) {
+    if !auto_create_allowed(AUTO_CREATE_INDEX.text(&services.cluster_settings()), name) {
         return Err(Error::IndexNotFoundForWrite { index: name.to_owned() });
     }
     let request = CreateIndexRequest { index: name.to_owned(), ..CreateIndexRequest::default() };

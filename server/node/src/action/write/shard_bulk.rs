@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock;
+use tandem_common::settings::catalogue::{MIN_IN_SYNC_COPIES, WAIT_FOR_ACTIVE_SHARDS};
 use tandem_common::{Context, Error, Result, SeqNo, blocking, units};
 use tandem_engine::search::SourceFilter;
 use tandem_engine::shard::{Condition, IndexShard, ParsedOperation, WriteKind, WriteOperation, WriteOutcome};
@@ -102,7 +103,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
 /// Refuses when too few copies hold what is written (`index.write.min_in_sync_copies`): before anything is sequenced, and again before it
 /// is acknowledged, because a copy may have been lost meanwhile.
 fn enough_in_sync(shard: &IndexShard, index: &IndexMetadata, number: u32) -> Result<()> {
-    let wanted = index.settings.text("index.write.min_in_sync_copies").and_then(|text| text.parse().ok()).unwrap_or(1);
+    let wanted = MIN_IN_SYNC_COPIES.get(&index.settings);
     let in_sync = 1 + shard.copies_in_sync().len();
     if in_sync >= wanted {
         return Ok(());
@@ -114,8 +115,8 @@ fn enough_in_sync(shard: &IndexShard, index: &IndexMetadata, number: u32) -> Res
 }
 
 async fn enough_copies(services: &Services, context: &Context, bulk: &ShardBulk, wait_for: Option<&str>) -> Result<()> {
-    let configured = bulk.index.settings.text("index.write.wait_for_active_shards");
-    let wanted = match wait_for.or(configured).unwrap_or("1") {
+    let configured = WAIT_FOR_ACTIVE_SHARDS.text(&bulk.index.settings);
+    let wanted = match wait_for.unwrap_or(configured) {
         "all" => 1 + bulk.index.number_of_replicas(),
         number => number.parse().map_err(|_| Error::NumberFormat { input: number.to_owned() })?,
     };

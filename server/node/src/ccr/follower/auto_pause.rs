@@ -1,12 +1,12 @@
 //! A follower that cannot go on is paused with the reason, or deleted with its leader index where that is configured.
 
-use super::super::settings;
 use super::shard_task::{ACTION, CALL_LIMIT, backoff};
 use crate::action::Services;
 use tandem_cluster::Command;
 use tandem_cluster::command::{AbandonReplication, PauseReplication};
 use tandem_cluster::state::{ReplicationEntry, ReplicationState};
 use tandem_common::env::clock;
+use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_proto::history as wire;
 
@@ -58,7 +58,7 @@ async fn goes_with_leader(services: &Services, entry: &ReplicationEntry) -> Resu
     // What was configured before the leader went must be known here.
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let state = services.cluster.read_index(&context).await.unwrap_or_else(|_| services.cluster.state());
-    if state.setting(settings::DELETE_WITH_LEADER) != Some("true") {
+    if !DELETE_WITH_LEADER.get(&state) {
         return Ok(false);
     }
     let remote = services.remotes.get(&state, &entry.leader_alias)?;

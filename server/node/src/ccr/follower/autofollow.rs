@@ -6,7 +6,6 @@
 
 use super::super::again;
 use super::super::api::{self, StartRequest};
-use super::super::settings;
 use super::templates;
 use crate::action::Services;
 use crate::indices::rule_progress::Attempt;
@@ -17,6 +16,7 @@ use tandem_cluster::command::PauseFollowRule;
 use tandem_cluster::state::{FollowRule, PersistentTask};
 use tandem_cluster::{ClusterState, Command};
 use tandem_common::env::clock;
+use tandem_common::settings::catalogue::{AUTOFOLLOW_RETRY, AUTOFOLLOW_STARTS};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, Backoff, Context, Error, Result, Subject, Tasks};
 use tandem_proto::history as wire;
@@ -199,7 +199,7 @@ impl RuleTask {
                 return;
             }
             copying.retain(|index| is_copying(&state, index));
-            let limit = usize::try_from(settings::int(&state, settings::RULE_STARTS)).unwrap_or(1);
+            let limit = AUTOFOLLOW_STARTS.get(&state);
             let free = limit.saturating_sub(copying.len());
             if free == 0 {
                 let context = Context::with_timeout(Subject::Node, ACTION, SLOT_WAIT);
@@ -271,7 +271,7 @@ fn millis(time: Duration) -> i64 {
 /// When a start is tried again: soon when the cause may pass by itself or is a switch, else after the time that is set for it.
 fn retry_after(state: &ClusterState, error: &Error) -> Duration {
     let may_pass = error.is_retryable() || error.status() >= 500 || error.status() == 403;
-    if may_pass || matches!(error, Error::Validation { .. }) { RETRY_START } else { settings::time(state, settings::RULE_RETRY) }
+    if may_pass || matches!(error, Error::Validation { .. }) { RETRY_START } else { AUTOFOLLOW_RETRY.get(state).unwrap_or_default() }
 }
 
 /// Whether the first copy of a follower is being made.

@@ -2,42 +2,42 @@
 
 use crate::action::Services;
 use std::collections::BTreeMap;
-use tandem_cluster::command::{LEADER_INDEX_SETTING, SetIndexState, SyncFollower};
-use tandem_cluster::settings::INDEX_SETTINGS;
+use tandem_cluster::command::{SetIndexState, SyncFollower};
 use tandem_cluster::state::{AliasMetadata, IndexState, LeaderVersions, ReplicationState};
 use tandem_cluster::{ClusterState, Command, IndexMetadata};
-use tandem_common::settings::{SettingScope, SettingValue, find};
+use tandem_common::settings::catalogue::{
+    AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE,
+    INDEX_ALLOCATION_ENABLE, INDEX_REBALANCE_ENABLE, LEADER_INDEX, LEASE_PRUNING, NUMBER_OF_REPLICAS, RETENTION_LEASE_PERIOD,
+    WAIT_FOR_ACTIVE_SHARDS, scope_of,
+};
+use tandem_common::settings::{Definition, SettingScope, SettingValue};
 use tandem_common::{Action, Context, Error, Result, Settings};
 
 const ACTION: Action = Action("indices:admin/plugins/replication/index/update_metadata");
 
 /// Settings of the leader that its follower never takes over. Overrides may name some of them.
-const NOT_COPIED: &[&str] = &[
-    "index.blocks.read_only",
-    "index.blocks.read",
-    "index.blocks.write",
-    "index.blocks.metadata",
-    "index.blocks.read_only_allow_delete",
-    "index.routing.rebalance.enable",
-    "index.routing.allocation.enable",
-    "index.soft_deletes.retention_lease.period",
-    "index.write.wait_for_active_shards",
-    "index.plugins.replication.translog.retention_lease.pruning.enabled",
-    LEADER_INDEX_SETTING,
+const NOT_COPIED: &[&Definition] = &[
+    BLOCKS_READ_ONLY.definition(),
+    BLOCKS_READ.definition(),
+    BLOCKS_WRITE.definition(),
+    BLOCKS_METADATA.definition(),
+    BLOCKS_READ_ONLY_ALLOW_DELETE.definition(),
+    INDEX_REBALANCE_ENABLE.definition(),
+    INDEX_ALLOCATION_ENABLE.definition(),
+    RETENTION_LEASE_PERIOD.definition(),
+    WAIT_FOR_ACTIVE_SHARDS.definition(),
+    LEASE_PRUNING.definition(),
+    LEADER_INDEX.definition(),
 ];
-
-fn scope_of(key: &str) -> SettingScope {
-    find(INDEX_SETTINGS, key).map_or(SettingScope::IndexDynamic, |setting| setting.scope)
-}
 
 /// Whether a setting can change after an index was made.
 fn can_change(key: &str) -> bool {
-    !matches!(scope_of(key), SettingScope::IndexPrivate | SettingScope::IndexFinal)
+    !matches!(scope_of(key), Some(SettingScope::IndexPrivate | SettingScope::IndexFinal))
 }
 
 /// The settings that the leader hands on.
 pub(in crate::ccr) fn handed_on(leader: &IndexMetadata) -> Settings {
-    let wanted = |key: &str| !NOT_COPIED.contains(&key) && scope_of(key) != SettingScope::IndexPrivate;
+    let wanted = |key: &str| !NOT_COPIED.iter().any(|setting| setting.key == key) && scope_of(key) != Some(SettingScope::IndexPrivate);
     leader.settings.iter().filter(|(key, _)| wanted(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
 }
 
@@ -64,17 +64,17 @@ pub(super) fn is_behind(taken_over: LeaderVersions, leader: LeaderVersions) -> b
 fn differences(leader: &IndexMetadata, overrides: &Settings, follower: &Settings) -> Settings {
     let mut wanted = handed_on(leader);
     wanted.apply(overrides);
-    let expands = wanted.text("index.auto_expand_replicas").is_some_and(|value| value != "false");
+    let expands = AUTO_EXPAND_REPLICAS.text(&wanted) != "false";
     // That its own disks are full is not for the leader to say.
-    let own = |key: &str| key == "index.blocks.read_only_allow_delete" && overrides.get(key).is_none();
-    let compared = |key: &str| can_change(key) && !own(key) && !(expands && key == "index.number_of_replicas");
+    let own = |key: &str| key == BLOCKS_READ_ONLY_ALLOW_DELETE.key && overrides.get(key).is_none();
+    let compared = |key: &str| can_change(key) && !own(key) && !(expands && key == NUMBER_OF_REPLICAS.key);
     let mut changes = Settings::new();
     for (key, value) in wanted.iter().filter(|(key, value)| compared(key) && follower.get(key) != Some(*value)) {
         if *value != SettingValue::Null || follower.get(key).is_some() {
             changes.insert(key, value.clone());
         }
     }
-    for (key, _) in follower.iter().filter(|(key, _)| compared(key) && *key != LEADER_INDEX_SETTING && wanted.get(key).is_none()) {
+    for (key, _) in follower.iter().filter(|(key, _)| compared(key) && *key != LEADER_INDEX.key && wanted.get(key).is_none()) {
         changes.insert(key, SettingValue::Null);
     }
     changes
@@ -83,7 +83,7 @@ fn differences(leader: &IndexMetadata, overrides: &Settings, follower: &Settings
 /// What makes a follower's settings and aliases those of its leader. Pure.
 pub(in crate::ccr) fn sync(follower: &str, epoch: u64, leader: &IndexMetadata, overrides: &Settings, own: &Settings) -> SyncFollower {
     let changes = differences(leader, overrides, own);
-    let reopen = changes.iter().any(|(key, _)| scope_of(key) == SettingScope::IndexStatic);
+    let reopen = changes.iter().any(|(key, _)| scope_of(key) == Some(SettingScope::IndexStatic));
     SyncFollower { follower_index: follower.to_owned(), epoch, changes, reopen, aliases: aliases(leader), taken_over: versions(leader) }
 }
 
@@ -169,7 +169,7 @@ mod tests {
             "index.blocks.write": "true", "index.uuid": "u", "index.number_of_shards": "9", "index.soft_deletes.retention_lease.period": "1h"
         }));
         let own =
-            settings(json!({"index.uuid": "f", "index.number_of_shards": "1", LEADER_INDEX_SETTING: "a:l", "index.blocks.write": "true"}));
+            settings(json!({"index.uuid": "f", "index.number_of_shards": "1", (LEADER_INDEX.key): "a:l", "index.blocks.write": "true"}));
         let changes = differences(&leader, &settings(json!({"index.number_of_shards": "3"})), &own);
         assert_eq!(changes.to_flat_json(), json!({"index.blocks.write": null}));
     }

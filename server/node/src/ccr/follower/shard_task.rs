@@ -6,7 +6,6 @@
 //! the reason.
 
 use super::super::leader;
-use super::super::settings;
 use super::super::status::{lease_of, shard_ref};
 use super::auto_pause::{self, Cause};
 use super::{delta, metadata};
@@ -23,6 +22,7 @@ use tandem_cluster::state::{LeaderVersions, PersistentTask, REPLICATION_BLOCK, R
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::planted::{self, Bug};
+use tandem_common::settings::catalogue::{INDEX_OPS_BATCH_SIZE, OPS_BATCH_SIZE};
 use tandem_common::{Action, Backoff, Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo};
 use tandem_engine::shard::{IndexShard, LoggedOperation};
 use tandem_proto::history as wire;
@@ -352,8 +352,8 @@ fn share_of(following: usize) -> u32 {
 
 /// How many operations are asked for at once: as the index says, else as the cluster says.
 fn operations_max(state: &ClusterState, uuid: &IndexUuid) -> u32 {
-    let own = state.index_by_uuid(uuid).and_then(|index| index.settings.text(settings::INDEX_BATCH_OPERATIONS)?.parse().ok());
-    own.unwrap_or_else(|| u32::try_from(settings::int(state, settings::BATCH_OPERATIONS)).unwrap_or(u32::MAX))
+    let own = state.index_by_uuid(uuid).and_then(|index| INDEX_OPS_BATCH_SIZE.explicit(&index.settings));
+    own.unwrap_or_else(|| OPS_BATCH_SIZE.get(state))
 }
 
 /// Writes a batch, in parts when following is held within it.

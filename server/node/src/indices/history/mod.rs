@@ -18,12 +18,10 @@ use std::sync::Arc;
 use tandem_cluster::ClusterState;
 use tandem_cluster::state::IndexState;
 use tandem_cluster::transport::HistoryCalls;
+use tandem_common::settings::catalogue::ALLOWED_FOLLOWERS;
 use tandem_common::{Context, Error, Result, Subject, ids, pattern};
 use tandem_engine::shard::IndexShard;
 use tandem_proto::history as wire;
-
-/// The clusters that may follow, by their names, their identities or patterns of these; all when it is empty.
-const ALLOWED_FOLLOWERS: &str = "plugins.replication.leader.allowed_followers";
 
 /// The node of this cluster that has the primary of a shard, when that is another one. A node of this cluster is not sent on:
 /// it knows where it wants to go.
@@ -49,7 +47,7 @@ fn elsewhere(services: &Services, context: &Context, shard: Option<&wire::ShardR
 /// `status_exception`.
 pub(crate) fn check_caller(services: &Services, context: &Context) -> Result<()> {
     let Subject::RemoteCluster { uuid, name } = &context.subject else { return Ok(()) };
-    let allowed = services.cluster.state().effective_settings().list(ALLOWED_FOLLOWERS).unwrap_or_default();
+    let allowed = ALLOWED_FOLLOWERS.get(&services.cluster.state());
     if allowed.is_empty() || allowed.iter().any(|allowed| pattern::matches(allowed, name) || pattern::matches(allowed, uuid)) {
         return Ok(());
     }

@@ -9,15 +9,12 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 use tandem_cluster::ClusterState;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::settings::Setting;
+use tandem_common::settings::catalogue::{HISTORY_QUEUE, HISTORY_READERS};
 use tandem_common::{Error, Result};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// A shard that nobody has read from for so long is no longer told of.
 const ACTIVE_FOR: Duration = Duration::from_secs(300);
-
-const READERS: &str = "plugins.replication.leader.thread_pool.size";
-const QUEUE: &str = "plugins.replication.leader.thread_pool.queue_size";
 
 /// What was read of each shard.
 #[derive(Debug, Default)]
@@ -46,10 +43,9 @@ struct Bounds {
 
 impl Bounds {
     fn of(state: &ClusterState) -> Self {
-        let number = |key| state.defined_setting(key, Setting::int).and_then(|number| usize::try_from(number).ok()).unwrap_or_default();
         let processors = std::thread::available_parallelism().map_or(1, |count| count.get());
-        let readers = Some(number(READERS)).filter(|readers| *readers > 0).unwrap_or(processors * 3 / 2 + 1);
-        Self { readers, waiting: number(QUEUE) }
+        let readers = Some(HISTORY_READERS.get(state)).filter(|readers| *readers > 0).unwrap_or(processors * 3 / 2 + 1);
+        Self { readers, waiting: HISTORY_QUEUE.get(state) }
     }
 }
 

@@ -5,13 +5,8 @@ use crate::indices::history::files::PART_BYTES_MAX;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::settings::Setting;
-use tandem_common::units::parse_bytes;
+use tandem_common::settings::catalogue::{CONCURRENT_FILE_CHUNKS, RECOVERY_BYTES_PER_SECOND, RECOVERY_CHUNK_SIZE};
 use tokio::sync::Mutex;
-
-const PART_BYTES: &str = "plugins.replication.follower.index.recovery.chunk_size";
-const PARTS_IN_FLIGHT: &str = "plugins.replication.follower.index.recovery.max_concurrent_file_chunks";
-const BYTES_PER_SECOND: &str = "indices.recovery.max_bytes_per_sec";
 
 /// How often whoever waits looks whether another rate is in force.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,18 +39,13 @@ impl Pace {
 
     /// How many bytes of a file are asked for at once.
     pub(super) fn part_bytes(&self) -> u32 {
-        let bytes = self.cluster.state().defined_setting(PART_BYTES, Setting::bytes).and_then(|bytes| u32::try_from(bytes).ok());
+        let bytes = u32::try_from(RECOVERY_CHUNK_SIZE.get(&self.cluster.state()));
         bytes.unwrap_or(PART_BYTES_MAX).clamp(1, PART_BYTES_MAX)
     }
 
     /// How many parts may be under way for one copy.
     pub(super) fn parts_in_flight(&self) -> usize {
-        self.cluster
-            .state()
-            .defined_setting(PARTS_IN_FLIGHT, Setting::int)
-            .and_then(|parts| usize::try_from(parts).ok())
-            .unwrap_or(1)
-            .max(1)
+        CONCURRENT_FILE_CHUNKS.get(&self.cluster.state()).max(1)
     }
 
     /// Waits until so many bytes more may come.
@@ -77,7 +67,7 @@ impl Pace {
     /// The rate that is in force; `None` for as fast as it goes.
     fn bytes_per_second(&self) -> Option<u64> {
         let state = self.cluster.state();
-        let rate = parse_bytes(state.setting(BYTES_PER_SECOND)?, BYTES_PER_SECOND).ok()?;
+        let rate = RECOVERY_BYTES_PER_SECOND.explicit(&state)?;
         u64::try_from(rate).ok().filter(|rate| *rate > 0)
     }
 }

@@ -1,12 +1,17 @@
 //! Settings as OpenSearch knows them: flat keys, values as text or lists of text, and the catalogue that says which exist.
 
+pub mod catalogue;
+mod definition;
+mod typed;
+
+pub use definition::{Definition, Effect, SettingKind, SettingScope, replicas};
+pub use typed::{Setting, SettingSource, SettingType};
+
 use crate::error::{Error, Result};
-use crate::units;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::ops::Bound;
-use std::time::Duration;
 
 /// The value of one setting.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,6 +26,21 @@ pub enum SettingValue {
 }
 
 impl SettingValue {
+    fn text(&self) -> Option<&str> {
+        match self {
+            SettingValue::One(text) => Some(text),
+            SettingValue::List(_) | SettingValue::Null => None,
+        }
+    }
+
+    fn list(&self) -> Option<Vec<String>> {
+        match self {
+            SettingValue::List(items) => Some(items.clone()),
+            SettingValue::One(text) => Some(text.split(',').map(|item| item.trim().to_owned()).filter(|item| !item.is_empty()).collect()),
+            SettingValue::Null => None,
+        }
+    }
+
     /// The value as JSON, numbers and booleans as text, as OpenSearch answers them.
     pub fn to_json(&self) -> Value {
         match self {
@@ -110,19 +130,12 @@ impl Settings {
 
     /// The value as one text; a list has none.
     pub fn text(&self, key: &str) -> Option<&str> {
-        match self.get(key)? {
-            SettingValue::One(text) => Some(text),
-            SettingValue::List(_) | SettingValue::Null => None,
-        }
+        self.get(key)?.text()
     }
 
     /// The value as a list: a single text is split at commas, as OpenSearch does.
     pub fn list(&self, key: &str) -> Option<Vec<String>> {
-        match self.get(key)? {
-            SettingValue::List(items) => Some(items.clone()),
-            SettingValue::One(text) => Some(text.split(',').map(|item| item.trim().to_owned()).filter(|item| !item.is_empty()).collect()),
-            SettingValue::Null => None,
-        }
+        self.get(key)?.list()
     }
 
     /// Every key with its value, in the order of the keys.
@@ -224,206 +237,6 @@ fn text_of(value: &Value) -> String {
     }
 }
 
-/// Where a setting applies and when it may change.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SettingScope {
-    /// Read once at start, from file, environment or command line.
-    Node,
-    /// In the cluster state; changed by `_cluster/settings`.
-    ClusterDynamic,
-    /// Of one index, changed at any time.
-    IndexDynamic,
-    /// Of one index, set at creation or while it is closed.
-    IndexStatic,
-    /// Of one index, set at creation only.
-    IndexFinal,
-    /// Of one index, set by the system only.
-    IndexPrivate,
-}
-
-/// What texts a setting takes.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub enum SettingKind {
-    /// Any text.
-    Text,
-    /// A list of texts.
-    List,
-    /// `true` or `false`.
-    Bool,
-    /// A whole number with its bounds.
-    Int {
-        /// The lowest allowed.
-        min: i64,
-        /// The highest allowed.
-        max: i64,
-    },
-    /// A number.
-    Float,
-    /// A time with a unit.
-    Time,
-    /// A size with a unit.
-    Bytes,
-    /// A time with a unit within bounds, which are written the same way.
-    TimeWithin(&'static str, &'static str),
-    /// A size with a unit within bounds, which are written the same way.
-    BytesWithin(&'static str, &'static str),
-    /// A size with a unit, or a share of the memory such as `10%`.
-    Memory,
-    /// `false`, or the fewest and the most replicas, such as `0-1` or `0-all`.
-    Replicas,
-    /// One of these.
-    OneOf(&'static [&'static str]),
-}
-
-/// One known setting. A `*` in the key stands for any one part or, at the end, for any rest.
-#[derive(Clone, Copy, Debug)]
-pub struct Setting {
-    /// The key.
-    pub key: &'static str,
-    /// The default as it is shown; empty when there is none.
-    pub default: &'static str,
-    /// Where it applies.
-    pub scope: SettingScope,
-    /// What it takes.
-    pub kind: SettingKind,
-    /// One sentence.
-    pub doc: &'static str,
-}
-
-impl Setting {
-    /// Whether `key` is this setting.
-    pub fn matches(&self, key: &str) -> bool {
-        if !self.key.contains('*') {
-            return self.key == key;
-        }
-        let mut parts = key.split('.');
-        let mut pattern = self.key.split('.').peekable();
-        while let Some(expected) = pattern.next() {
-            match (expected, parts.next()) {
-                ("*", Some(_)) if pattern.peek().is_none() => return true,
-                ("*", Some(_)) => {}
-                (word, Some(part)) if word == part => {}
-                _ => return false,
-            }
-        }
-        parts.next().is_none()
-    }
-
-    /// Refuses a value that this setting does not take, in OpenSearch's words.
-    pub fn check(&self, key: &str, value: &SettingValue) -> Result<()> {
-        let text = match (value, self.kind) {
-            (SettingValue::Null, _) | (SettingValue::List(_), SettingKind::List | SettingKind::Text) => return Ok(()),
-            (SettingValue::List(items), _) => {
-                return Err(Error::illegal_argument(format!("Failed to parse value {items:?} for setting [{key}]")));
-            }
-            (SettingValue::One(text), _) => text,
-        };
-        match self.kind {
-            SettingKind::Text | SettingKind::List => Ok(()),
-            SettingKind::Bool => parse_bool(text)
-                .map(|_| ())
-                .map_err(|_| Error::illegal_argument(format!("Failed to parse value [{text}] as only [true] or [false] are allowed."))),
-            SettingKind::Int { min, max } => {
-                let number: i64 = text.trim().parse().map_err(|_| Error::IllegalArgument {
-                    reason: format!("Failed to parse value [{text}] for setting [{key}]"),
-                    cause: Some(Box::new(Error::NumberFormat { input: text.clone() })),
-                })?;
-                if number < min {
-                    return Err(Error::illegal_argument(format!("Failed to parse value [{text}] for setting [{key}] must be >= {min}")));
-                }
-                if number > max {
-                    return Err(Error::illegal_argument(format!("Failed to parse value [{text}] for setting [{key}] must be <= {max}")));
-                }
-                Ok(())
-            }
-            SettingKind::Float => text
-                .trim()
-                .parse::<f64>()
-                .map(|_| ())
-                .map_err(|_| Error::illegal_argument(format!("Failed to parse value [{text}] for setting [{key}]"))),
-            SettingKind::Time => units::parse_time(text, key).map(|_| ()),
-            SettingKind::Bytes => units::parse_bytes(text, key).map(|_| ()),
-            SettingKind::TimeWithin(min, max) => {
-                let value = units::parse_time(text, key)?;
-                within(key, text, value, (min, units::parse_time(min, key)?), (max, units::parse_time(max, key)?))
-            }
-            SettingKind::BytesWithin(min, max) => {
-                let value = units::parse_bytes(text, key)?;
-                within(key, text, value, (min, units::parse_bytes(min, key)?), (max, units::parse_bytes(max, key)?))
-            }
-            SettingKind::Memory => units::parse_memory(text, key, 0).map(|_| ()),
-            SettingKind::Replicas => replicas(key, text).map(drop),
-            SettingKind::OneOf(allowed) => {
-                if allowed.contains(&text.to_lowercase().as_str()) {
-                    Ok(())
-                } else {
-                    Err(Error::illegal_argument(format!("unknown value for [{key}] must be one of {allowed:?} but was: {text}")))
-                }
-            }
-        }
-    }
-
-    /// The value in `settings`, or the default, as text.
-    pub fn text<'a>(&self, settings: &'a Settings) -> &'a str
-    where
-        'static: 'a,
-    {
-        settings.text(self.key).unwrap_or(self.default)
-    }
-
-    /// The value as a whole number; the default's when it cannot be read.
-    pub fn int(&self, settings: &Settings) -> i64 {
-        let of = |text: &str| text.trim().parse::<i64>().ok();
-        settings.text(self.key).and_then(of).or_else(|| of(self.default)).unwrap_or_default()
-    }
-
-    /// The value as a boolean.
-    pub fn bool(&self, settings: &Settings) -> bool {
-        parse_bool(self.text(settings)).unwrap_or(false)
-    }
-
-    /// The value as a time; `None` for no limit.
-    pub fn time(&self, settings: &Settings) -> Option<Duration> {
-        units::parse_time(self.text(settings), self.key).unwrap_or_else(|_| units::parse_time(self.default, self.key).unwrap_or_default())
-    }
-
-    /// The value as a size in bytes.
-    pub fn bytes(&self, settings: &Settings) -> i64 {
-        units::parse_bytes(self.text(settings), self.key).unwrap_or_else(|_| units::parse_bytes(self.default, self.key).unwrap_or(-1))
-    }
-}
-
-/// The fewest and the most replicas that a text such as `0-1` or `0-all` allows; `None` for `false`.
-///
-/// # Errors
-/// What is neither, in OpenSearch's words.
-pub fn replicas(key: &str, text: &str) -> Result<Option<(u32, u32)>> {
-    if text == "false" {
-        return Ok(None);
-    }
-    let wrong = || {
-        let dash = text.find('-').map_or_else(|| "-1".to_owned(), |at| at.to_string());
-        Error::illegal_argument(format!("failed to parse [{key}] from value: [{text}] at index {dash}"))
-    };
-    let (min, max) = text.split_once('-').ok_or_else(wrong)?;
-    let min = min.parse().map_err(|_| wrong())?;
-    let max = if max == "all" { u32::MAX } else { max.parse().map_err(|_| wrong())? };
-    if min > max {
-        let reason = format!("[{key}] minReplicas must be =< maxReplicas but wasn't {min} > {max}");
-        return Err(Error::illegal_argument(reason));
-    }
-    Ok(Some((min, max)))
-}
-
-/// Refuses a value outside its bounds, in the words that OpenSearch has for times and sizes.
-fn within<T: PartialOrd>(key: &str, text: &str, value: T, (min, lowest): (&str, T), (max, highest): (&str, T)) -> Result<()> {
-    let refused = |rule: &str| Err(Error::illegal_argument(format!("failed to parse value [{text}] for setting [{key}], must be {rule}")));
-    if value < lowest {
-        return refused(&format!(">= [{min}]"));
-    }
-    if value > highest { refused(&format!("<= [{max}]")) } else { Ok(()) }
-}
-
 /// `true` or `false` and nothing else.
 pub fn parse_bool(text: &str) -> Result<bool> {
     match text {
@@ -431,11 +244,6 @@ pub fn parse_bool(text: &str) -> Result<bool> {
         "false" => Ok(false),
         other => Err(Error::illegal_argument(format!("Failed to parse value [{other}] as only [true] or [false] are allowed."))),
     }
-}
-
-/// Finds the setting `key` in a catalogue.
-pub fn find<'a>(catalogue: &'a [Setting], key: &str) -> Option<&'a Setting> {
-    catalogue.iter().find(|setting| setting.matches(key))
 }
 
 /// The known keys that `key` was probably meant to be, the nearest first: those that share more than 0.7 of their letters
@@ -497,16 +305,6 @@ mod tests {
         let mut settings = Settings::from_json(&json!({"a.b": 1, "a.c": 2})).unwrap();
         settings.apply(&Settings::from_json(&json!({"a.b": null})).unwrap());
         assert_eq!(settings.to_flat_json(), json!({"a.c": "2"}));
-    }
-
-    #[test]
-    fn a_pattern_names_a_family_of_settings() {
-        let seeds =
-            Setting { key: "cluster.remote.*.seeds", default: "", scope: SettingScope::ClusterDynamic, kind: SettingKind::List, doc: "" };
-        assert!(seeds.matches("cluster.remote.leader.seeds"));
-        assert!(!seeds.matches("cluster.remote.seeds"));
-        let analysis = Setting { key: "index.analysis.*", default: "", scope: SettingScope::IndexStatic, kind: SettingKind::Text, doc: "" };
-        assert!(analysis.matches("index.analysis.analyzer.a.type"));
     }
 
     #[test]

@@ -1,0 +1,49 @@
+//! Dynamic cluster settings, other than those of allocation and replication.
+
+use super::int;
+use crate::settings::SettingKind::{Bool, Bytes, Memory, OneOf, Text, Time};
+use std::time::Duration;
+
+settings! {
+    ALL in ClusterDynamic;
+    /// Whether a write to a missing index creates it: true, false, or patterns with + and -.
+    AUTO_CREATE_INDEX: String = "action.auto_create_index", "true", Text;
+    /// Refuses to delete indices by wildcard.
+    DESTRUCTIVE_REQUIRES_NAME: bool = "action.destructive_requires_name", "false", Bool;
+    /// The limit on open shard copies in the cluster, per data node.
+    MAX_SHARDS_PER_NODE: usize = "cluster.max_shards_per_node", "1000", int(1);
+    /// After this long without a heartbeat from a node, the cluster manager probes it.
+    FOLLOWER_CHECK_INTERVAL: Option<Duration> = "cluster.fault_detection.follower_check.interval", "1s", Time;
+    /// The timeout of one probe of a node.
+    FOLLOWER_CHECK_TIMEOUT: Option<Duration> = "cluster.fault_detection.follower_check.timeout", "450ms", Time;
+    /// Failed probes after which a node is removed.
+    FOLLOWER_CHECK_RETRIES: i64 = "cluster.fault_detection.follower_check.retry_count", "2", int(1);
+    /// After this long without a heartbeat from the cluster manager, a node probes it.
+    LEADER_CHECK_INTERVAL: Option<Duration> = "cluster.fault_detection.leader_check.interval", "1s", Time;
+    /// The timeout of one probe of the cluster manager.
+    LEADER_CHECK_TIMEOUT: Option<Duration> = "cluster.fault_detection.leader_check.timeout", "450ms", Time;
+    /// Failed probes after which an election starts.
+    LEADER_CHECK_RETRIES: i64 = "cluster.fault_detection.leader_check.retry_count", "2", int(1);
+    /// Sends searches to the copies that respond fastest, instead of round robin.
+    ADAPTIVE_REPLICA_SELECTION: bool = "cluster.routing.use_adaptive_replica_selection", "true", Bool;
+    /// Without a cluster manager writes are always refused; all refuses reads too.
+    NO_CLUSTER_MANAGER_BLOCK: String = "cluster.no_cluster_manager_block", "metadata_write", OneOf(&["all", "write", "metadata_write"]);
+    /// Blocks writes and metadata changes in the whole cluster.
+    CLUSTER_READ_ONLY: bool = "cluster.blocks.read_only", "false", Bool;
+    /// Blocks writes and metadata changes in the whole cluster, but lets indices be deleted.
+    CLUSTER_READ_ONLY_ALLOW_DELETE: bool = "cluster.blocks.read_only_allow_delete", "false", Bool;
+    /// The memory for the bodies of all requests in flight; further requests get 429.
+    IN_FLIGHT_LIMIT: String = "network.breaker.inflight_requests.limit", "25%", Memory;
+    /// The memory for all aggregations of a node; further ones get 429.
+    REQUEST_BREAKER_LIMIT: String = "indices.breaker.request.limit", "30%", Memory;
+    /// The limit on aggregation buckets in one response.
+    MAX_BUCKETS: usize = "search.max_buckets", "65535", int(0);
+    /// The timeout of a search that names none; -1 for no timeout.
+    DEFAULT_SEARCH_TIMEOUT: Option<Duration> = "search.default_search_timeout", "-1", Time;
+    /// The limit on the clauses of a query.
+    MAX_CLAUSE_COUNT: usize = "indices.query.bool.max_clause_count", "1024", int(1);
+    /// The recovery bandwidth of a node. Unlimited until it is set.
+    RECOVERY_BYTES_PER_SECOND: i64 = "indices.recovery.max_bytes_per_sec", "40mb", Bytes;
+    /// Free for users: stored and returned.
+    USER_METADATA: String = "cluster.metadata.*", "", Text;
+}

@@ -1,0 +1,133 @@
+//! Every setting, defined once. Code reads a setting through its constant, and `docs/settings.md` is generated from these lists.
+//!
+//! To obey a setting of `refused`, `warned` or `no_effect`, move its line to the file of its subject and give it a name and a text.
+//! Keys, types and defaults in those three files are those of OpenSearch 3.1.
+
+/// Defines a [`super::Setting`] for each line, and a list of them all. The doc comment is also the text that users read.
+macro_rules! settings {
+    (@effect) => { $crate::settings::Effect::Obeyed };
+    (@effect $effect:ident) => { $crate::settings::Effect::$effect };
+    (
+        $list:ident in $scope:ident;
+        $(#[doc = $doc:literal] $name:ident: $value:ty = $key:literal, $default:literal, $kind:expr $(, $effect:ident)?;)*
+    ) => {
+        $(
+            #[doc = $doc]
+            pub const $name: $crate::settings::Setting<$value> = $crate::settings::Setting::new(&$crate::settings::Definition {
+                key: $key,
+                default: $default,
+                scope: $crate::settings::SettingScope::$scope,
+                kind: $kind,
+                effect: settings!(@effect $($effect)?),
+                doc: $doc.trim_ascii(),
+            });
+        )*
+        pub(super) const $list: &[$crate::settings::Definition] = &[$(*$name.definition()),*];
+    };
+}
+
+/// Lists settings that no code reads, in groups that share a reason.
+macro_rules! not_obeyed {
+    ($effect:ident; $($reason:literal { $($scope:ident: $key:literal, $default:literal, $kind:expr;)* })*) => {
+        pub(super) const ALL: &[$crate::settings::Definition] = &[$($($crate::settings::Definition {
+            key: $key,
+            default: $default,
+            scope: $crate::settings::SettingScope::$scope,
+            kind: $kind,
+            effect: $crate::settings::Effect::$effect,
+            doc: $reason,
+        },)*)*];
+    };
+}
+
+mod allocation;
+mod cluster;
+mod index;
+mod no_effect;
+mod node;
+mod refused;
+mod replication;
+mod warned;
+
+pub use allocation::*;
+pub use cluster::*;
+pub use index::*;
+pub use node::*;
+pub use replication::*;
+
+use super::{Definition, SettingKind, SettingScope, Settings};
+
+const fn int(min: i64) -> SettingKind {
+    SettingKind::Int { min, max: i32::MAX as i64 }
+}
+
+const fn long(min: i64) -> SettingKind {
+    SettingKind::Int { min, max: i64::MAX }
+}
+
+/// Every definition. The first that matches a key counts, so a pattern comes after the keys that it also matches.
+#[allow(unused_qualifications, reason = "the lists are told apart by their modules")]
+pub fn all() -> impl Iterator<Item = &'static Definition> {
+    const LISTS: &[&[Definition]] = &[
+        node::ALL,
+        cluster::ALL,
+        allocation::ALL,
+        replication::ALL,
+        index::FINAL,
+        index::STATIC,
+        index::DYNAMIC,
+        index::PRIVATE,
+        refused::ALL,
+        warned::ALL,
+        no_effect::ALL,
+    ];
+    LISTS.iter().copied().flatten()
+}
+
+/// The settings of an index.
+pub fn of_index() -> impl Iterator<Item = &'static Definition> {
+    all().filter(|setting| setting.scope.is_index())
+}
+
+/// The settings that the configuration of a node may hold. A cluster setting there holds until the cluster state overrides it.
+pub fn of_configuration() -> impl Iterator<Item = &'static Definition> {
+    let only_in_state = [CLUSTER_READ_ONLY.key, CLUSTER_READ_ONLY_ALLOW_DELETE.key, USER_METADATA.key];
+    all().filter(move |setting| !setting.scope.is_index() && !only_in_state.contains(&setting.key))
+}
+
+/// The definition of a key.
+pub fn find(key: &str) -> Option<&'static Definition> {
+    all().find(|setting| setting.matches(key))
+}
+
+/// The scope of a key that is known.
+pub fn scope_of(key: &str) -> Option<SettingScope> {
+    find(key).map(|setting| setting.scope)
+}
+
+/// The warnings for whoever sets these settings.
+pub fn warnings(settings: &Settings) -> impl Iterator<Item = String> {
+    settings.iter().filter_map(|(key, value)| find(key)?.warning(value))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::SettingValue;
+
+    #[test]
+    fn no_definition_is_hidden_by_an_earlier_one() {
+        for (position, setting) in all().enumerate() {
+            let key = setting.key_for("any");
+            assert_eq!(all().position(|other| other.matches(&key)), Some(position), "{key}");
+        }
+    }
+
+    #[test]
+    fn every_default_is_accepted_without_a_warning() {
+        for setting in all().filter(|setting| !setting.default.is_empty()) {
+            let default = SettingValue::One(setting.default.into());
+            assert_eq!((setting.check(setting.key, &default), setting.warning(&default)), (Ok(()), None));
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! Settings that a node reads at its start, from its file, the environment and the command line.
+
+use super::int;
+use crate::settings::SettingKind::{Bool, Bytes, List, Memory, OneOf, Text, Time};
+use std::time::Duration;
+
+settings! {
+    ALL in Node;
+    /// A node joins only a cluster of this name.
+    CLUSTER_NAME: String = "cluster.name", "tandem", Text;
+    /// The name of the node. Default: the host name, or else the start of the node id.
+    NODE_NAME: String = "node.name", "", Text;
+    /// The roles of the node.
+    NODE_ROLES: Vec<String> = "node.roles", "cluster_manager,data,ingest,remote_cluster_client", List;
+    /// UID:GID. A node started as root gives path.data to this user and runs as that user.
+    RUN_AS: String = "node.run_as", "", Text;
+    /// An attribute of the node, for allocation filters and awareness.
+    NODE_ATTRIBUTES: String = "node.attr.*", "", Text;
+    /// The data directory.
+    DATA_PATH: String = "path.data", "./data", Text;
+    /// The bind address of both ports; beyond loopback it needs --insecure.
+    NETWORK_HOST: String = "network.host", "127.0.0.1", Text;
+    /// The bind address of the REST port, if other than network.host.
+    HTTP_HOST: String = "http.host", "", Text;
+    /// The REST port: a number, a range such as 9200-9300 (the first free port), or 0 for any.
+    HTTP_PORT: String = "http.port", "9200", Text;
+    /// The largest request body, counted after decompression.
+    MAX_CONTENT_LENGTH: i64 = "http.max_content_length", "100mb", Bytes;
+    /// The largest size of a request line with its headers.
+    MAX_HEADER_SIZE: i64 = "http.max_header_size", "16kb", Bytes;
+    /// The bind address of the transport port, if other than network.host.
+    TRANSPORT_HOST: String = "transport.host", "", Text;
+    /// The port for other nodes and clusters: a number, a range (the first free port), or 0 for any.
+    TRANSPORT_PORT: String = "transport.port", "9300", Text;
+    /// The address that other nodes connect to.
+    PUBLISH_HOST: String = "transport.publish_host", "", Text;
+    /// With single-node the node forms a cluster of its own at once.
+    DISCOVERY_TYPE: String = "discovery.type", "", OneOf(&["", "single-node", "multi-node", "zen"]);
+    /// The nodes to contact to find the cluster, as host or host:port.
+    SEED_HOSTS: Vec<String> = "discovery.seed_hosts", "", List;
+    /// Lets a node join although its Raft log lacks entries that it once acknowledged.
+    ACCEPT_OLD_METADATA: bool = "discovery.accept_old_metadata", "false", Bool;
+    /// The names of the nodes that bootstrap a new cluster.
+    INITIAL_CLUSTER_MANAGER_NODES: Vec<String> = "cluster.initial_cluster_manager_nodes", "", List;
+    /// The old name of cluster.initial_cluster_manager_nodes.
+    INITIAL_MASTER_NODES: Vec<String> = "cluster.initial_master_nodes", "", List;
+    /// The memory for operations that are not yet refreshed, shared by all shards of the node.
+    INDEX_BUFFER_SIZE: String = "indices.memory.index_buffer_size", "10%", Text;
+    /// The memory for the bodies of writes in flight; further writes get 429.
+    INDEXING_PRESSURE_LIMIT: String = "indexing_pressure.memory.limit", "10%", Memory;
+    /// Must be true: there is no TLS and no authentication.
+    SECURITY_DISABLED: bool = "plugins.security.disabled", "true", Bool;
+    /// One HTTP/2 connection carries all calls to a remote node.
+    CONNECTIONS_PER_CLUSTER: u32 = "cluster.remote.connections_per_cluster", "3", int(1), NoEffect;
+    /// A node does not wait for remote clusters when it starts.
+    INITIAL_CONNECT_TIMEOUT: Option<Duration> = "cluster.remote.initial_connect_timeout", "30s", Time, NoEffect;
+}

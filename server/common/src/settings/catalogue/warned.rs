@@ -1,0 +1,79 @@
+//! Settings of OpenSearch that are stored but not obeyed, and whose effect a user would miss: setting one draws a warning.
+
+use super::int;
+use crate::settings::SettingKind::{Bool, Float, Int, List, Memory, Text, Time};
+
+not_obeyed! {
+    Warned;
+    "There are no ingest pipelines: documents are indexed as they are sent." {
+        IndexDynamic: "index.default_pipeline", "_none", Text;
+        IndexDynamic: "index.final_pipeline", "_none", Text;
+    }
+    "There are no slow logs and no tracers." {
+        ClusterDynamic: "cluster.search.request.slowlog.level", "TRACE", Text;
+        ClusterDynamic: "cluster.search.request.slowlog.threshold.debug", "-1", Time;
+        ClusterDynamic: "cluster.search.request.slowlog.threshold.info", "-1", Time;
+        ClusterDynamic: "cluster.search.request.slowlog.threshold.trace", "-1", Time;
+        ClusterDynamic: "cluster.search.request.slowlog.threshold.warn", "-1", Time;
+        ClusterDynamic: "cluster.service.slow_cluster_manager_task_logging_threshold", "10s", Time;
+        ClusterDynamic: "cluster.service.slow_task_logging_threshold", "30s", Time;
+        ClusterDynamic: "gateway.slow_write_logging_threshold", "10s", Time;
+        ClusterDynamic: "http.tracer.exclude", "", List;
+        ClusterDynamic: "http.tracer.include", "", List;
+        ClusterDynamic: "monitor.fs.health.slow_path_logging_threshold", "5s", Time;
+        ClusterDynamic: "transport.slow_operation_logging_threshold", "5s", Time;
+        ClusterDynamic: "transport.tracer.exclude", "internal:coordination/fault_detection/*,cluster:monitor/nodes/liveness", List;
+        ClusterDynamic: "transport.tracer.include", "", List;
+        IndexDynamic: "index.indexing.slowlog.*", "", Text;
+        IndexDynamic: "index.search.slowlog.*", "", Text;
+    }
+    "The variable TANDEM_LOG sets log levels." {
+        ClusterDynamic: "logger.*", "", Text;
+    }
+    "Logs go to standard error." {
+        Node: "path.logs", "", Text;
+    }
+    "No CORS headers are sent." {
+        Node: "http.cors.allow-origin", "", Text;
+        Node: "http.cors.enabled", "false", Bool;
+    }
+    "Memory is not locked." {
+        Node: "bootstrap.memory_lock", "false", Bool;
+    }
+    "Stored fields are always compressed with LZ4." {
+        IndexStatic: "index.codec", "default", Text;
+        IndexStatic: "index.codec.compression_level", "3", Int { min: 1, max: 6 };
+    }
+    "Set index.refresh_interval in an index template." {
+        ClusterDynamic: "cluster.default.index.refresh_interval", "1s", Time;
+        ClusterDynamic: "cluster.minimum.index.refresh_interval", "0ms", Time;
+    }
+    "Allocation does not have this rule." {
+        ClusterDynamic: "cluster.ignore_dot_indexes", "false", Bool;
+        ClusterDynamic: "cluster.routing.allocation.cluster_concurrent_recoveries", "-1", int(-1);
+        ClusterDynamic: "cluster.routing.allocation.load_awareness.allow_unassigned_primaries", "true", Bool;
+        ClusterDynamic: "cluster.routing.allocation.load_awareness.flat_skew", "2", int(2);
+        ClusterDynamic: "cluster.routing.allocation.load_awareness.provisioned_capacity", "-1", int(-1);
+        ClusterDynamic: "cluster.routing.allocation.load_awareness.skew_factor", "50.0", Float;
+        ClusterDynamic: "cluster.routing.allocation.total_primary_shards_per_node", "-1", int(-1);
+        ClusterDynamic: "cluster.routing.allocation.total_shards_limit", "-1", int(-1);
+        IndexDynamic: "index.routing.allocation.total_primary_shards_per_node", "-1", Text;
+        IndexDynamic: "index.routing.allocation.*", "", Text;
+    }
+    "This limit is not enforced." {
+        ClusterDynamic: "cat.indices.response.limit.number_of_indices", "-1", int(-1);
+        ClusterDynamic: "cat.segments.response.limit.number_of_indices", "-1", int(-1);
+        ClusterDynamic: "cat.shards.response.limit.number_of_shards", "-1", int(-1);
+        IndexDynamic: "index.query.max_nested_depth", "20", int(1);
+        ClusterDynamic: "search.cancel_after_time_interval", "-1", Time;
+    }
+    "Only the limits of the request and in-flight circuit breakers can be set." {
+        ClusterDynamic: "indices.breaker.fielddata.limit", "40%", Memory;
+        ClusterDynamic: "indices.breaker.fielddata.overhead", "1.03", Float;
+        ClusterDynamic: "indices.breaker.request.overhead", "1.0", Float;
+        ClusterDynamic: "indices.breaker.total.limit", "95%", Memory;
+        ClusterDynamic: "network.breaker.inflight_requests.overhead", "2.0", Float;
+        ClusterDynamic: "breaker.*.limit", "100%", Text;
+        ClusterDynamic: "breaker.*.overhead", "2.0", Text;
+    }
+}
