@@ -113,7 +113,7 @@ async fn check(shard: &IndexShard, reached: &HashMap<u64, Reached>) -> Result<()
                     return Err(wrong(format!(
                         "writer [{writer}] was acknowledged up to [{last}]; document [{slot}] (realtime {realtime}) is {found:?}, not one of \
                          {possible:?}; in the log, from [{}] to [{}], it was last {logged:?}; the index is at [{}]",
-                        history.lowest_retained, history.max_seq_no, state.published_checkpoint
+                        history.lowest_retained, history.max_seq_no, state.refreshed_checkpoint
                     )));
                 }
             }

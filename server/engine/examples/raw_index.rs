@@ -17,7 +17,7 @@ use tantivy::directory::MmapDirectory;
 use tantivy::indexer::{IndexWriterOptions, UserOperation};
 use tantivy::{Index, IndexSettings, IndexWriter};
 
-/// A shard that takes documents all the time publishes this often.
+/// A shard that takes documents all the time refreshes this often.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The memory of the writer: as much as a shard's.

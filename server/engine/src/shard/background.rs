@@ -1,7 +1,7 @@
-//! The work behind the writes: group commits, applying, publishing, flushing.
+//! The work behind the writes: group commits, applying, refreshing, flushing.
 //!
 //! Two loops, each running only while there is something to do: one drives the log to the disk, so that one sync serves
-//! all that arrived during the sync before; one drives the index behind the global checkpoint and decides when to publish.
+//! all that arrived during the sync before; one drives the index behind the global checkpoint and decides when to refresh.
 //! An idle shard has neither, and no index writer.
 
 use super::engine::{CommitPayload, Engine};
@@ -16,7 +16,7 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result, SeqNo, blocking};
 use tokio::sync::OwnedMutexGuard;
 
-/// Operations are applied in steps of about this size, so that a publish or a flush does not wait long for its turn.
+/// Operations are applied in steps of about this size, so that a refresh or a flush does not wait long for its turn.
 const APPLY_STEP_BYTES: usize = 1 << 20;
 
 /// A forced merge looks again this often when other merges hold its segments or new segments arrive.
@@ -172,14 +172,14 @@ impl Inner {
         engine.ensure_schema(&mapping, |checkpoint| CommitPayload::new(checkpoint, version, lineage()))
     }
 
-    fn publish(&self, engine: &mut Engine) -> Result<()> {
+    fn refresh(&self, engine: &mut Engine) -> Result<()> {
         self.refresh_schema(engine)?;
-        if !engine.has_unpublished() {
+        if !engine.has_unrefreshed() {
             return Ok(());
         }
         let started = clock::now();
         let version = engine.mapping_version();
-        let searcher = engine.publish(|checkpoint| CommitPayload::new(checkpoint, version, self.log.lineage()))?;
+        let searcher = engine.refresh(|checkpoint| CommitPayload::new(checkpoint, version, self.log.lineage()))?;
         self.note_space(false, &self.work.index_full);
         let before = self.searcher.load().checkpoint;
         let checkpoint = searcher.checkpoint;
@@ -189,18 +189,18 @@ impl Inner {
         self.counters.refresh.add(1, cost);
         {
             let mut times = self.work.times.lock();
-            times.published = now;
-            times.publish_cost = cost;
+            times.refreshed = now;
+            times.refresh_cost = cost;
         }
         {
             let mut sequencer = self.sequencer.lock();
-            // One publish behind, so that look-ups made in the searcher before still hold.
+            // One refresh behind, so that look-ups made in the searcher before still hold.
             sequencer.versions.prune(before, now);
             sequencer.versions.expire(now, self.settings.load().gc_deletes);
             sequencer.operation_ids.expire(self.global(), now);
             sequencer.backlog.release(checkpoint);
         }
-        self.progress.send_modify(|progress| progress.published = progress.published.max(checkpoint));
+        self.progress.send_modify(|progress| progress.refreshed = progress.refreshed.max(checkpoint));
         Ok(())
     }
 
@@ -224,10 +224,10 @@ impl Inner {
         .await
     }
 
-    /// Applies and publishes everything up to `target`.
+    /// Applies and refreshes everything up to `target`.
     pub(super) async fn catch_up(self: &Arc<Self>, target: SeqNo) -> Result<()> {
         let is_current =
-            self.progress.borrow().published >= target && self.searcher.load().schema.mapping().version == self.mapping.load().version;
+            self.progress.borrow().refreshed >= target && self.searcher.load().schema.mapping().version == self.mapping.load().version;
         if is_current && !self.engine.try_lock().is_ok_and(|engine| engine.has_merged()) {
             return Ok(());
         }
@@ -237,10 +237,10 @@ impl Inner {
     async fn refresh_up_to(self: &Arc<Self>, target: SeqNo) -> Result<()> {
         let outcome = self
             .with_engine(move |inner, engine| {
-                if !planted::is(Bug::PublishedBeforeApplied, &inner.path) {
+                if !planted::is(Bug::RefreshedBeforeApplied, &inner.path) {
                     inner.apply_up_to(engine, target, usize::MAX)?;
                 }
-                inner.publish(engine)
+                inner.refresh(engine)
             })
             .await;
         // The loop may sleep until a refresh that is done now, and has a writer to release.
@@ -270,7 +270,7 @@ impl Inner {
         flushed.await.inspect_err(|error| self.judge(error))
     }
 
-    /// Flushes beside the loop behind the index, which goes on publishing meanwhile.
+    /// Flushes beside the loop behind the index, which goes on refreshing meanwhile.
     fn begin_flush(self: &Arc<Self>) {
         self.counters.periodic_flushes.fetch_add(1, Ordering::Relaxed);
         self.work.flushing.store(true, Ordering::Release);
@@ -303,7 +303,7 @@ impl Inner {
     fn flush_with(&self, engine: &mut Engine, target: SeqNo) -> Result<()> {
         let started = clock::now();
         self.apply_up_to(engine, target, usize::MAX)?;
-        self.publish(engine)?;
+        self.refresh(engine)?;
         let payload = self.payload(engine, engine.applied());
         if engine.flush(payload)? {
             self.durable.store(engine.applied().0, Ordering::Release);
@@ -317,30 +317,30 @@ impl Inner {
         let settings = self.settings.load();
         // Copied, not borrowed: a borrow held while waiting for another lock can block against a waiting sender.
         let progress = self.progress.borrow().clone();
-        let (applied, unpublished, has_writer) = match self.engine.try_lock() {
-            Ok(engine) => (engine.applied(), engine.has_unpublished() || !engine.knows(&self.mapping.load()), engine.may_release_writer()),
+        let (applied, unrefreshed, has_writer) = match self.engine.try_lock() {
+            Ok(engine) => (engine.applied(), engine.has_unrefreshed() || !engine.knows(&self.mapping.load()), engine.may_release_writer()),
             // Somebody else is at work on it; look again when that is done.
-            Err(_) => (progress.published, true, false),
+            Err(_) => (progress.refreshed, true, false),
         };
         let durable = SeqNo(self.durable.load(Ordering::Acquire));
-        let (pressed, much, small) = {
+        let (needs_refresh_now, exceeds_refresh_threshold, small) = {
             let mut sequencer = self.sequencer.lock();
             sequencer.backlog.note_applied(applied);
             // After a lack of space a commit shows whether there is some again.
             let full = applied >= progress.global && self.work.index_full.load(Ordering::Acquire);
-            (sequencer.backlog.pressed() || full, sequencer.backlog.much(), sequencer.backlog.is_small())
+            (sequencer.backlog.needs_refresh_now() || full, sequencer.backlog.exceeds_refresh_threshold(), sequencer.backlog.is_small())
         };
         let behind = applied < self.applicable(progress.global);
         // What the log held when this copy became the primary may have been shown before.
-        let owed = !behind && progress.published < progress.promoted;
+        let owed = !behind && progress.refreshed < progress.promoted;
         let times = *self.work.times.lock();
         Situation {
             stopped: self.stopped() || progress.failed.is_some(),
             behind,
-            unpublished,
-            pressed: pressed || owed,
-            much,
-            small: small && progress.published >= progress.promoted && !self.work.index_full.load(Ordering::Acquire),
+            unrefreshed,
+            needs_refresh_now: needs_refresh_now || owed,
+            exceeds_refresh_threshold,
+            small: small && progress.refreshed >= progress.promoted && !self.work.index_full.load(Ordering::Acquire),
             has_writer,
             flush_due: applied > durable
                 && !self.work.flushing.load(Ordering::Acquire)
@@ -348,7 +348,7 @@ impl Inner {
             merging: self.work.merging.load(Ordering::Acquire) > 0,
             interval: settings.refresh_interval,
             searched: times.searched.is_some_and(|at| clock::now().saturating_duration_since(at) < settings.search_idle_after),
-            publishing: u32::try_from(self.buffer.shards()).unwrap_or(u32::MAX),
+            refreshing: u32::try_from(self.buffer.shards()).unwrap_or(u32::MAX),
             times,
         }
     }
@@ -360,7 +360,7 @@ impl Inner {
         for _ in 0..FORCE_MERGE_ATTEMPTS {
             let Some(merge) = self.with_engine(move |_, engine| engine.begin_force_merge(max_segments)).await? else {
                 self.counters.force_merge.add(1, clock::now().saturating_duration_since(started));
-                return self.with_engine(Inner::publish).await;
+                return self.with_engine(Inner::refresh).await;
             };
             let merged = blocking::run(move || Ok(merge.wait().is_ok())).await?;
             self.with_engine(move |_, engine| {
@@ -433,7 +433,7 @@ async fn run_index(inner: Arc<Inner>) {
                 let target = inner.global();
                 inner.with_engine(move |inner, engine| inner.apply_up_to(engine, target, APPLY_STEP_BYTES)).await
             }
-            Step::Publish => inner.with_engine(Inner::publish).await,
+            Step::Refresh => inner.with_engine(Inner::refresh).await,
             Step::RefreshDeferred => {
                 let _turn = clock::timeout(TURN_WAIT, inner.buffer.deferred_refresh_turn()).await;
                 inner.refresh_up_to(inner.global()).await
@@ -462,7 +462,7 @@ async fn run_index(inner: Arc<Inner>) {
                 Ok(None) => {
                     inner.work.index_running.store(false, Ordering::Release);
                     let situation = inner.situation();
-                    let more = situation.behind || situation.unpublished;
+                    let more = situation.behind || situation.unrefreshed;
                     if !more || inner.work.index_running.swap(true, Ordering::AcqRel) {
                         return;
                     }
@@ -500,12 +500,12 @@ impl IndexShard {
     /// [`tandem_common::Error::Timeout`] at the deadline; [`Error::ShardNotReady`] on a new primary whose copies are not heard
     /// of until then.
     #[tandem_common::boxed]
-    pub async fn wait_published(&self, seq_no: SeqNo, deadline: Instant) -> Result<()> {
+    pub async fn wait_refreshed(&self, seq_no: SeqNo, deadline: Instant) -> Result<()> {
         self.inner.check()?;
         self.inner.wait_promoted(deadline).await?;
         self.inner.note_search();
         self.inner.wake_index();
-        self.inner.wait(deadline, "a refresh", |progress| progress.published >= seq_no).await
+        self.inner.wait(deadline, "a refresh", |progress| progress.refreshed >= seq_no).await
     }
 
     /// Makes the index durable and drops the log that nobody needs.
@@ -518,7 +518,7 @@ impl IndexShard {
         self.inner.flush_all().await
     }
 
-    /// Merges the index down to `max_segments` segments and publishes the result.
+    /// Merges the index down to `max_segments` segments and refreshes.
     ///
     /// # Errors
     /// The error of a failed shard.

@@ -1,7 +1,7 @@
-//! What lies above the published checkpoint takes memory: the operations, their parsed documents, their entries in the version
+//! What lies above the refreshed checkpoint takes memory: the operations, their parsed documents, their entries in the version
 //! map, the buffers of the index. It is counted here, for each shard and for all shards of a node together.
 //!
-//! As it grows, first the index publishes without waiting for its time, then writes wait for the index, and in the end they
+//! As it grows, first the index refreshes without waiting for its time, then writes wait for the index, and in the end they
 //! are refused before they are sequenced.
 
 use std::collections::VecDeque;
@@ -12,11 +12,11 @@ use tandem_common::{Error, Result, SeqNo, ShardId, units};
 use tokio::sync::Notify;
 use tokio::sync::futures::Notified;
 
-/// What one shard may have above its published checkpoint, however much the node has.
+/// What one shard may have above its refreshed checkpoint, however much the node has.
 const SHARD_BYTES_MAX: usize = 256 << 20;
 
-/// So much takes about a tenth of a second to publish.
-const MUCH_BYTES: usize = 8 << 20;
+/// So much takes about a tenth of a second to refresh.
+const REFRESH_THRESHOLD_BYTES: usize = 8 << 20;
 
 /// Up to here operations take far less memory while they wait than the buffers of a segment would.
 const SMALL_BYTES: usize = 512 << 10;
@@ -24,7 +24,7 @@ const SMALL_BYTES: usize = 512 << 10;
 /// The least that a node gives to its shards (`indices.memory.min_index_buffer_size` of OpenSearch).
 const NODE_BYTES_MIN: usize = 48 << 20;
 
-/// What all shards of a node may have above their published checkpoints. Cheap to clone; clones share it.
+/// What all shards of a node may have above their refreshed checkpoints. Cheap to clone; clones share it.
 #[derive(Clone, Debug)]
 pub struct IndexBuffer {
     shared: Arc<Shared>,
@@ -34,9 +34,9 @@ pub struct IndexBuffer {
 struct Shared {
     bytes_max: usize,
     used: AtomicUsize,
-    /// How many shards have something above their published checkpoint.
+    /// How many shards have something above their refreshed checkpoint.
     shards: AtomicUsize,
-    /// Wakes the indices of all shards when it is time to publish, and the writes that wait when it is over.
+    /// Wakes the indices of all shards when it is time to refresh, and the writes that wait when it is over.
     changed: Notify,
     deferred_refresh: tokio::sync::Mutex<()>,
 }
@@ -84,7 +84,7 @@ impl IndexBuffer {
         self.shared.used.load(Ordering::Relaxed)
     }
 
-    /// How many shards have something to publish.
+    /// How many shards have something to refresh.
     pub(super) fn shards(&self) -> usize {
         self.shared.shards.load(Ordering::Relaxed)
     }
@@ -95,9 +95,9 @@ impl IndexBuffer {
     }
 
     fn add(&self, bytes: usize) {
-        let pressed = self.above(2);
+        let needs_refresh_now = self.above(2);
         self.shared.used.fetch_add(bytes, Ordering::Relaxed);
-        if !pressed && self.above(2) {
+        if !needs_refresh_now && self.above(2) {
             self.shared.changed.notify_waiters();
         }
     }
@@ -115,17 +115,17 @@ impl IndexBuffer {
         self.shared.deferred_refresh.lock().await
     }
 
-    /// Ends when it becomes time to publish, or when writes need no longer wait. Cancel-safe.
+    /// Ends when it becomes time to refresh, or when writes need no longer wait. Cancel-safe.
     pub(super) fn changed(&self) -> Notified<'_> {
         self.shared.changed.notified()
     }
 }
 
-/// What one shard has above its published checkpoint.
+/// What one shard has above its refreshed checkpoint.
 #[derive(Debug)]
 pub(super) struct Backlog {
     buffer: IndexBuffer,
-    /// (last operation, bytes) of each batch that is not published.
+    /// (last operation, bytes) of each batch that is not refreshed.
     batches: VecDeque<(SeqNo, usize)>,
     bytes: usize,
     /// How many of the batches, from the front on, are applied whole.
@@ -153,11 +153,11 @@ impl Backlog {
         self.buffer.add(bytes);
     }
 
-    /// Operations up to `published` no longer count.
-    pub(super) fn release(&mut self, published: SeqNo) {
+    /// Operations up to `refreshed` no longer count.
+    pub(super) fn release(&mut self, refreshed: SeqNo) {
         let (before, had) = (self.bytes, !self.batches.is_empty());
         while let Some((last, bytes)) = self.batches.front().copied()
-            && last <= published
+            && last <= refreshed
         {
             self.batches.pop_front();
             self.bytes = self.bytes.saturating_sub(bytes);
@@ -185,21 +185,21 @@ impl Backlog {
         }
     }
 
-    /// The log was cut above `last`. What was counted together stays so until the last of it that is left is published.
+    /// The log was cut above `last`. What was counted together stays so until the last of it that is left is refreshed.
     pub(super) fn cut(&mut self, last: SeqNo) {
         for (counted, _) in &mut self.batches {
             *counted = (*counted).min(last);
         }
     }
 
-    /// Whether a publish should not wait. What is not applied yet would not be freed by it.
-    pub(super) fn pressed(&self) -> bool {
+    /// Whether a refresh should not wait. What is not applied yet would not be freed by it.
+    pub(super) fn needs_refresh_now(&self) -> bool {
         self.applied_bytes > self.bytes_max() / 4 || (self.applied_bytes > 0 && self.buffer.above(2))
     }
 
-    /// Whether publishing what is applied takes long enough to be noticed by whoever waits for it.
-    pub(super) fn much(&self) -> bool {
-        self.applied_bytes > MUCH_BYTES
+    /// Whether refreshing what is applied takes long enough to be noticed by whoever waits for it.
+    pub(super) fn exceeds_refresh_threshold(&self) -> bool {
+        self.applied_bytes > REFRESH_THRESHOLD_BYTES
     }
 
     /// Whether there is something, but so little that it may wait unapplied.
@@ -253,9 +253,9 @@ mod tests {
     }
 
     #[test]
-    fn pressure_rises_in_steps_and_falls_when_something_is_published() {
+    fn pressure_rises_in_steps_and_falls_when_something_is_refreshed() {
         let mut backlog = Backlog::new(IndexBuffer::new(400));
-        let state = |backlog: &Backlog| (backlog.pressed(), backlog.slowed(), backlog.admit(&shard()).is_err());
+        let state = |backlog: &Backlog| (backlog.needs_refresh_now(), backlog.slowed(), backlog.admit(&shard()).is_err());
         backlog.add(SeqNo(0), 101);
         assert_eq!(state(&backlog), (false, false, false), "what is not applied would not be freed");
         backlog.note_applied(SeqNo(0));
@@ -275,15 +275,15 @@ mod tests {
         let (mut small, mut large) = (Backlog::new(buffer.clone()), Backlog::new(buffer));
         small.add(SeqNo(0), 1);
         small.note_applied(SeqNo(0));
-        assert!(!small.pressed());
+        assert!(!small.needs_refresh_now());
         assert_eq!(small.buffer.shards(), 1);
         large.add(SeqNo(0), 400);
         assert_eq!(small.buffer.shards(), 2);
-        assert!(small.pressed() && small.slowed());
+        assert!(small.needs_refresh_now() && small.slowed());
         let refused = small.admit(&shard()).unwrap_err();
         assert_eq!((refused.type_name(), refused.status()), ("rejected_execution_exception", 429));
         drop(large);
-        assert!(!small.pressed() && small.admit(&shard()).is_ok());
+        assert!(!small.needs_refresh_now() && small.admit(&shard()).is_ok());
         small.release(SeqNo(0));
         small.release(SeqNo(0));
         assert_eq!(small.buffer.shards(), 0);

@@ -11,7 +11,7 @@ use tandem_common::{Result, blocking};
 
 impl IndexShard {
     /// Reads a document. With `realtime`, as the last acknowledged operation left it: an operation in flight on the id is
-    /// waited for, neither shown early nor passed over. Without, as the published searcher shows it.
+    /// waited for, neither shown early nor passed over. Without, as the current searcher shows it.
     ///
     /// # Errors
     /// [`tandem_common::Error::Timeout`] when an operation in flight does not end by the deadline;
@@ -26,7 +26,7 @@ impl IndexShard {
         } else {
             self.begin_search().await;
         }
-        let found = if realtime { inner.get_realtime(id, deadline).await? } else { inner.get_published(id).await? };
+        let found = if realtime { inner.get_realtime(id, deadline).await? } else { inner.get_refreshed(id).await? };
         if found.is_none() {
             inner.counters.get_missing.fetch_add(1, Ordering::Relaxed);
         }
@@ -40,7 +40,7 @@ impl Inner {
         loop {
             let cuts = self.log.cuts();
             let known = self.sequencer.lock().versions.get(id);
-            let Some(version) = known else { return self.get_published(id).await };
+            let Some(version) = known else { return self.get_refreshed(id).await };
             if version.seq_no > self.global() && !planted::is(Bug::InFlightShown) {
                 if self.settings.load().asynchronous {
                     // Nothing is shown before it is durable, and nobody else may be waiting for that.
@@ -56,7 +56,7 @@ impl Inner {
                 return Ok(None);
             }
             if version.seq_no <= self.searcher.load().checkpoint {
-                return self.get_published(id).await;
+                return self.get_refreshed(id).await;
             }
             let owned = self.clone();
             let operations = blocking::run(move || owned.log.read(version.seq_no, version.seq_no, 1)).await?;
@@ -70,11 +70,11 @@ impl Inner {
                     source: source.clone(),
                 }));
             }
-            return self.get_published(id).await;
+            return self.get_refreshed(id).await;
         }
     }
 
-    async fn get_published(self: &Arc<Self>, id: &str) -> Result<Option<GetResult>> {
+    async fn get_refreshed(self: &Arc<Self>, id: &str) -> Result<Option<GetResult>> {
         let searcher = self.searcher.load_full();
         let id = id.to_owned();
         blocking::run(move || match searcher.find(&id)? {

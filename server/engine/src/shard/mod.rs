@@ -7,7 +7,7 @@
 //! [`CommitLease`], [`CopiedLog`], [`IndexBuffer`], the room [`delta`]. · **Invariants**: the log has no gaps; a write is answered when the global checkpoint has reached it;
 //! nothing above the global checkpoint enters the index, or leaves the shard but to its own copies; the global checkpoint never moves back; history
 //! at or above the lowest lease is kept; nothing here knows other nodes or the cluster state. · *How it fails*: a failed
-//! sync, damage, or an error of the index library fails the shard: later calls return that error, published searchers go on.
+//! sync, damage, or an error of the index library fails the shard: later calls return that error, current searchers go on.
 //! A full disk refuses operations, and only them, until there is space. ·
 //! *How it is tested*: `tests/` beside the code: crashes and damage in a temporary folder, a model of documents under random
 //! operations, a leader and a follower, and three copies under everything that can happen between them, in one process.
@@ -196,7 +196,7 @@ struct Work {
     merging: AtomicUsize,
     /// The loop behind the index has begun a flush that has not ended.
     flushing: AtomicBool,
-    /// When something was last written and searched, and when a searcher was last published and what that cost.
+    /// When something was last written and searched, and when a searcher was last refreshed and what that cost.
     times: Mutex<Times>,
 }
 
@@ -204,8 +204,8 @@ struct Work {
 struct Times {
     written: Instant,
     searched: Option<Instant>,
-    published: Instant,
-    publish_cost: Duration,
+    refreshed: Instant,
+    refresh_cost: Duration,
     synced: Instant,
 }
 
@@ -224,7 +224,7 @@ impl Work {
             index_full: AtomicBool::new(false),
             merging: AtomicUsize::new(0),
             flushing: AtomicBool::new(false),
-            times: Mutex::new(Times { written: now, searched: None, published: now, publish_cost: Duration::ZERO, synced: now }),
+            times: Mutex::new(Times { written: now, searched: None, refreshed: now, refresh_cost: Duration::ZERO, synced: now }),
         }
     }
 }
@@ -251,7 +251,7 @@ impl IndexShard {
         self.inner.wake_log();
     }
 
-    /// The published index. Cheap.
+    /// The current searcher. Cheap.
     pub fn searcher(&self) -> ShardSearcher {
         ShardSearcher::clone(&self.inner.searcher.load())
     }
@@ -299,7 +299,7 @@ impl IndexShard {
             max_seq_no: max_seq_no.0,
             local_checkpoint: progress.local.0,
             global_checkpoint: progress.global.0,
-            published_checkpoint: progress.published.0,
+            refreshed_checkpoint: progress.refreshed.0,
             indexing: inner.counters.indexing.total(),
             delete: inner.counters.delete.total(),
             version_conflicts: inner.counters.version_conflicts.load(Ordering::Relaxed),
@@ -326,7 +326,7 @@ impl IndexShard {
         self.inner.counters.noop_updates.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Somebody begins to search here. Unless `refresh_interval` is set, what nobody searches is published seldom; the first search
+    /// Somebody begins to search here. Unless `refresh_interval` is set, what nobody searches is refreshed seldom; the first search
     /// after a while waits until everything acknowledged is, though not for long.
     #[tandem_common::boxed]
     pub async fn begin_search(&self) {
@@ -334,7 +334,7 @@ impl IndexShard {
         if inner.note_search() {
             let shown = clock::timeout(FIRST_SEARCH_WAIT, inner.catch_up(inner.global())).await;
             if !matches!(shown, Some(Ok(()))) {
-                tracing::debug!(shard = %inner.shard, ?shown, "a search shows what was published before");
+                tracing::debug!(shard = %inner.shard, ?shown, "a search shows what was refreshed before");
             }
         }
     }
@@ -349,7 +349,7 @@ impl IndexShard {
         self.inner.counters.count_fetch(took, groups);
     }
 
-    /// The segments of the published index, oldest number first.
+    /// The segments of the current searcher, oldest number first.
     ///
     /// # Errors
     /// A durable commit that cannot be read.
@@ -398,7 +398,7 @@ impl Inner {
         self.work.news.notify_waiters();
     }
 
-    /// Notes that somebody wants to see what is new, so that it is published soon. Returns whether much may be unpublished because
+    /// Notes that somebody wants to see what is new, so that it is refreshed soon. Returns whether much may be unrefreshed because
     /// nobody did for a while.
     fn note_search(&self) -> bool {
         let (now, settings) = (clock::now(), self.settings.load());
@@ -422,7 +422,7 @@ impl Inner {
         Error::ShardNotReady { reason: format!("{} is closed", self.shard) }
     }
 
-    /// From here on every call returns this error. Published searchers go on.
+    /// From here on every call returns this error. Current searchers go on.
     fn fail(&self, error: Error) {
         tracing::error!(shard = %self.shard, %error, "shard failed");
         self.progress.send_modify(|progress| {

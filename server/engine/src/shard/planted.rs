@@ -17,7 +17,7 @@
 //! | [`Bug::LogNameNotSynced`] | a checkpoint names a log file whose name is not durable | `bulks_survive_every_crash` |
 //! | [`Bug::CheckpointAfterRoll`] | operations go into a file that no checkpoint names | `bulks_survive_every_crash` |
 //! | [`Bug::AppliedAboveGlobal`] | the index takes what the global checkpoint has not reached | `single_writes_survive_every_crash` |
-//! | [`Bug::PublishedBeforeApplied`] | a refresh publishes without applying | `updates_and_deletions_survive_every_crash` |
+//! | [`Bug::RefreshedBeforeApplied`] | a refresh skips applying | `updates_and_deletions_survive_every_crash` |
 //! | [`Bug::DeletionLost`] | a deletion does not reach the index | `updates_and_deletions_survive_every_crash` |
 //! | [`Bug::TombstoneLost`] | a deletion is not read back into the version map | `updates_and_deletions_survive_every_crash` |
 //! | [`Bug::CommitAhead`] | a durable commit claims one operation more than it holds | `flushes_survive_every_crash` |
@@ -51,7 +51,7 @@ pub(super) enum Bug {
     LogNameNotSynced,
     CheckpointAfterRoll,
     AppliedAboveGlobal,
-    PublishedBeforeApplied,
+    RefreshedBeforeApplied,
     DeletionLost,
     TombstoneLost,
     CommitAhead,

@@ -27,7 +27,7 @@ pub struct CopyProgress {
     /// Everything of the primary's log up to here is durable on this copy.
     pub local_checkpoint: SeqNo,
     /// Everything up to here is searchable on it.
-    pub published_checkpoint: SeqNo,
+    pub refreshed_checkpoint: SeqNo,
 }
 
 impl Inner {
@@ -76,7 +76,7 @@ impl Inner {
     /// Lets the index catch up a little when much of what is committed waits for it. What is not committed cannot be waited
     /// for: that may need the answer to this very message.
     async fn let_index_follow(&self, deadline: Instant) {
-        let follows = |progress: &Progress| progress.published >= progress.global || !self.sequencer.lock().backlog.slowed();
+        let follows = |progress: &Progress| progress.refreshed >= progress.global || !self.sequencer.lock().backlog.slowed();
         let limit = deadline.min(clock::now() + SLOWED_WAIT_MAX);
         let mut progress = self.progress.subscribe();
         loop {
@@ -118,9 +118,9 @@ impl Inner {
             // Under the lock that fences a cut: none can come between the look at the log and the change.
             let sequencer = self.sequencer.lock();
             self.check_matched(&sequencer, term)?;
-            let (local, published, before) = {
+            let (local, refreshed, before) = {
                 let progress = self.progress.borrow();
-                (progress.local, progress.published, progress.global)
+                (progress.local, progress.refreshed, progress.global)
             };
             let held = if planted::is(Bug::GlobalAboveLocal, &self.path) { sequencer.last } else { local };
             let global = global_checkpoint.min(held);
@@ -131,7 +131,7 @@ impl Inner {
             }
             let early = planted::is(Bug::CopyAcknowledgedBeforeSync, &self.path);
             let local_checkpoint = if early { sequencer.last } else { local };
-            (CopyProgress { local_checkpoint, published_checkpoint: published }, global > before)
+            (CopyProgress { local_checkpoint, refreshed_checkpoint: refreshed }, global > before)
         };
         if moved {
             self.wake_index();

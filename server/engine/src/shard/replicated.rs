@@ -88,7 +88,7 @@ impl IndexShard {
     ///
     /// # Errors
     /// [`Error::HistoryMismatch`] when this copy holds something else, [`Error::IllegalState`] for a gap,
-    /// [`Error::Rejected`] when too much waits to be published; nothing was appended then.
+    /// [`Error::Rejected`] when too much waits to be refreshed; nothing was appended then.
     #[tandem_common::boxed]
     pub async fn append_replicated(&self, operations: Vec<LoggedOperation>, deadline: Instant) -> Result<SeqNo> {
         let inner = &self.inner;

@@ -25,7 +25,7 @@ static SEARCHERS: AtomicU64 = AtomicU64::new(0);
 pub struct ShardSearcher {
     /// The shard.
     pub shard: ShardId,
-    /// The published index.
+    /// The current searcher.
     pub searcher: tantivy::Searcher,
     /// The fields of that index and the mapping behind them.
     pub schema: Arc<ShardSchema>,

@@ -27,7 +27,7 @@ pub struct ShardStats {
     pub deleted_docs: u64,
     /// Bytes of the index and of the log on disk.
     pub store_bytes: u64,
-    /// Segments of the published index.
+    /// Segments of the current searcher.
     pub segments: u64,
     /// Operations in the log that the durable index does not hold.
     pub translog_operations: u64,
@@ -44,7 +44,8 @@ pub struct ShardStats {
     /// Everything up to here is durable on every copy that counts.
     pub global_checkpoint: i64,
     /// Everything up to here is searchable.
-    pub published_checkpoint: i64,
+    #[serde(rename = "published_checkpoint")]
+    pub refreshed_checkpoint: i64,
     /// Documents written.
     pub indexing: Total,
     /// Documents deleted.
@@ -55,7 +56,7 @@ pub struct ShardStats {
     pub rejected_documents: u64,
     /// Updates that changed nothing.
     pub noop_updates: u64,
-    /// Searchers published.
+    /// Refreshes.
     pub refresh: Total,
     /// Flushes, those with nothing to do included.
     pub flush: Total,
@@ -146,7 +147,7 @@ impl AddAssign<&ShardStats> for ShardStats {
     }
 }
 
-/// One segment of the published index.
+/// One segment of the current searcher.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SegmentStats {
     /// Its number: segments are numbered as they are first seen, from 0 each time that the shard is opened.
@@ -271,7 +272,7 @@ pub(super) struct Progress {
     /// was acknowledged.
     pub(super) promoted: SeqNo,
     /// Everything up to here is searchable.
-    pub(super) published: SeqNo,
+    pub(super) refreshed: SeqNo,
     /// How often the log was cut.
     pub(super) cuts: u64,
     /// Whether the shard is closed: what is waited for and has not happened does not happen here any more.

@@ -196,7 +196,7 @@ impl Parts {
             global,
             copied: SeqNo::NONE,
             promoted: SeqNo::NONE,
-            published: applied,
+            refreshed: applied,
             cuts: 0,
             closed: false,
             failed: None,

@@ -1,7 +1,7 @@
 //! Writing: parse outside any lock, then one short lock to check conditions and number the operations, then wait.
 //!
 //! Conditions are checked against the version map, pending operations included, or for ids that are not in it against the
-//! published index. That look-up is made before the lock; whether it still holds is checked under it.
+//! current searcher. That look-up is made before the lock; whether it still holds is checked under it.
 
 use super::backlog::{Backlog, IndexBuffer};
 use super::engine::{Version, VersionMap};
@@ -22,7 +22,7 @@ use tandem_common::{Error, PrimaryTerm, Result, SeqNo, blocking};
 /// How long a write that is slowed down waits at most.
 const SLOWED_WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// A look-up is repeated this often when publishes overtake it; after that it is made under the lock.
+/// A look-up is repeated this often when refreshes overtake it; after that it is made under the lock.
 const LOOKUP_ATTEMPTS: usize = 3;
 
 /// What the primary keeps of an operation until it is applied.
@@ -164,7 +164,7 @@ impl Sequenced {
     }
 }
 
-/// Look-ups in one published index.
+/// Look-ups in one current searcher.
 struct Lookups {
     checkpoint: SeqNo,
     found: HashMap<String, Present>,

@@ -508,7 +508,7 @@ pub async fn append_to_copy(
             .map_err(|error| Error::illegal_argument(format!("the leases of a primary cannot be read: {error}")))?;
         shard.replace_leases(leases).await?;
     }
-    Ok(wire::ReplicateResponse { local_checkpoint: progress.local_checkpoint.0, published_checkpoint: progress.published_checkpoint.0 })
+    Ok(wire::ReplicateResponse { local_checkpoint: progress.local_checkpoint.0, refreshed_checkpoint: progress.refreshed_checkpoint.0 })
 }
 
 fn read_ref(copy: Option<wire::CopyRef>) -> Result<(ShardKey, AllocationId, PrimaryTerm)> {

@@ -6,7 +6,7 @@ use tandem_common::env::simulation;
 use tantivy::index::SegmentMeta;
 use tantivy::merge_policy::{LogMergePolicy, MergeCandidate, MergePolicy};
 
-/// Segments of a like size are merged once there are this many: a searcher reopens every segment when it is published.
+/// Segments of a like size are merged once there are this many: a searcher reopens every segment when it is refreshed.
 const SEGMENTS_PER_LEVEL: usize = 8;
 
 /// Below this many documents, segments count as being of a like size.

@@ -77,7 +77,7 @@ pub(super) struct Engine {
     /// Whether something was applied that no commit holds.
     uncommitted: bool,
     /// Whether there is something that no searcher shows.
-    unpublished: bool,
+    unrefreshed: bool,
     /// Has changed when a merge has ended that no searcher shows.
     commits: watch::Receiver<()>,
     /// Whether the present commit is not the durable one.
@@ -155,7 +155,7 @@ impl Engine {
             applied: payload.checkpoint,
             operation_id_max: payload.operation_id_max,
             uncommitted: false,
-            unpublished: false,
+            unrefreshed: false,
             unflushed: false,
             merging: false,
             halfway: false,
@@ -186,7 +186,7 @@ impl Engine {
         if mapping.version == self.schema.mapping().version && Arc::ptr_eq(mapping, self.schema.mapping()) {
             return Ok(());
         }
-        self.unpublished = true;
+        self.unrefreshed = true;
         let schema = Arc::new(ShardSchema::derive(mapping.clone(), Some(self.schema.tantivy())));
         if schema.tantivy() == self.schema.tantivy() {
             self.schema = schema;
@@ -257,7 +257,7 @@ impl Engine {
     fn changed(&mut self) {
         self.halfway = false;
         self.uncommitted = true;
-        self.unpublished = true;
+        self.unrefreshed = true;
         self.unflushed = true;
     }
 
@@ -272,13 +272,13 @@ impl Engine {
     }
 
     /// Whether there is something that no searcher shows.
-    pub(super) fn has_unpublished(&self) -> bool {
-        self.unpublished || self.has_merged()
+    pub(super) fn has_unrefreshed(&self) -> bool {
+        self.unrefreshed || self.has_merged()
     }
 
     /// Whether the durable commit lacks operations, or still has segments that were merged.
     pub(super) fn needs_flush(&self) -> bool {
-        self.unflushed || self.has_unpublished()
+        self.unflushed || self.has_unrefreshed()
     }
 
     /// Whether a merge has ended that no searcher shows.
@@ -323,7 +323,7 @@ impl Engine {
     }
 
     /// Commits, not durably, and opens a searcher on everything applied.
-    pub(super) fn publish(&mut self, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<ShardSearcher> {
+    pub(super) fn refresh(&mut self, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<ShardSearcher> {
         self.unflushed |= self.has_merged();
         self.commit(payload)?;
         self.reopen_searcher()
@@ -333,18 +333,18 @@ impl Engine {
         self.commits.mark_unchanged();
         self.merging = false;
         self.reader.reload().map_err(failed)?;
-        self.unpublished = false;
+        self.unrefreshed = false;
         Ok(self.searcher())
     }
 
-    /// A searcher on the last commit that was published.
+    /// A searcher on the last commit that was refreshed.
     pub(super) fn searcher(&self) -> ShardSearcher {
         let (shard, schema) = (self.shard.clone(), self.schema.clone());
         let kept = (self.analysis.similarities().clone(), self.field_data.clone(), self.views.clone());
         ShardSearcher::new(shard, self.reader.searcher(), schema, self.applied, kept)
     }
 
-    /// Makes what was published durable, under `payload` even when only that has changed. Returns whether it wrote something.
+    /// Makes what was refreshed durable, under `payload` even when only that has changed. Returns whether it wrote something.
     pub(super) fn flush(&mut self, payload: CommitPayload) -> Result<bool> {
         let payload = self.complete(payload);
         let meta = self.directory.meta().unwrap_or_default();
@@ -392,7 +392,7 @@ impl Engine {
         self.applied = payload.checkpoint;
         self.halfway = false;
         self.uncommitted = false;
-        self.unpublished = true;
+        self.unrefreshed = true;
         self.unflushed = true;
         Ok(())
     }
@@ -402,7 +402,7 @@ impl Engine {
         self.directory.lease()
     }
 
-    /// Releases the writer with its threads and buffers, which aborts merges. What was applied must have been published.
+    /// Releases the writer with its threads and buffers, which aborts merges. What was applied must have been refreshed.
     pub(super) fn release_writer(&mut self) {
         if !self.uncommitted {
             self.writer = None;
@@ -455,7 +455,7 @@ impl Engine {
     }
 
     /// Begins to merge down to `max_segments`, and to drop deleted documents when that is one; `None` when there is nothing
-    /// to merge. What was applied must have been published.
+    /// to merge. What was applied must have been refreshed.
     pub(super) fn begin_force_merge(&mut self, max_segments: usize) -> Result<Option<MergeInProgress>> {
         // A merge that nobody waited for may have been refused space; this one is another.
         self.directory.ran_out_of_space();
@@ -470,7 +470,7 @@ impl Engine {
     /// A merge has ended: the present commit is another, with the same documents.
     pub(super) fn note_merged(&mut self) -> Result<()> {
         self.unflushed = true;
-        self.unpublished = true;
+        self.unrefreshed = true;
         Ok(())
     }
 

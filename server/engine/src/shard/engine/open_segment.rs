@@ -14,7 +14,7 @@ use tantivy::fastfield::write_alive_bitset;
 use tantivy::index::{SegmentComponent, SegmentId};
 use tantivy::{BitSet, DocId, Opstamp, Segment, SegmentMeta};
 
-/// A segment with this much in memory is ended. Memory is taken as documents come, and what waits to be published is bounded
+/// A segment with this much in memory is ended. Memory is taken as documents come, and what waits to be refreshed is bounded
 /// elsewhere and lower; so this is only there to never end a segment before its time: small segments have to be merged
 /// again, which costs more than writing them.
 const SEGMENT_BYTES_MAX: usize = 512 << 20;

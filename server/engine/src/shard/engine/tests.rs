@@ -154,18 +154,18 @@ fn the_first_deletion_of_a_new_writer_survives_a_merge_that_starts_before_the_ne
         for filler in 0..30 {
             apply(&mut engine, &format!("filler-{filler}"), source());
         }
-        engine.publish(payload).unwrap();
+        engine.refresh(payload).unwrap();
         // The last commit writes the deletes of the first segment: they carry its own stamp.
         apply(&mut engine, "b", Delete);
         apply(&mut engine, "c", source());
-        engine.publish(payload).unwrap();
+        engine.refresh(payload).unwrap();
         engine.release_writer();
 
         apply(&mut engine, "a", Delete);
         let segments = engine.index.searchable_segment_ids().unwrap();
         let chosen: Vec<_> = order.iter().map(|position| segments[*position]).collect();
         engine.writer().unwrap().merge(&chosen).wait().unwrap();
-        let searcher = engine.publish(payload).unwrap();
+        let searcher = engine.refresh(payload).unwrap();
         assert_eq!(searcher.searcher.num_docs(), 31, "[a] and [b] are gone, whatever the order {order:?}");
     }
 }

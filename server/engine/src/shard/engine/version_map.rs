@@ -1,6 +1,6 @@
-//! The last operation on each document, for everything that a published searcher does not show yet.
+//! The last operation on each document, for everything that a current searcher does not show yet.
 //!
-//! An entry stays for one publish longer than it must, so that a look-up in the index that was made just before a publish is
+//! An entry stays for one refresh longer than it must, so that a look-up in the index that was made just before a refresh is
 //! still good after it. Deletions stay as *tombstones* for a while: a document that is written again soon after continues
 //! its versions.
 
@@ -47,11 +47,11 @@ impl VersionMap {
         self.recent.insert(id, version);
     }
 
-    /// Forgets what lies at or below `published`, except deletions, which age from `now` on.
-    pub(in crate::shard) fn prune(&mut self, published: SeqNo, now: Instant) {
-        self.pruned = self.pruned.max(Some(published));
+    /// Forgets what lies at or below `refreshed`, except deletions, which age from `now` on.
+    pub(in crate::shard) fn prune(&mut self, refreshed: SeqNo, now: Instant) {
+        self.pruned = self.pruned.max(Some(refreshed));
         while let Some((seq_no, _)) = self.order.front()
-            && *seq_no <= published
+            && *seq_no <= refreshed
         {
             let Some((seq_no, id)) = self.order.pop_front() else { break };
             if let Some(version) = self.recent.get(&id).copied()
@@ -127,7 +127,7 @@ impl VersionMap {
         self.tombstone_order.back().map(|(since, _, _)| *since + age + Duration::from_millis(1))
     }
 
-    /// Whether a look-up in an index that was published up to `checkpoint` still holds for an id that is not in the map.
+    /// Whether a look-up in an index that was refreshed up to `checkpoint` still holds for an id that is not in the map.
     pub(in crate::shard) fn lookup_holds(&self, checkpoint: SeqNo) -> bool {
         self.pruned.is_none_or(|pruned| checkpoint >= pruned)
     }
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_goes_when_it_is_published_unless_it_was_overwritten() {
+    fn an_entry_goes_when_it_is_refreshed_unless_it_was_overwritten() {
         let now = clock::now();
         let mut map = VersionMap::default();
         map.put("a", version(0, false));
@@ -177,21 +177,21 @@ mod tests {
     fn what_was_undone_gives_way_to_what_it_hid() {
         let now = clock::now();
         let mut map = VersionMap::default();
-        map.put("published", version(0, false));
+        map.put("refreshed", version(0, false));
         map.put("deleted", version(1, true));
         map.prune(SeqNo(1), now);
         map.put("pending", version(2, false));
-        for (seq_no, id) in (3..).zip(["published", "deleted", "pending", "new"]) {
+        for (seq_no, id) in (3..).zip(["refreshed", "deleted", "pending", "new"]) {
             map.put(id, version(seq_no, true));
         }
         let undone = [
-            ("published", Some(version(0, false))),
+            ("refreshed", Some(version(0, false))),
             ("deleted", Some(version(1, true))),
             ("pending", Some(version(2, false))),
             ("new", None),
         ];
         map.undo(SeqNo(2), &undone.map(|(id, before)| (id.to_owned(), before)).into(), now);
-        assert_eq!(map.get("published"), None, "the index knows it");
+        assert_eq!(map.get("refreshed"), None, "the index knows it");
         assert_eq!(map.get("deleted"), Some(version(1, true)));
         assert_eq!(map.get("pending"), Some(version(2, false)));
         assert_eq!(map.get("new"), None);

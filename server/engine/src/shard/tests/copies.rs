@@ -161,7 +161,7 @@ async fn a_new_primary_takes_writes_at_once_and_shows_nothing_before_it_heard_of
     let written = writing(&b, vec![index("2", "c")]);
     durable(&b, 2).await;
     let patience = || clock::now() + PATIENCE;
-    for refused in [b.get("1", true, patience()).await.map(drop), b.wait_published(SeqNo(0), patience()).await] {
+    for refused in [b.get("1", true, patience()).await.map(drop), b.wait_refreshed(SeqNo(0), patience()).await] {
         let error = refused.unwrap_err();
         assert_eq!((error.status(), error.is_retryable()), (503, true), "{error}");
     }
@@ -524,7 +524,7 @@ async fn a_new_primary_shows_what_its_log_held_once_that_is_committed_whatever_t
 
     let shard = place.try_reopen().await.unwrap();
     shard.activate_primary(PrimaryTerm(2), &names(&["b"])).await.unwrap();
-    assert_eq!(shard.stats().published_checkpoint, -1, "another copy may not have it");
+    assert_eq!(shard.stats().refreshed_checkpoint, -1, "another copy may not have it");
     shard.note_copy(&name("b"), SeqNo(0));
-    shard.inner.wait(soon(), "a refresh", |progress| progress.published == SeqNo(0)).await.unwrap();
+    shard.inner.wait(soon(), "a refresh", |progress| progress.refreshed == SeqNo(0)).await.unwrap();
 }

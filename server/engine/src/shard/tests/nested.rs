@@ -41,7 +41,7 @@ async fn objects_are_replaced_deleted_merged_and_recovered_with_their_document()
     }
     assert_eq!(shard.numbers("old").await, (20, 21, 61));
     assert_eq!(shard.numbers("7").await, (1, 21, 61));
-    // Over published segments, and twice within one.
+    // Over refreshed segments, and twice within one.
     for id in 1..=10 {
         shard.write_nested(&id.to_string(), json!({"a": {"x": "never seen"}})).await;
         shard.write_nested(&id.to_string(), json!({"a": {"x": "new"}})).await;

@@ -1,4 +1,4 @@
-//! A copy that is taken while the leader writes, publishes and merges holds each document once.
+//! A copy that is taken while the leader writes, refreshes and merges holds each document once.
 
 use super::*;
 

@@ -25,7 +25,7 @@ async fn pending(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>) -> to
 async fn what_was_undone_never_happened() {
     let place = Place::new();
     let shard = place.primary().await;
-    for id in ["published", "deleted", "kept"] {
+    for id in ["refreshed", "deleted", "kept"] {
         shard.one(index(id, "a")).await.unwrap();
     }
     shard.one(delete("deleted")).await.unwrap();
@@ -33,7 +33,7 @@ async fn what_was_undone_never_happened() {
     shard.one(index("kept", "b")).await.unwrap();
     hold_back(&shard);
     let survives = pending(&shard, vec![index("kept", "c")]).await;
-    let undone = pending(&shard, ["published", "deleted", "kept", "new"].map(|id| index(id, "z")).into()).await;
+    let undone = pending(&shard, ["refreshed", "deleted", "kept", "new"].map(|id| index(id, "z")).into()).await;
     let create = operation("new", WriteKind::Create { source: source("y") }, Condition::None);
     let writer = shard.clone();
     let parsed = vec![shard.parse_any(create)];
@@ -61,7 +61,7 @@ async fn what_was_undone_never_happened() {
     shard.inner.tracker.lock().remove("silent");
     shard.activate_primary(PrimaryTerm(2), &alone()).await.unwrap();
     assert_eq!(survives.await.unwrap().unwrap().pop().unwrap().unwrap().seq_no, SeqNo(5));
-    for (id, version) in [("published", 2), ("deleted", 3), ("kept", 4), ("new", 1)] {
+    for (id, version) in [("refreshed", 2), ("deleted", 3), ("kept", 4), ("new", 1)] {
         let written = shard.one(index(id, "d")).await.unwrap();
         assert_eq!((written.version, written.op_term), (version, PrimaryTerm(2)), "{id}");
     }

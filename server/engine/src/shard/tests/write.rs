@@ -101,16 +101,16 @@ async fn without_a_refresh_interval_a_write_becomes_searchable_by_itself() {
     let place = Place::new();
     let shard = place.primary().await;
     let written = shard.one(index("1", "a")).await.unwrap();
-    shard.wait_published(written.seq_no, soon()).await.unwrap();
+    shard.wait_refreshed(written.seq_no, soon()).await.unwrap();
     assert!(shard.searchable("1").await.is_some());
 }
 
 #[tokio::test]
-async fn the_first_search_after_a_while_shows_what_nobody_published() {
+async fn the_first_search_after_a_while_shows_what_nobody_refreshed() {
     let place = Place::new();
     let shard = place.primary().await;
-    // As if publishing were so dear that it is put off for as long as it may be.
-    shard.inner.work.times.lock().publish_cost = Duration::from_secs(60);
+    // As if refreshing were so dear that it is put off for as long as it may be.
+    shard.inner.work.times.lock().refresh_cost = Duration::from_secs(60);
     shard.one(index("1", "a")).await.unwrap();
     assert_eq!(shard.searcher().checkpoint, SeqNo::NONE);
     assert!(shard.searchable("1").await.is_some());
@@ -167,13 +167,13 @@ async fn futures_all<F: Future<Output = Vec<i64>>>(futures: Vec<F>) -> Vec<i64> 
 }
 
 #[tokio::test]
-async fn a_flush_that_takes_long_holds_up_no_publish() {
+async fn a_flush_that_takes_long_holds_up_no_refresh() {
     let place = Place::new().with("index.translog.flush_threshold_size", "1b");
     let shard = place.primary().await;
     let turn = shard.inner.flush_turn.lock().await;
     for text in ["a", "b", "c"] {
         let written = shard.one(index("1", text)).await.unwrap();
-        shard.wait_published(written.seq_no, soon()).await.unwrap();
+        shard.wait_refreshed(written.seq_no, soon()).await.unwrap();
     }
     assert!(shard.inner.work.flushing.load(Ordering::Acquire), "it waits for its turn");
     drop(turn);
@@ -235,7 +235,7 @@ async fn routing_comes_back() {
 }
 
 #[tokio::test]
-async fn too_much_that_waits_to_be_published_refuses_writes_until_it_is() {
+async fn too_much_that_waits_to_be_refreshed_refuses_writes_until_it_is() {
     let place = Place::new().with("index.refresh_interval", "-1");
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
@@ -246,10 +246,10 @@ async fn too_much_that_waits_to_be_published_refuses_writes_until_it_is() {
     let refused = shard.write(vec![shard.parse(delete("1")).unwrap()], in_a_moment).await.unwrap_err();
     assert_eq!((refused.type_name(), refused.status()), ("rejected_execution_exception", 429));
     drop(engine);
-    // The pressure makes the index publish although nobody asked for it, and a write that can wait is not refused.
+    // The pressure makes the index refresh although nobody asked for it, and a write that can wait is not refused.
     shard.set_settings(Arc::new(place.settings.clone()));
     assert_eq!(shard.one(delete("1")).await.unwrap().seq_no, SeqNo(1));
-    shard.wait_published(SeqNo(0), soon()).await.unwrap();
+    shard.wait_refreshed(SeqNo(0), soon()).await.unwrap();
 }
 
 #[tokio::test]

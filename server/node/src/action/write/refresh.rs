@@ -51,7 +51,7 @@ pub(super) async fn everywhere(
 /// Has one copy show it.
 pub(in crate::action) async fn one(shard: &IndexShard, context: &Context, at_least: SeqNo, wait: bool) -> Result<()> {
     match wait {
-        true => shard.wait_published(at_least, context.deadline).await,
+        true => shard.wait_refreshed(at_least, context.deadline).await,
         false => shard.refresh_at(at_least, context.deadline).await,
     }
 }

@@ -566,13 +566,13 @@ impl World {
         let shard = &self.copies[node].shard;
         must!(shard.failure().is_none(), "copy {node} has failed: {:?}", shard.failure());
         // Each is read after what must not be above it.
-        let published = shard.searcher().checkpoint;
+        let refreshed = shard.searcher().checkpoint;
         let (local, global) = {
             let progress = shard.inner.progress.borrow();
             (progress.local, progress.global)
         };
         let end = shard.inner.log.max_seq_no();
-        must!(published <= global, "the index of copy {node} is at [{published}], above its global checkpoint [{global}]");
+        must!(refreshed <= global, "the index of copy {node} is at [{refreshed}], above its global checkpoint [{global}]");
         must!(global <= local, "the global checkpoint [{global}] of copy {node} lies above its local one [{local}]");
         must!(local <= end, "the local checkpoint [{local}] of copy {node} lies above its log's end [{end}]");
         Ok(())

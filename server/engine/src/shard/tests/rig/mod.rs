@@ -384,9 +384,9 @@ impl Journal {
         for (id, retaining) in &leases {
             must!(lowest <= *retaining, "the log begins at [{lowest}], lease [{id}] keeps [{retaining}]");
         }
-        let published = shard.searcher().checkpoint.0;
+        let refreshed = shard.searcher().checkpoint.0;
         let global = history.global_checkpoint.0;
-        must!(published <= global, "the index is at [{published}], above the global checkpoint [{global}]");
+        must!(refreshed <= global, "the index is at [{refreshed}], above the global checkpoint [{global}]");
         shard.activate_primary(PrimaryTerm(CHECK_TERM), &alone()).await.map_err(failed)?;
         let mut states: BTreeMap<String, (i64, i64, u64, Option<Bytes>)> = BTreeMap::new();
         for (seq_no, operation) in self.acknowledged.range(..lowest) {

@@ -43,7 +43,7 @@ const EXPECTED: &[(Bug, Search)] = &[
     (Bug::LogNameNotSynced, Search::Crashes("bulk")),
     (Bug::CheckpointAfterRoll, Search::Crashes("bulk")),
     (Bug::AppliedAboveGlobal, Search::Crashes("single")),
-    (Bug::PublishedBeforeApplied, Search::Crashes("lives")),
+    (Bug::RefreshedBeforeApplied, Search::Crashes("lives")),
     (Bug::DeletionLost, Search::Crashes("lives")),
     (Bug::TombstoneLost, Search::Crashes("lives")),
     (Bug::CommitAhead, Search::Crashes("flushes")),
@@ -105,7 +105,7 @@ fn a_panic_of_the_index_library_fails_the_copy_alone() {
             let shard = rig.shard().unwrap();
             let refused = shard.refresh().await.unwrap_err();
             assert_eq!(shard.failure(), Some(refused), "the copy says so");
-            assert_eq!(shard.searcher().searcher.num_docs(), 0, "what was published before goes on");
+            assert_eq!(shard.searcher().searcher.num_docs(), 0, "what was refreshed before goes on");
             rig.shard = None;
         });
     });

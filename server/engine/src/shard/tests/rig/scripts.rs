@@ -35,7 +35,7 @@ const TRIMMING: (&str, &str) = ("index.gc_deletes", "0s");
 /// Small files, so that the log is rolled by size.
 const SMALL_FILES: (&str, &str) = ("index.translog.generation_threshold_size", "600b");
 
-/// Nothing is published unless asked for, so that a record is the same at every run.
+/// Nothing is refreshed unless asked for, so that a record is the same at every run.
 const QUIET: (&str, &str) = ("index.refresh_interval", "-1");
 
 /// Every script.
