@@ -18,33 +18,33 @@ pub(super) struct ClusterDoor {
     pub(super) stopping: CancellationToken,
 }
 
-type Answer<T> = Result<Response<T>, Status>;
+type RpcResult<T> = Result<Response<T>, Status>;
 
 #[tonic::async_trait]
 impl Cluster for ClusterDoor {
-    async fn discover(&self, request: Request<wire::DiscoverRequest>) -> Answer<wire::DiscoverResponse> {
+    async fn discover(&self, request: Request<wire::DiscoverRequest>) -> RpcResult<wire::DiscoverResponse> {
         answer(self.services.cluster.answer_discover(request.into_inner()).await)
     }
 
-    async fn join(&self, request: Request<wire::JoinRequest>) -> Answer<wire::JoinResponse> {
+    async fn join(&self, request: Request<wire::JoinRequest>) -> RpcResult<wire::JoinResponse> {
         answer(self.services.cluster.answer_join(request.into_inner()).await.map(|()| wire::JoinResponse {}))
     }
 
-    async fn submit(&self, request: Request<wire::SubmitRequest>) -> Answer<wire::SubmitResponse> {
+    async fn submit(&self, request: Request<wire::SubmitRequest>) -> RpcResult<wire::SubmitResponse> {
         answer(self.services.cluster.answer_submit(request.into_inner()).await)
     }
 
-    async fn raft(&self, request: Request<wire::RaftRequest>) -> Answer<wire::RaftResponse> {
+    async fn raft(&self, request: Request<wire::RaftRequest>) -> RpcResult<wire::RaftResponse> {
         answer(self.services.cluster.answer_raft(request.into_inner()).await)
     }
 
-    async fn lease(&self, request: Request<wire::LeaseRequest>) -> Answer<wire::LeaseResponse> {
+    async fn lease(&self, request: Request<wire::LeaseRequest>) -> RpcResult<wire::LeaseResponse> {
         answer(self.services.cluster.answer_lease(&request.into_inner()).await)
     }
 
     type WatchStream = Pin<Box<dyn Stream<Item = Result<wire::Beat, Status>> + Send>>;
 
-    async fn watch(&self, _request: Request<wire::WatchRequest>) -> Answer<Self::WatchStream> {
+    async fn watch(&self, _request: Request<wire::WatchRequest>) -> RpcResult<Self::WatchStream> {
         let beats = futures::stream::unfold(self.stopping.clone(), async |stopping| {
             tokio::select! {
                 biased;

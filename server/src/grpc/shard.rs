@@ -16,53 +16,53 @@ pub(super) struct ShardDoor {
     pub(super) services: Services,
 }
 
-type Answer<T> = Result<Response<T>, Status>;
+type RpcResult<T> = Result<Response<T>, Status>;
 
 #[tonic::async_trait]
 impl Shard for ShardDoor {
-    async fn write(&self, request: Request<wire::WriteRequest>) -> Answer<wire::WriteResponse> {
+    async fn write(&self, request: Request<wire::WriteRequest>) -> RpcResult<wire::WriteResponse> {
         let context = context_of(&request, Action("indices:data/write/bulk[s][p]"));
         answer(route::answer(&self.services, &context, request.into_inner()).await)
     }
 
-    async fn r#match(&self, request: Request<wire::MatchRequest>) -> Answer<wire::MatchResponse> {
+    async fn r#match(&self, request: Request<wire::MatchRequest>) -> RpcResult<wire::MatchResponse> {
         answer(copies::match_copy(&self.services.indices, request.into_inner()).await)
     }
 
-    async fn replicate(&self, request: Request<wire::ReplicateRequest>) -> Answer<wire::ReplicateResponse> {
+    async fn replicate(&self, request: Request<wire::ReplicateRequest>) -> RpcResult<wire::ReplicateResponse> {
         let context = context_of(&request, Action("indices:data/write/bulk[s][r]"));
         answer(copies::append_to_copy(&self.services.indices, &context, request.into_inner()).await)
     }
 
-    async fn plan_recovery(&self, request: Request<wire::PlanRecoveryRequest>) -> Answer<wire::PlanRecoveryResponse> {
+    async fn plan_recovery(&self, request: Request<wire::PlanRecoveryRequest>) -> RpcResult<wire::PlanRecoveryResponse> {
         let context = context_of(&request, Action("internal:index/shard/recovery/start_recovery"));
         answer(recovery::source::plan(&self.services.indices, &context, request.into_inner()).await)
     }
 
-    async fn refresh(&self, request: Request<wire::RefreshRequest>) -> Answer<wire::RefreshResponse> {
+    async fn refresh(&self, request: Request<wire::RefreshRequest>) -> RpcResult<wire::RefreshResponse> {
         let context = context_of(&request, Action("indices:admin/refresh[s][r]"));
         answer(ask::answer_refresh(&self.services, &context, request.into_inner()).await)
     }
 
-    async fn get(&self, request: Request<wire::GetRequest>) -> Answer<wire::GetResponse> {
+    async fn get(&self, request: Request<wire::GetRequest>) -> RpcResult<wire::GetResponse> {
         let context = context_of(&request, Action("indices:data/read/get[s]"));
         answer(get::answer(&self.services, &context, request.into_inner()).await)
     }
 
-    async fn query(&self, request: Request<wire::QueryRequest>) -> Answer<wire::QueryResponse> {
+    async fn query(&self, request: Request<wire::QueryRequest>) -> RpcResult<wire::QueryResponse> {
         let context = context_of(&request, Action("indices:data/read/search[phase/query]"));
         answer(phases::answer_query(&self.services, &context, request.into_inner()).await)
     }
 
-    async fn fetch(&self, request: Request<wire::FetchRequest>) -> Answer<wire::FetchResponse> {
+    async fn fetch(&self, request: Request<wire::FetchRequest>) -> RpcResult<wire::FetchResponse> {
         answer(phases::answer_fetch(&self.services, request.into_inner()).await)
     }
 
-    async fn ask_replication(&self, request: Request<wire::AskRequest>) -> Answer<wire::AskResponse> {
+    async fn ask_replication(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
         answer(ccr::ask::answer_wire(&self.services, request.into_inner()).await)
     }
 
-    async fn ask(&self, request: Request<wire::AskRequest>) -> Answer<wire::AskResponse> {
+    async fn ask(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
         let context = context_of(&request, Action("internal:cluster/node/ask"));
         answer(ask::answer_wire(&self.services, &context, request.into_inner()).await)
     }

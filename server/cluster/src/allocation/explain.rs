@@ -168,9 +168,9 @@ fn state_word(state: CopyState) -> &'static str {
     }
 }
 
-type Place = (Arc<IndexMetadata>, u32, usize);
+type CopyPosition = (Arc<IndexMetadata>, u32, usize);
 
-fn find(state: &ClusterState, meant: &Meant) -> Result<Place> {
+fn find(state: &ClusterState, meant: &Meant) -> Result<CopyPosition> {
     let index = state.indices.get(&meant.index).ok_or_else(|| Error::IndexNotFound { index: meant.index.clone() })?;
     if meant.shard >= index.number_of_shards() {
         return Err(Error::ShardNotFound { index: index.name.clone(), uuid: index.uuid.clone(), shard: meant.shard });
@@ -198,8 +198,8 @@ fn find(state: &ClusterState, meant: &Meant) -> Result<Place> {
 }
 
 /// A copy without a node: a primary before a replica.
-fn first_unassigned(state: &ClusterState) -> Option<Place> {
-    let mut found: Option<(bool, Place)> = None;
+fn first_unassigned(state: &ClusterState) -> Option<CopyPosition> {
+    let mut found: Option<(bool, CopyPosition)> = None;
     for index in state.indices.values() {
         for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {
             for (position, copy) in copies.iter().enumerate().filter(|(_, copy)| !copy.is_assigned()) {

@@ -3,7 +3,7 @@
 
 use super::discovery::{DiscoveryConfig, ask_everybody, is_another};
 use super::quorum::is_majority;
-use crate::raft::{Place, not_discovered};
+use crate::raft::{LogPosition, not_discovered};
 use crate::service::ClusterService;
 use futures::stream::StreamExt as _;
 use std::collections::BTreeSet;
@@ -43,7 +43,7 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
         managed |= !answer.manager_address.is_empty();
         heard.insert(node.raft_id);
         // Another version may say it in another way.
-        confirmed = confirmed.max(serde_json::from_slice::<Place>(&answer.confirmed).ok());
+        confirmed = confirmed.max(serde_json::from_slice::<LogPosition>(&answer.confirmed).ok());
     }
     let owed = confirmed.filter(|confirmed| Some(*confirmed) > remembered);
     if let Some(owed) = owed {
@@ -57,7 +57,7 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
     Ok(())
 }
 
-fn forgotten(remembered: Option<Place>, confirmed: Place) -> Error {
+fn forgotten(remembered: Option<LogPosition>, confirmed: LogPosition) -> Error {
     let end = remembered.map_or_else(|| "nowhere".to_owned(), |place| format!("at entry [{place}]"));
     let reason = format!(
         "the metadata of this node are older than what it has confirmed to its cluster: they end {end} and it has confirmed entry \

@@ -9,7 +9,7 @@
 //! Room for thousands of changes is always reserved behind the end of the log, which reads as zeros there: on a full disk the
 //! cluster still elects a manager and agrees on what frees the disk. Without even that room, whoever writes waits for more.
 
-use super::{Place, TypeConfig, once_there_is_space};
+use super::{LogPosition, TypeConfig, once_there_is_space};
 use openraft::storage::{LogFlushed, RaftLogStorage};
 use openraft::{Entry, LogId, LogState, OptionalSend, RaftLogId, RaftLogReader, StorageError, StorageIOError, Vote};
 use parking_lot::Mutex;
@@ -301,8 +301,8 @@ impl LogStore {
     }
 
     /// The last entry.
-    pub(super) fn end(&self) -> Option<Place> {
-        self.inner.lock().end().map(Place::from)
+    pub(super) fn end(&self) -> Option<LogPosition> {
+        self.inner.lock().end().map(LogPosition::from)
     }
 
     /// Does something to the log when it is its turn, and again while the disk has no space for it.

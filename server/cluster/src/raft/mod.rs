@@ -32,7 +32,7 @@ use tandem_common::{Error, NodeId, Result, blocking};
 use tandem_proto::cluster::RaftKind;
 use tokio::sync::watch;
 
-pub(crate) use part::Place;
+pub(crate) use part::LogPosition;
 
 /// A change that somebody asks for. The id makes it safe to ask again.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -53,7 +53,7 @@ pub(crate) struct Batch {
 }
 
 /// Places in the log by the numbers of nodes.
-pub(crate) type Confirmed = BTreeMap<u64, Place>;
+pub(crate) type Confirmed = BTreeMap<u64, LogPosition>;
 
 /// One outcome for each change of a batch, and the version of the state that holds them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -107,7 +107,7 @@ pub(crate) struct Agreement {
     confirmed: watch::Receiver<Confirmed>,
     part: Arc<Part>,
     /// Where the log of this node ended when it started.
-    remembered: Option<Place>,
+    remembered: Option<LogPosition>,
     /// Whether this node was the raft leader when it ended.
     led: bool,
     me: u64,
@@ -159,7 +159,7 @@ impl Agreement {
     }
 
     /// Where the log of this node ended when it started.
-    pub(crate) fn remembered(&self) -> Option<Place> {
+    pub(crate) fn remembered(&self) -> Option<LogPosition> {
         self.remembered
     }
 
@@ -170,7 +170,7 @@ impl Agreement {
 
     /// Lets it take part from now on. `leaderless`: nobody leads, and it may go on where it did; `owed`: what it has confirmed and
     /// does not remember.
-    pub(crate) async fn take_part(&self, leaderless: bool, owed: Option<Place>) {
+    pub(crate) async fn take_part(&self, leaderless: bool, owed: Option<LogPosition>) {
         self.raft.runtime_config().elect(owed.is_none());
         self.part.take(owed);
         if leaderless && self.led {
@@ -179,7 +179,7 @@ impl Agreement {
     }
 
     /// How far a node has confirmed the log, as far as this one knows.
-    pub(crate) fn confirmed_by(&self, id: u64) -> Option<Place> {
+    pub(crate) fn confirmed_by(&self, id: u64) -> Option<LogPosition> {
         self.confirmed.borrow().get(&id).copied()
     }
 
@@ -318,7 +318,7 @@ impl Agreement {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
         let nodes = metrics.replication.iter().flatten();
-        nodes.filter_map(|(id, last)| Some((*id, Place::from((*last)?)))).collect()
+        nodes.filter_map(|(id, last)| Some((*id, LogPosition::from((*last)?)))).collect()
     }
 
     /// Answers a message of another voter, once this node takes part.
@@ -331,7 +331,7 @@ impl Agreement {
             }
             RaftKind::Vote => {
                 let request: VoteRequest<u64> = serde_json::from_slice(message).map_err(broken)?;
-                if !self.part.may_vote_for(request.last_log_id.map(Place::from)) {
+                if !self.part.may_vote_for(request.last_log_id.map(LogPosition::from)) {
                     return Err(not_discovered());
                 }
                 serde_json::to_vec(&self.raft.vote(request).await)
@@ -342,7 +342,7 @@ impl Agreement {
                 serde_json::to_vec(&self.raft.install_snapshot(request).await)
             }
         };
-        if self.part.settle(self.raft.metrics().borrow().last_applied.map(Place::from)) {
+        if self.part.settle(self.raft.metrics().borrow().last_applied.map(LogPosition::from)) {
             self.raft.runtime_config().elect(true);
         }
         answer.map_err(broken)

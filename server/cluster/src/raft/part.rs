@@ -19,19 +19,19 @@ const WAIT: Duration = Duration::from_millis(300);
 
 /// A place in the log, in the order in which Raft compares logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Place {
+pub(crate) struct LogPosition {
     term: u64,
     leader: u64,
     index: u64,
 }
 
-impl From<LogId<u64>> for Place {
+impl From<LogId<u64>> for LogPosition {
     fn from(id: LogId<u64>) -> Self {
         Self { term: id.leader_id.term, leader: id.leader_id.node_id, index: id.index }
     }
 }
 
-impl Display for Place {
+impl Display for LogPosition {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(to, "{} of term {}", self.index, self.term)
     }
@@ -41,7 +41,7 @@ impl Display for Place {
 pub(super) struct Part {
     takes: watch::Sender<bool>,
     /// What it has confirmed and does not have.
-    owed: Mutex<Option<Place>>,
+    owed: Mutex<Option<LogPosition>>,
     /// The term in which it leads without a quorum, and sends nothing.
     muted: Mutex<Option<u64>>,
 }
@@ -51,7 +51,7 @@ impl Part {
         Self { takes: watch::channel(false).0, owed: Mutex::new(None), muted: Mutex::new(None) }
     }
 
-    pub(super) fn take(&self, owed: Option<Place>) {
+    pub(super) fn take(&self, owed: Option<LogPosition>) {
         *self.owed.lock() = owed;
         self.takes.send_replace(true);
     }
@@ -83,12 +83,12 @@ impl Part {
     }
 
     /// Whether this node may vote for one whose log ends there.
-    pub(super) fn may_vote_for(&self, end: Option<Place>) -> bool {
+    pub(super) fn may_vote_for(&self, end: Option<LogPosition>) -> bool {
         self.owed.lock().is_none_or(|owed| end >= Some(owed))
     }
 
     /// This node has everything up to here; whether that settles what it owed.
-    pub(super) fn settle(&self, end: Option<Place>) -> bool {
+    pub(super) fn settle(&self, end: Option<LogPosition>) -> bool {
         self.owed.lock().take_if(|owed| end >= Some(*owed)).is_some()
     }
 }
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn whoever_has_forgotten_votes_for_nobody_who_knows_less_than_it_had_confirmed() {
-        let place = |term, index| Some(Place { term, leader: 1, index });
+        let place = |term, index| Some(LogPosition { term, leader: 1, index });
         let part = Part::silent();
         part.take(place(3, 20));
         assert!(!part.may_vote_for(None) && !part.may_vote_for(place(3, 19)) && !part.may_vote_for(place(2, 90)));

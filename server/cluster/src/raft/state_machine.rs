@@ -4,7 +4,7 @@
 //! the log after it.
 
 use super::snapshot_file::SnapshotFile;
-use super::{Batch, BatchOutcome, Confirmed, Place, TypeConfig};
+use super::{Batch, BatchOutcome, Confirmed, LogPosition, TypeConfig};
 use crate::command::chunk::PartialCommands;
 use crate::command::{Command, Facts};
 use crate::state::ClusterState;
@@ -95,8 +95,8 @@ impl StateMachine {
     }
 
     /// The last entry that is applied.
-    pub(super) fn end(&self) -> Option<Place> {
-        self.applied.last.map(Place::from)
+    pub(super) fn end(&self) -> Option<LogPosition> {
+        self.applied.last.map(LogPosition::from)
     }
 
     fn publish_all(&self) {

@@ -1,6 +1,6 @@
 //! The one reader of JSON texts. Nothing here calls itself for each level of the text, so that no text can exhaust the stack.
 
-use super::tree::{Node, NodeValue, Place, line_column, location};
+use super::tree::{Location, Node, NodeValue, line_column, location};
 use super::{DEPTH_MAX, too_deep};
 use crate::error::{Error, Result};
 use std::borrow::Cow;
@@ -77,23 +77,23 @@ enum Open<'a> {
 
 struct OpenArray<'a> {
     start: usize,
-    place: Place,
+    place: Location,
     items: Vec<Node<'a>>,
 }
 
 struct OpenObject<'a> {
     start: usize,
-    place: Place,
+    place: Location,
     fields: Vec<(Cow<'a, str>, Node<'a>)>,
     /// The key of the value being read.
     key: Cow<'a, str>,
-    key_place: Place,
+    key_place: Location,
     /// Every key, once there are many.
     seen: HashSet<String>,
 }
 
 impl<'a> Node<'a> {
-    fn broken(error: Error, place: Place) -> Self {
+    fn broken(error: Error, place: Location) -> Self {
         Node { value: NodeValue::Broken(Box::new(error)), start: 0, end: 0, place, close: place, key_place: place }
     }
 }
@@ -106,7 +106,7 @@ impl<'a> Open<'a> {
         }
     }
 
-    fn done(self, close: Place) -> Node<'a> {
+    fn done(self, close: Location) -> Node<'a> {
         let (value, start, place) = match self {
             Open::Array(array) => (NodeValue::Array(array.items), array.start, array.place),
             Open::Object(object) => (NodeValue::Object(object.fields), object.start, object.place),
@@ -148,7 +148,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Where the next byte is.
-    fn place(&self) -> Place {
+    fn place(&self) -> Location {
         (self.line, u32::try_from(self.at - self.line_start + 1).unwrap_or(u32::MAX))
     }
 
@@ -291,7 +291,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Where the value closes, if that is at once.
-    fn closes(&mut self, byte: u8) -> Option<Place> {
+    fn closes(&mut self, byte: u8) -> Option<Location> {
         self.skip_blanks();
         let close = self.place();
         (self.bytes.get(self.at) == Some(&byte)).then(|| {

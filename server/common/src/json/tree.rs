@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use std::fmt::Write as _;
 
 /// Line and column, from 1; columns count bytes.
-pub type Place = (u32, u32);
+pub type Location = (u32, u32);
 
 /// The fields of an object, in the order of the text.
 pub type Fields<'a> = Vec<(Cow<'a, str>, Node<'a>)>;
@@ -24,11 +24,11 @@ pub struct Node<'a> {
     /// The byte after its last; for objects and arrays, after their first.
     pub end: usize,
     /// Where it starts.
-    pub place: Place,
+    pub place: Location,
     /// Where an object or array closes; for others, where they start.
-    pub close: Place,
+    pub close: Location,
     /// Where its key starts, if it is the value of a field.
-    pub key_place: Place,
+    pub key_place: Location,
 }
 
 /// The kinds of JSON value.
@@ -147,7 +147,7 @@ impl Node<'_> {
     }
 
     /// The place behind the value; for objects and arrays, behind what opens them.
-    pub fn after(&self) -> Place {
+    pub fn after(&self) -> Location {
         let length = u32::try_from(self.end.saturating_sub(self.start)).unwrap_or(u32::MAX);
         (self.place.0, self.place.1.saturating_add(length))
     }

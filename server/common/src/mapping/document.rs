@@ -150,7 +150,7 @@ struct Reader<'m> {
 
 /// An object being read.
 #[derive(Clone, Copy)]
-struct Place<'p> {
+struct ObjectContext<'p> {
     object: &'p ObjectNode,
     path: &'p str,
     dynamic: Dynamic,
@@ -191,11 +191,11 @@ impl<'m> Reader<'m> {
         if !mapping.root.enabled {
             return Ok(());
         }
-        let place = Place { object: &mapping.root, path: "", dynamic: mapping.root.dynamic.unwrap_or(Dynamic::True), depth: 0 };
+        let place = ObjectContext { object: &mapping.root, path: "", dynamic: mapping.root.dynamic.unwrap_or(Dynamic::True), depth: 0 };
         self.fields(fields, place)
     }
 
-    fn fields(&mut self, fields: &[(std::borrow::Cow<'_, str>, Json<'_>)], place: Place<'_>) -> Result<()> {
+    fn fields(&mut self, fields: &[(std::borrow::Cow<'_, str>, Json<'_>)], place: ObjectContext<'_>) -> Result<()> {
         if place.depth > 0 && place.depth >= self.limits.depth {
             return self.refuse(|| too_deep(self.limits.depth));
         }
@@ -237,7 +237,7 @@ impl<'m> Reader<'m> {
     }
 
     /// `a.b.c` names objects and a field in them.
-    fn dotted(&mut self, key: &str, value: &Json<'_>, place: Place<'_>) -> Result<()> {
+    fn dotted(&mut self, key: &str, value: &Json<'_>, place: ObjectContext<'_>) -> Result<()> {
         let mut parts: Vec<&str> = key.split('.').collect();
         // Java's split forgets empty parts at the end.
         while parts.last().is_some_and(|part| part.is_empty()) {
@@ -260,7 +260,7 @@ impl<'m> Reader<'m> {
         self.descend(&parts, key, value, place)
     }
 
-    fn descend(&mut self, parts: &[&str], key: &str, value: &Json<'_>, place: Place<'_>) -> Result<()> {
+    fn descend(&mut self, parts: &[&str], key: &str, value: &Json<'_>, place: ObjectContext<'_>) -> Result<()> {
         let (first, rest) = match parts {
             [] => return Ok(()),
             [last] => return self.entry(last, key, value, place),
@@ -282,7 +282,7 @@ impl<'m> Reader<'m> {
                     });
                 }
                 let dynamic = object.dynamic.unwrap_or(place.dynamic);
-                self.descend(rest, key, value, Place { object, path: &path, dynamic, depth: place.depth + 1 })
+                self.descend(rest, key, value, ObjectContext { object, path: &path, dynamic, depth: place.depth + 1 })
             }
             Some(Node::Field(field)) => {
                 let kind = self.mapping.leaf(field.leaf).map_or("unknown", |leaf| leaf.field_type.name());
@@ -302,7 +302,7 @@ impl<'m> Reader<'m> {
                     rest,
                     key,
                     value,
-                    Place { object: &UNKNOWN_OBJECT, path: &path, dynamic: place.dynamic, depth: place.depth + 1 },
+                    ObjectContext { object: &UNKNOWN_OBJECT, path: &path, dynamic: place.dynamic, depth: place.depth + 1 },
                 )
             }
         }
@@ -316,7 +316,7 @@ impl<'m> Reader<'m> {
     }
 
     /// Whether an unknown field is to be added: not while a log is applied, not where `dynamic` says no.
-    fn may_add(&self, name: &str, _path: &str, place: Place<'_>) -> Result<bool> {
+    fn may_add(&self, name: &str, _path: &str, place: ObjectContext<'_>) -> Result<bool> {
         if !self.is_strict() {
             return Ok(false);
         }
@@ -327,12 +327,12 @@ impl<'m> Reader<'m> {
         }
     }
 
-    fn strict_error(&self, name: &str, place: Place<'_>) -> Error {
+    fn strict_error(&self, name: &str, place: ObjectContext<'_>) -> Error {
         let object = if place.path.is_empty() { "_doc" } else { place.path };
         Error::StrictDynamicMapping { dynamic: place.dynamic.name().to_owned(), field: name.to_owned(), object: object.to_owned() }
     }
 
-    fn entry(&mut self, name: &str, key: &str, value: &Json<'_>, place: Place<'_>) -> Result<()> {
+    fn entry(&mut self, name: &str, key: &str, value: &Json<'_>, place: ObjectContext<'_>) -> Result<()> {
         match place.object.children.get(name).filter(|node| self.node_is_known(node)) {
             Some(Node::Object(object)) => self.object(object, (name, Some(key)), value, place, 0),
             Some(Node::Field(field)) => self.field(field, value, 0),
@@ -345,7 +345,7 @@ impl<'m> Reader<'m> {
         object: &ObjectNode,
         (name, key): (&str, Option<&str>),
         value: &Json<'_>,
-        parent: Place<'_>,
+        parent: ObjectContext<'_>,
         array_depth: usize,
     ) -> Result<()> {
         let path = join(parent.path, name);
@@ -357,7 +357,7 @@ impl<'m> Reader<'m> {
             NodeValue::Null | NodeValue::Broken(_) => Ok(()),
             NodeValue::Object(fields) => {
                 let dynamic = object.dynamic.unwrap_or(parent.dynamic);
-                let place = Place { object, path: &path, dynamic, depth: parent.depth + 1 };
+                let place = ObjectContext { object, path: &path, dynamic, depth: parent.depth + 1 };
                 match object.nested {
                     None => self.fields(fields, place),
                     Some(nested) => self.nested(fields, place, nested),
@@ -380,7 +380,7 @@ impl<'m> Reader<'m> {
     }
 
     /// One value of a nested object: a document of its own, which stands before the one around it.
-    fn nested(&mut self, fields: &[(std::borrow::Cow<'_, str>, Json<'_>)], place: Place<'_>, nested: Nested) -> Result<()> {
+    fn nested(&mut self, fields: &[(std::borrow::Cow<'_, str>, Json<'_>)], place: ObjectContext<'_>, nested: Nested) -> Result<()> {
         if self.out.nested.len() + self.around.len() >= self.limits.nested_objects {
             let limit = self.limits.nested_objects;
             return self.refuse(|| {
@@ -407,19 +407,19 @@ impl<'m> Reader<'m> {
     }
 
     /// What is nothing adds no field, but where fields are strict it may not stand either.
-    fn unknown_nothing(&self, name: &str, place: Place<'_>, dynamic: Dynamic) -> Result<()> {
+    fn unknown_nothing(&self, name: &str, place: ObjectContext<'_>, dynamic: Dynamic) -> Result<()> {
         match dynamic {
-            Dynamic::Strict | Dynamic::StrictAllowTemplates => self.refuse(|| self.strict_error(name, Place { dynamic, ..place })),
+            Dynamic::Strict | Dynamic::StrictAllowTemplates => self.refuse(|| self.strict_error(name, ObjectContext { dynamic, ..place })),
             Dynamic::True | Dynamic::False => Ok(()),
         }
     }
 
     /// For a null OpenSearch asks only the object that it stands in, not those around it.
-    fn unknown_null(&self, name: &str, place: Place<'_>) -> Result<()> {
+    fn unknown_null(&self, name: &str, place: ObjectContext<'_>) -> Result<()> {
         self.unknown_nothing(name, place, place.object.dynamic.unwrap_or(Dynamic::True))
     }
 
-    fn unknown(&mut self, name: &str, value: &Json<'_>, place: Place<'_>, array_depth: usize) -> Result<()> {
+    fn unknown(&mut self, name: &str, value: &Json<'_>, place: ObjectContext<'_>, array_depth: usize) -> Result<()> {
         match &value.value {
             NodeValue::Broken(_) => return Ok(()),
             NodeValue::Null if array_depth == 0 => return self.unknown_null(name, place),
@@ -458,7 +458,8 @@ impl<'m> Reader<'m> {
         if let NodeValue::Object(fields) = &value.value
             && is_plain_object
         {
-            return self.fields(fields, Place { object: &UNKNOWN_OBJECT, path: &path, dynamic: place.dynamic, depth: place.depth + 1 });
+            return self
+                .fields(fields, ObjectContext { object: &UNKNOWN_OBJECT, path: &path, dynamic: place.dynamic, depth: place.depth + 1 });
         }
         Ok(())
     }
@@ -521,7 +522,7 @@ impl<'m> Reader<'m> {
             Some(_) => Ok(()),
             None => {
                 let dynamic = mapping.root.dynamic.unwrap_or(Dynamic::True);
-                let place = Place { object: &UNKNOWN_OBJECT, path: "", dynamic, depth: 0 };
+                let place = ObjectContext { object: &UNKNOWN_OBJECT, path: "", dynamic, depth: 0 };
                 if self.may_add(target, target, place)? {
                     self.unknown(target, value, place, 0)?;
                 }

@@ -49,7 +49,7 @@ pub(super) enum Value<'v> {
     Null,
 }
 
-type Answer<'v> = Result<Value<'v>, String>;
+type Evaluated<'v> = Result<Value<'v>, String>;
 
 /// Types were checked before: a value is never asked for what it is not.
 impl Value<'_> {
@@ -104,7 +104,7 @@ impl fmt::Display for Value<'_> {
 
 pub(super) type Property = for<'v> fn(&TokenView<'v>) -> Value<'v>;
 /// An operator or a method with its operands; those that it does not have are null.
-pub(super) type Function = for<'v> fn(&Value<'v>, &Value<'v>, &Value<'v>) -> Answer<'v>;
+pub(super) type Function = for<'v> fn(&Value<'v>, &Value<'v>, &Value<'v>) -> Evaluated<'v>;
 
 /// An expression whose types fit.
 #[derive(Debug)]
@@ -123,7 +123,7 @@ impl Node {
         Ok(matches!(self.value(token)?, Value::Boolean(true)))
     }
 
-    fn value<'v>(&'v self, token: &TokenView<'v>) -> Answer<'v> {
+    fn value<'v>(&'v self, token: &TokenView<'v>) -> Evaluated<'v> {
         match self {
             Node::Constant(Value::Text(text)) => Ok(Value::Text(Cow::Borrowed(text))),
             Node::Constant(value) => Ok(value.clone()),
@@ -204,15 +204,15 @@ const FUNCTIONS: &[(&str, &[Kind], Kind, Function)] = {
     ]
 };
 
-fn truth<'v>(answer: bool) -> Answer<'v> {
+fn truth<'v>(answer: bool) -> Evaluated<'v> {
     Ok(Value::Boolean(answer))
 }
 
-fn int<'v>(number: i64) -> Answer<'v> {
+fn int<'v>(number: i64) -> Evaluated<'v> {
     Ok(Value::Whole(i64::from(number as i32)))
 }
 
-fn text<'v>(text: String) -> Answer<'v> {
+fn text<'v>(text: String) -> Evaluated<'v> {
     Ok(Value::Text(Cow::Owned(text)))
 }
 
@@ -224,12 +224,12 @@ fn length(text: &str) -> i64 {
     if text.is_ascii() { text.len() as i64 } else { text.encode_utf16().count() as i64 }
 }
 
-fn char_at<'v>(text: &str, index: i64) -> Answer<'v> {
+fn char_at<'v>(text: &str, index: i64) -> Evaluated<'v> {
     let unit = usize::try_from(index).ok().and_then(|index| text.encode_utf16().nth(index));
     unit.map(Value::Char).ok_or_else(|| format!("Index {index} out of bounds for length {}", length(text)))
 }
 
-fn part<'v>(text: &str, start: i64, end: i64) -> Answer<'v> {
+fn part<'v>(text: &str, start: i64, end: i64) -> Evaluated<'v> {
     let units: Vec<u16> = text.encode_utf16().collect();
     let range = usize::try_from(start).ok().zip(usize::try_from(end).ok());
     match range.and_then(|(start, end)| units.get(start..end)) {

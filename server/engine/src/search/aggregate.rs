@@ -1,7 +1,7 @@
 //! Aggregations over the matches of a shard.
 
 use super::aggregations::{Aggregating, Held, Limits, Partial};
-use super::filter::{Filter, NO_BLOCK, Order, Place};
+use super::filter::{Filter, NO_BLOCK, Order, SegmentContext};
 use super::matches::{Docs, Matches, each_block};
 use super::patience::Wanted;
 use super::query::{Query, QueryContext, without_nested};
@@ -52,7 +52,7 @@ fn check(wanted: &Wanted) -> Result<()> {
 /// Gives what a filter matches to the aggregations: whole blocks of documents as ranges.
 fn filtered(context: &QueryContext<'_>, filter: &Filter, aggregating: &mut Aggregating<'_>, all: bool, wanted: &Wanted) -> Result<()> {
     let mut docs: Vec<DocId> = Vec::with_capacity(BLOCK);
-    for place in Place::all(context.shard) {
+    for place in SegmentContext::all(context.shard) {
         aggregating.open(place, all)?;
         let mut matches = filter.open(place, Order::Ascending)?;
         let documents = place.segment.max_doc();
@@ -96,7 +96,7 @@ fn scored(
 ) -> Result<()> {
     let weight = query.weight(EnableScoring::enabled_from_searcher(&context.shard.searcher)).map_err(index_error)?;
     let (mut good, mut scores) = (Vec::new(), Vec::new());
-    for place in Place::all(context.shard) {
+    for place in SegmentContext::all(context.shard) {
         aggregating.open(place, false)?;
         each_block(&*weight, place.segment, true, &mut |matches| {
             check(wanted)?;

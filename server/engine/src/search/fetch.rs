@@ -2,7 +2,7 @@
 
 use super::named::matched;
 use super::query::QueryContext;
-use super::query_phase::Winner;
+use super::query_phase::TopDoc;
 use super::sort_keys::{index_error, no_columns};
 use super::source::SearchSource;
 use super::source_filter::SourceFilter;
@@ -57,7 +57,7 @@ pub struct Hit {
 pub fn fetch_phase(
     shard: &ShardSearcher,
     source: &SearchSource,
-    winners: &[Winner],
+    winners: &[TopDoc],
     now_millis: i64,
     settings: &Settings,
 ) -> Result<Vec<Hit>> {
@@ -101,7 +101,7 @@ pub(super) fn docvalue_fields<'s>(context: &QueryContext<'s>, source: &'s Search
 fn fetch(
     shard: &ShardSearcher,
     source: &SearchSource,
-    winner: &Winner,
+    winner: &TopDoc,
     (stored, columns): (&StoredValues<'_>, &[ShownColumn<'_>]),
 ) -> Result<Hit> {
     let schema = &shard.schema;

@@ -3,7 +3,7 @@
 //! Segments are written in the order of sequence numbers, which replication and top docs count on. The index sort is applied where
 //! that order would show: among equal hits, and in a sort by `_doc`.
 
-use super::filter::Place;
+use super::filter::SegmentContext;
 use super::query::QueryContext;
 use super::sort::{Missing, SortMode, SortOrder, SortSpec};
 use super::sort_keys::{SortKey, no_columns, unsortable};
@@ -92,7 +92,7 @@ impl DocNumbers {
     /// An index that cannot be read.
     pub(super) fn open(context: &QueryContext<'_>, segment: &SegmentReader, sort: &[SortSpec]) -> Result<Self> {
         let mut by_age = Vec::new();
-        for place in Place::all(context.shard) {
+        for place in SegmentContext::all(context.shard) {
             by_age.push((place.view.numbers(place.segment, "_seq_no")?.map(|seq_nos| seq_nos.least()), place.segment));
         }
         by_age.sort_by_key(|(first, _)| *first);

@@ -258,7 +258,7 @@ pub(super) struct BlockKeys<'r> {
 enum KeyOf<'r> {
     Number(&'r Numbers),
     /// The place in a dictionary.
-    Place,
+    SegmentContext,
 }
 
 impl<'r> BlockKeys<'r> {
@@ -267,10 +267,10 @@ impl<'r> BlockKeys<'r> {
         let (column, of, mode, missing) = match reader {
             KeyReader::Number(numbers) => (numbers.column.as_deref(), KeyOf::Number(numbers), numbers.mode, numbers.missing),
             KeyReader::Text { texts, mode, missing, entries: None } => {
-                (texts.as_ref().map(|(column, _)| &**column), KeyOf::Place, *mode, missing.key)
+                (texts.as_ref().map(|(column, _)| &**column), KeyOf::SegmentContext, *mode, missing.key)
             }
-            KeyReader::Ip { column, mode, missing } => (column.as_deref(), KeyOf::Place, *mode, *missing),
-            KeyReader::Same(_) => (None, KeyOf::Place, SortMode::Min, SAME),
+            KeyReader::Ip { column, mode, missing } => (column.as_deref(), KeyOf::SegmentContext, *mode, *missing),
+            KeyReader::Same(_) => (None, KeyOf::SegmentContext, SortMode::Min, SAME),
             _ => return None,
         };
         let is_end = matches!(mode, SortMode::Min | SortMode::Max);
@@ -289,7 +289,7 @@ impl<'r> BlockKeys<'r> {
     fn key_of(&self, number: u64) -> u64 {
         self.turned(match self.of {
             KeyOf::Number(numbers) => numbers.key_of(number),
-            KeyOf::Place => Spot::At(number).key(Ordering::Equal),
+            KeyOf::SegmentContext => Spot::At(number).key(Ordering::Equal),
         })
     }
 
@@ -322,7 +322,7 @@ impl<'r> BlockKeys<'r> {
         keys.fill(0);
         let present = column.read_documents(block, keys);
         match self.of {
-            KeyOf::Number(Numbers { kind: NumberKind::Scaled { .. } | NumberKind::Bool, .. }) | KeyOf::Place => {
+            KeyOf::Number(Numbers { kind: NumberKind::Scaled { .. } | NumberKind::Bool, .. }) | KeyOf::SegmentContext => {
                 keys.iter_mut().for_each(|key| *key = self.key_of(*key));
             }
             KeyOf::Number(_) if self.is_ascending => {}

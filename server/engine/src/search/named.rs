@@ -1,7 +1,7 @@
 //! Which of the named queries a hit fits, and how well.
 
 use super::query::{Query, QueryContext};
-use super::query_phase::Winner;
+use super::query_phase::TopDoc;
 use super::sort_keys::index_error;
 use std::collections::HashMap;
 use tandem_common::Result;
@@ -16,7 +16,7 @@ use tantivy::{DocId, DocSet};
 pub(super) fn matched(
     context: &QueryContext<'_>,
     query: Option<&Query>,
-    winners: &[Winner],
+    winners: &[TopDoc],
     with_scores: bool,
 ) -> Result<Vec<Vec<(String, f32)>>> {
     let mut matched = vec![Vec::new(); winners.len()];
@@ -37,7 +37,7 @@ pub(super) fn matched(
 }
 
 /// Calls `found` with the place and the score of each winner that the query matches.
-fn mark(context: &QueryContext<'_>, query: &Query, winners: &[Winner], with_scores: bool, mut found: impl FnMut(usize, f32)) -> Result<()> {
+fn mark(context: &QueryContext<'_>, query: &Query, winners: &[TopDoc], with_scores: bool, mut found: impl FnMut(usize, f32)) -> Result<()> {
     let searcher = &context.shard.searcher;
     let scoring =
         if with_scores { EnableScoring::enabled_from_searcher(searcher) } else { EnableScoring::disabled_from_searcher(searcher) };

@@ -5,7 +5,7 @@ use super::aggregations::{Held, Limits, Partial};
 use super::collect::{Best, Candidate};
 use super::constant::same_score;
 use super::fetch::docvalue_fields;
-use super::filter::{Filter, Order, Place, Segment, count_matches};
+use super::filter::{Filter, Order, Segment, SegmentContext, count_matches};
 use super::first::first_sequenced;
 use super::index_sort::index_sort;
 use super::key_reader::KeyReader;
@@ -43,7 +43,7 @@ pub enum TotalRelation {
 
 /// One of the best documents.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Winner {
+pub struct TopDoc {
     /// Which of the merged results it came from; 0 before they are merged.
     pub shard_position: u32,
     /// Its segment, in the searcher that found it.
@@ -68,7 +68,7 @@ pub struct QueryResult {
     /// The best score, where scores were asked for and something matched.
     pub max_score: Option<f32>,
     /// The best, best first: `from + size` of them at most.
-    pub winners: Vec<Winner>,
+    pub winners: Vec<TopDoc>,
     /// Whether time ran out.
     pub timed_out: bool,
     /// Whether `terminate_after` was reached.
@@ -219,7 +219,7 @@ pub fn count(shard: &ShardSearcher, query: Option<&Query>, now_millis: i64) -> R
 }
 
 fn segments<'s>(shard: &'s ShardSearcher, filter: &'s Filter, order: Order) -> Vec<Segment<'s>> {
-    Place::all(shard).map(|place| Segment::new(place, filter, order)).collect()
+    SegmentContext::all(shard).map(|place| Segment::new(place, filter, order)).collect()
 }
 
 pub(super) fn counted(track: TrackTotalHits, total: u64) -> (Option<u64>, TotalRelation) {
@@ -232,13 +232,13 @@ pub(super) fn counted(track: TrackTotalHits, total: u64) -> (Option<u64>, TotalR
 }
 
 /// Puts the winners of one shard in order.
-pub(super) fn sort_winners<'s>(specs: impl IntoIterator<Item = &'s SortSpec> + Clone, winners: &mut [Winner]) {
+pub(super) fn sort_winners<'s>(specs: impl IntoIterator<Item = &'s SortSpec> + Clone, winners: &mut [TopDoc]) {
     winners
         .sort_by(|a, b| compare_winners(specs.clone(), a, b).then_with(|| (a.seq_no, a.segment, a.doc).cmp(&(b.seq_no, b.segment, b.doc))));
 }
 
 /// Compares by sort values alone.
-pub(super) fn compare_winners<'s>(specs: impl IntoIterator<Item = &'s SortSpec>, a: &Winner, b: &Winner) -> Ordering {
+pub(super) fn compare_winners<'s>(specs: impl IntoIterator<Item = &'s SortSpec>, a: &TopDoc, b: &TopDoc) -> Ordering {
     let mut by_values = specs.into_iter().zip(a.sort.iter().zip(&b.sort)).map(|(spec, (a, b))| spec.compare(a, b));
     by_values.find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
 }
@@ -299,8 +299,8 @@ impl Search<'_> {
         (self.by_score && self.source.search_after.is_none()) || !self.keys.iter().any(SortKey::needs_score)
     }
 
-    fn winner(&self, readers: &[KeyReader], candidate: &Candidate) -> Winner {
-        Winner {
+    fn winner(&self, readers: &[KeyReader], candidate: &Candidate) -> TopDoc {
+        TopDoc {
             shard_position: 0,
             segment: candidate.segment,
             doc: candidate.doc,
@@ -315,7 +315,7 @@ impl Search<'_> {
     }
 
     /// All matches have the same score, so that most of them need not be looked at.
-    fn unscored(&mut self, filter: &Filter, score: Score) -> Result<Vec<Winner>> {
+    fn unscored(&mut self, filter: &Filter, score: Score) -> Result<Vec<TopDoc>> {
         let is_first = self.by_score && self.source.search_after.is_none();
         let mut segments = segments(self.context.shard, filter, if is_first { Order::Ascending } else { Order::Any });
         // Behind the last page there is a best score too.
@@ -349,7 +349,7 @@ impl Search<'_> {
     }
 
     /// Looks at every match.
-    fn scan(&mut self, query: &dyn IndexQuery) -> Result<Vec<Winner>> {
+    fn scan(&mut self, query: &dyn IndexQuery) -> Result<Vec<TopDoc>> {
         if self.source.terminate_after < 0 {
             self.ended = Some(Ended::Enough);
             return Ok(Vec::new());
@@ -368,7 +368,7 @@ impl Search<'_> {
         };
         let weight = query.weight(scoring).map_err(index_error)?;
         let mut winners = Vec::new();
-        for place in Place::all(self.context.shard) {
+        for place in SegmentContext::all(self.context.shard) {
             let readers = self.readers(place.segment)?;
             let best = self.every(&*weight, place, &readers)?;
             winners.extend(best.into_candidates().iter().map(|candidate| self.winner(&readers, candidate)));
@@ -380,7 +380,7 @@ impl Search<'_> {
     }
 
     /// The best by score where what matches is known without running the query.
-    fn scored(&mut self, filter: &Filter, query: &dyn IndexQuery) -> Result<Vec<Winner>> {
+    fn scored(&mut self, filter: &Filter, query: &dyn IndexQuery) -> Result<Vec<TopDoc>> {
         let shard = self.context.shard;
         let mut segments = segments(shard, filter, Order::Ascending);
         self.total = count_matches(&mut segments, self.count_limit, &self.patience)?;
@@ -398,7 +398,7 @@ impl Search<'_> {
         Ok(candidates.iter().map(|candidate| self.winner(&[KeyReader::Score], candidate)).collect())
     }
 
-    fn every(&mut self, weight: &dyn Weight, place: Place<'_>, readers: &[KeyReader]) -> Result<Best> {
+    fn every(&mut self, weight: &dyn Weight, place: SegmentContext<'_>, readers: &[KeyReader]) -> Result<Best> {
         let mut best = Best::new(self.limit);
         let after = keys_after(&self.keys, readers, self.source.search_after.as_deref())?;
         let seq_nos = place.view.numbers(place.segment, "_seq_no")?;

@@ -1,6 +1,6 @@
 //! The results of several shards become one.
 
-use super::query_phase::{QueryResult, TotalRelation, Winner, compare_winners, counted};
+use super::query_phase::{QueryResult, TopDoc, TotalRelation, compare_winners, counted};
 use super::source::{SearchSource, TrackTotalHits};
 
 /// What all shards found together.
@@ -12,8 +12,8 @@ pub struct Reduced {
     pub relation: TotalRelation,
     /// The best score, where scores were asked for and something matched.
     pub max_score: Option<f32>,
-    /// Those that are shown, best first; [`Winner::shard_position`] says whose they are.
-    pub winners: Vec<Winner>,
+    /// Those that are shown, best first; [`TopDoc::shard_position`] says whose they are.
+    pub winners: Vec<TopDoc>,
     /// Whether time ran out on a shard.
     pub timed_out: bool,
     /// Whether a shard reached `terminate_after`.
@@ -42,7 +42,7 @@ pub fn reduce(results: Vec<QueryResult>, source: &SearchSource) -> Reduced {
         reduced.timed_out |= result.timed_out;
         reduced.terminated_early |= result.terminated_early;
         let position = u32::try_from(position).unwrap_or(u32::MAX);
-        reduced.winners.extend(result.winners.into_iter().map(|winner| Winner { shard_position: position, ..winner }));
+        reduced.winners.extend(result.winners.into_iter().map(|winner| TopDoc { shard_position: position, ..winner }));
     }
     // The sorts are stable: equal hits stay in the order of the shards, and in that which their shard gave them.
     if source.is_by_score() {
@@ -64,11 +64,11 @@ mod tests {
     use crate::search::{SortSpec, SortValue};
     use serde_json::json;
 
-    fn winner(score: f32, seq_no: i64, sort: Vec<SortValue>) -> Winner {
-        Winner { shard_position: 0, segment: 0, doc: 0, score: Some(score), sort, seq_no }
+    fn winner(score: f32, seq_no: i64, sort: Vec<SortValue>) -> TopDoc {
+        TopDoc { shard_position: 0, segment: 0, doc: 0, score: Some(score), sort, seq_no }
     }
 
-    fn result(total: u64, winners: Vec<Winner>) -> QueryResult {
+    fn result(total: u64, winners: Vec<TopDoc>) -> QueryResult {
         let max_score = winners.iter().filter_map(|winner| winner.score).reduce(f32::max);
         QueryResult {
             total: Some(total),

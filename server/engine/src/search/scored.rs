@@ -4,7 +4,7 @@
 //! Where more documents match than are counted, the index library skips what cannot reach the worst score that is kept.
 
 use super::collect::Best;
-use super::filter::{Filter, Matches, NO_BLOCK, Order, Place, Segment};
+use super::filter::{Filter, Matches, NO_BLOCK, Order, Segment, SegmentContext};
 use super::patience::Patience;
 use super::query::Constant;
 use super::sort_keys::index_error;
@@ -120,7 +120,7 @@ impl<'p> Scored<'p> {
     ///
     /// # Errors
     /// An index that cannot be read.
-    pub(super) fn leading(&mut self, place: Place<'_>) -> Result<()> {
+    pub(super) fn leading(&mut self, place: SegmentContext<'_>) -> Result<()> {
         let mut admitted = Admitted::new(place, self.parts.filter.as_ref())?;
         let mut sequence = Sequence::open(place)?;
         if let Some(words) = &self.words
@@ -158,7 +158,7 @@ pub(super) struct Admitted<'s> {
 }
 
 impl<'s> Admitted<'s> {
-    fn new(place: Place<'s>, filter: Option<&Filter>) -> Result<Self> {
+    fn new(place: SegmentContext<'s>, filter: Option<&Filter>) -> Result<Self> {
         let matches = filter.map(|filter| filter.open(place, Order::Any)).transpose()?;
         Ok(Admitted { matches, alive: place.segment.alive_bitset(), block: NO_BLOCK, bits: [0; BLOCK / 64] })
     }
@@ -187,7 +187,7 @@ pub(super) struct Sequence<'s> {
 }
 
 impl<'s> Sequence<'s> {
-    fn open(place: Place<'s>) -> Result<Self> {
+    fn open(place: SegmentContext<'s>) -> Result<Self> {
         let runs = place.view.runs(place.segment)?;
         let mut lowest = i64::MAX;
         let mut behind = Vec::new();

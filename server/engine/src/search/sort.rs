@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::cmp::Ordering;
 use std::net::Ipv6Addr;
-use tandem_common::json::{Node, NodeValue, Place, java_double};
+use tandem_common::json::{Location, Node, NodeValue, java_double};
 use tandem_common::mapping::field_types::print_ip;
 use tandem_common::mapping::{FieldType, Mapping};
 use tandem_common::settings::nearest;
@@ -134,7 +134,7 @@ impl SortSpec {
         if field == "_geo_distance" || field == "_script" {
             return Err(Error::illegal_argument(format!("sorting by [{field}] is not supported")));
         }
-        let refused = |(line, column): Place, what: String, cause: Option<Error>| Error::XContentParse {
+        let refused = |(line, column): Location, what: String, cause: Option<Error>| Error::XContentParse {
             reason: format!("[{line}:{column}] [{parser}] {what}"),
             cause: cause.map(Box::new),
         };

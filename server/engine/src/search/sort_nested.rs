@@ -4,7 +4,7 @@ use super::query::{Bits, Query, QueryContext, around, bits_of};
 use super::sort_keys::index_error;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tandem_common::json::{Node, Place};
+use tandem_common::json::{Location, Node};
 use tandem_common::{Error, Result};
 use tantivy::query::EnableScoring;
 use tantivy::{DocId, DocSet, SegmentReader, TERMINATED, Term};
@@ -32,7 +32,7 @@ impl NestedSort {
 
     /// Reads the value of `nested`; `None` when it names no path. `failed_at` is set to the place of what is wrong, where that
     /// is not the whole.
-    pub(super) fn read(node: &Node<'_>, failed_at: &mut Place) -> Result<Option<Self>> {
+    pub(super) fn read(node: &Node<'_>, failed_at: &mut Location) -> Result<Option<Self>> {
         let mut sort = NestedSort { levels: Vec::new(), children_max: usize::MAX, json: node.to_value()? };
         let mut level = Some(node);
         while let Some(node) = level.take() {

@@ -4,7 +4,7 @@
 //! first, block by block, and only in those their positions are compared.
 
 use super::collect::Best;
-use super::filter::{Filter, NO_BLOCK, Order, Place};
+use super::filter::{Filter, NO_BLOCK, Order, SegmentContext};
 use super::patience::Patience;
 use super::query::matching;
 use super::sort_keys::index_error;
@@ -80,7 +80,7 @@ pub(super) struct Scored {
 }
 
 impl Scored {
-    fn add(&mut self, place: Place<'_>, seq_nos: Option<&NumberColumn>, doc: DocId, score: Score) {
+    fn add(&mut self, place: SegmentContext<'_>, seq_nos: Option<&NumberColumn>, doc: DocId, score: Score) {
         self.total += 1;
         self.max_score = Some(self.max_score.map_or(score, |max| max.max(score)));
         if score >= self.best.score_wanted(i64::MIN) {
@@ -95,12 +95,12 @@ impl Scored {
 /// A query that does not fit the index, and one that cannot be read.
 pub(super) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: usize, patience: &Patience<'_>) -> Result<Scored> {
     let query = &Unknown::of(shard, query)?;
-    let documents: u32 = Place::all(shard).map(|place| place.segment.max_doc()).sum();
+    let documents: u32 = SegmentContext::all(shard).map(|place| place.segment.max_doc()).sum();
     let helper = if documents < LARGE { None } else { Searching::join() };
     let (mut mine, mut theirs, mut before) = (Vec::new(), Vec::new(), 0);
     // The first half of the documents goes to this thread, wherever in a segment it ends.
     let half = if helper.is_some() { documents / 2 } else { documents };
-    for place in Place::all(shard) {
+    for place in SegmentContext::all(shard) {
         let end = place.segment.max_doc();
         let middle = half.saturating_sub(before).min(end);
         mine.push((place, 0..middle));
@@ -124,7 +124,7 @@ pub(super) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: us
     Ok(first)
 }
 
-fn score_some(parts: &[(Place<'_>, Range<DocId>)], query: &Unknown, limit: usize, patience: &Patience<'_>) -> Result<Scored> {
+fn score_some(parts: &[(SegmentContext<'_>, Range<DocId>)], query: &Unknown, limit: usize, patience: &Patience<'_>) -> Result<Scored> {
     let mut found = Scored { total: 0, max_score: None, best: Best::new(limit), timed_out: false };
     for (place, docs) in parts.iter().filter(|(_, docs)| !docs.is_empty()) {
         match &query.words {
@@ -139,7 +139,12 @@ fn score_some(parts: &[(Place<'_>, Range<DocId>)], query: &Unknown, limit: usize
 }
 
 /// Scores what the library finds.
-fn score_each(found: &mut Scored, (place, docs): (Place<'_>, &Range<DocId>), weight: &dyn Weight, patience: &Patience<'_>) -> Result<()> {
+fn score_each(
+    found: &mut Scored,
+    (place, docs): (SegmentContext<'_>, &Range<DocId>),
+    weight: &dyn Weight,
+    patience: &Patience<'_>,
+) -> Result<()> {
     let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
     let alive = place.segment.alive_bitset();
     let mut scorer = weight.scorer(place.segment, 1.0).map_err(index_error)?;
@@ -160,7 +165,7 @@ fn score_each(found: &mut Scored, (place, docs): (Place<'_>, &Range<DocId>), wei
 /// Scores those that have what every match has, if they do match.
 fn score_among(
     found: &mut Scored,
-    (place, docs): (Place<'_>, &Range<DocId>),
+    (place, docs): (SegmentContext<'_>, &Range<DocId>),
     weight: &dyn Weight,
     words: &Filter,
     patience: &Patience<'_>,

@@ -5,7 +5,7 @@
 //! cannot reach the worst score that is kept by itself, it only adds to what the others have found.
 
 use super::collect::Best;
-use super::filter::Place;
+use super::filter::SegmentContext;
 use super::patience::Patience;
 use super::query::{Boosted, FieldScored};
 use super::scored::{Admitted, Sequence};
@@ -102,7 +102,7 @@ impl WordLists {
     /// An index that cannot be read.
     pub(super) fn find(
         &mut self,
-        place: Place<'_>,
+        place: SegmentContext<'_>,
         best: &mut Best,
         sequence: &mut Sequence<'_>,
         admitted: &mut Admitted<'_>,

@@ -482,12 +482,12 @@ impl IndexShard {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shard::tests::{Place, index as write_to};
+    use crate::shard::tests::{TestStore, index as write_to};
     use bytes::Bytes;
 
     #[tokio::test]
     async fn an_operation_whose_twin_came_in_between_is_not_sequenced_again() {
-        let place = Place::new();
+        let place = TestStore::new();
         let shard = place.primary().await;
         let twin = WriteOperation { operation_id: 7, ..write_to("1", "a") };
         shard.one(twin.clone()).await.unwrap();

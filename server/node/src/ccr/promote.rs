@@ -3,7 +3,7 @@
 //! For each: what the leader has and the follower has not is waited for, if the leader answers; then the replication is
 //! stopped, which opens the index under a history of its own. What could not be had is told, shard by shard.
 
-use super::status::{Place, ShardStatus, StatusDetails, ask_leader, status};
+use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, status};
 use super::{api, names};
 use crate::action::ask::{ForkFigures, figures};
 use crate::action::{Services, resolve};
@@ -144,7 +144,7 @@ async fn look_back(services: &Services, context: &Context, before: &ClusterState
         clock::sleep(LOOK_INTERVAL).await;
     };
     let asked = forks.into_iter().map(async |(number, fork)| {
-        let place = Place { history: &fork.parent, last: fork.last, op_term: fork.op_term };
+        let place = SharedHistory { history: &fork.parent, last: fork.last, op_term: fork.op_term };
         let leader = ask_leader(services, before, entry, number, place).await;
         (format!("[{}][{number}]", promoted.index), fork.last.0, leader.map(|leader| leader.global_checkpoint))
     });

@@ -256,7 +256,7 @@ pub(super) async fn shard_status(services: &Services, name: &str, number: u32) -
     if let Some((shard, _)) = services.indices.active_primary(&key).ok().filter(|_| !waits) {
         let history = shard.history();
         let at = history.global_checkpoint;
-        let place = Place { history: &history.history, last: at, op_term: history.lineage.op_term_at(at) };
+        let place = SharedHistory { history: &history.history, last: at, op_term: history.lineage.op_term_at(at) };
         let answer = ask_leader(services, state, entry, number, place).await;
         let stats = shard.stats();
         let progress = services.indices.follow_progress(&key).unwrap_or_default();
@@ -297,7 +297,7 @@ pub(super) async fn shard_status(services: &Services, name: &str, number: u32) -
 
 /// Up to where a shard shares its leader's history.
 #[derive(Clone, Copy)]
-pub(super) struct Place<'a> {
+pub(super) struct SharedHistory<'a> {
     pub(super) history: &'a HistoryId,
     pub(super) last: SeqNo,
     pub(super) op_term: Option<PrimaryTerm>,
@@ -309,7 +309,7 @@ pub(super) async fn ask_leader(
     state: &ClusterState,
     entry: &ReplicationEntry,
     number: u32,
-    place: Place<'_>,
+    place: SharedHistory<'_>,
 ) -> Option<wire::ReadOperationsResponse> {
     let remote = services.remotes.get(state, &entry.leader_alias).ok()?;
     let request = wire::ReadOperationsRequest {

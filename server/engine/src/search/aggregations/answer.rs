@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 /// What is shown of an aggregation.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Answer {
+pub struct AggregationResult {
     pub(super) name: String,
     pub(super) meta: Option<Value>,
     pub(super) body: Body,
@@ -45,7 +45,7 @@ pub(in crate::search) struct TopHits {
 pub(in crate::search) struct SingleBucket {
     pub(super) typed: &'static str,
     pub(super) doc_count: u64,
-    pub(super) subs: Vec<Answer>,
+    pub(super) subs: Vec<AggregationResult>,
 }
 
 /// Buckets with keys.
@@ -68,7 +68,7 @@ pub(in crate::search) struct Row {
     pub(super) doc_count: u64,
     /// All that is shown beside the sub-aggregations.
     pub(super) fields: Map<String, Value>,
-    pub(super) subs: Vec<Answer>,
+    pub(super) subs: Vec<AggregationResult>,
 }
 
 impl Metric {
@@ -100,7 +100,7 @@ pub(super) enum Found {
 }
 
 /// The number behind a path such as `inner>price.avg` in the results of one bucket.
-pub(super) fn number_at(answers: &[Answer], path: &str) -> Found {
+pub(super) fn number_at(answers: &[AggregationResult], path: &str) -> Found {
     let (first, rest) = path.split_once('>').map_or((path, None), |(first, rest)| (first, Some(rest)));
     let exact = answers.iter().find(|answer| answer.name == first);
     let (answer, property) = match (exact, first.strip_suffix(']').and_then(|inner| inner.split_once('['))) {

@@ -3,7 +3,7 @@
 use super::memory::{Held, Limits, Memory};
 use super::partial::{Bucket, Key, Partial};
 use super::tree::{Aggregations, Entry, Sorts, Tree};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::matches::{BLOCK, Docs, Matches};
 use crate::search::query::QueryContext;
 use crate::shard::columns::NumberColumn;
@@ -53,7 +53,7 @@ pub(in crate::search) trait Collector {
     ///
     /// # Errors
     /// An index that cannot be read.
-    fn open(&mut self, place: Place<'_>) -> Result<()>;
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()>;
 
     /// Takes documents of the open place.segment.
     ///
@@ -150,7 +150,7 @@ impl<'s> Subs<'s> {
         self.collectors.is_empty()
     }
 
-    pub(super) fn open(&mut self, place: Place<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.collectors.iter_mut().try_for_each(|collector| collector.open(place))
     }
 
@@ -238,9 +238,10 @@ impl<'s> Aggregating<'s> {
     pub(in crate::search) fn new(aggregations: &'s Aggregations, query: QueryContext<'s>, limits: Limits) -> Result<Self> {
         let tree = &*aggregations.tree;
         // The column is there as soon as the schema has the field.
-        let has_counts =
-            |place: Place<'_>| place.view.numbers(place.segment, DOC_COUNT).map(|column| column.is_some_and(|column| column.rows() > 0));
-        let has_weights = Place::all(query.shard).map(has_counts).collect::<Result<Vec<_>>>()?.contains(&true);
+        let has_counts = |place: SegmentContext<'_>| {
+            place.view.numbers(place.segment, DOC_COUNT).map(|column| column.is_some_and(|column| column.rows() > 0))
+        };
+        let has_weights = SegmentContext::all(query.shard).map(has_counts).collect::<Result<Vec<_>>>()?.contains(&true);
         let memory = Memory::new(limits);
         let building = Building {
             query,
@@ -269,7 +270,7 @@ impl<'s> Aggregating<'s> {
     }
 
     /// Goes on to the next segment, with the aggregations that look at all documents or with the others.
-    pub(in crate::search) fn open(&mut self, place: Place<'_>, all: bool) -> Result<()> {
+    pub(in crate::search) fn open(&mut self, place: SegmentContext<'_>, all: bool) -> Result<()> {
         if self.has_weights {
             self.doc_counts = place.view.numbers(place.segment, DOC_COUNT)?;
         }

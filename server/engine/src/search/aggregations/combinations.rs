@@ -5,7 +5,7 @@ use super::keys::{Keys, code_of_long};
 use super::memory::Memory;
 use super::partial::Key;
 use super::reading::{Doubles, Longs, Points};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use foldhash::fast::RandomState;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ pub(super) struct Field {
 }
 
 impl Field {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         match &mut self.part {
             Part::Absent => Ok(()),
             Part::Values(keys) => keys.open(place),
@@ -129,7 +129,7 @@ impl Combinations {
         Combinations { fields, read, numbers: HashMap::default(), known: Vec::new(), memory: Arc::clone(memory) }
     }
 
-    pub(super) fn open(&mut self, place: Place<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.fields.iter_mut().try_for_each(|field| field.open(place))
     }
 

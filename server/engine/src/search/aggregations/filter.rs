@@ -1,6 +1,6 @@
 //! A query as a filter over the documents of each segment.
 
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::{Bits, Query, QueryContext};
 use crate::search::sort_keys::index_error;
 use tandem_common::Result;
@@ -22,7 +22,7 @@ impl Filter {
         Ok(Filter { weight, matching: Bits::new(0, false) })
     }
 
-    pub(super) fn open(&mut self, place: Place<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.matching = Bits::new(place.segment.max_doc(), false);
         let mut scorer = self.weight.scorer(place.segment, 1.0).map_err(index_error)?;
         while scorer.doc() != TERMINATED {

@@ -8,7 +8,7 @@ use super::partial::{ALLOCATION_BYTES, Key};
 use super::reading::{Doubles, Longs, Read};
 use super::values::{ValuesField, ValuesKind, ip_of};
 use super::words::Words;
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::sort_columns::Entries;
 use crate::shard::columns::NumberColumn;
 use foldhash::fast::RandomState;
@@ -73,7 +73,7 @@ impl Keys {
         Ok(Keys { source, read: Read::default(), format, printer })
     }
 
-    pub(super) fn open(&mut self, place: Place<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         match &mut self.source {
             Source::Long(values) | Source::Unsigned(values) => values.open(place),
             Source::Double(values) => values.open(place),
@@ -282,7 +282,7 @@ impl Texts {
         Ok(Texts { field, missing, column: None, ords: None, words: None, entries: None, known: Vec::new(), names: Names::new(memory) })
     }
 
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         (self.column, self.ords) = match &self.field.column {
             Some(name) => (place.view.texts(place.segment, name)?, place.view.numbers(place.segment, name)?),
             None => (None, None),
@@ -369,7 +369,7 @@ impl Ips {
         Ok(Ips { field, missing, column: None, known: HashMap::default(), names: Names::new(memory) })
     }
 
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.known.clear();
         self.column = match &self.field.column {
             Some(name) => place.view.numbers(place.segment, name)?,

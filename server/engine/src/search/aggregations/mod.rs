@@ -34,7 +34,7 @@ mod values;
 mod wire;
 mod words;
 
-pub use answer::Answer;
+pub use answer::AggregationResult;
 pub use memory::{AggregationMemory, Held, Limits};
 pub use partial::Partial;
 pub use render::Rendered;

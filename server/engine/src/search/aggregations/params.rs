@@ -4,7 +4,7 @@ use crate::search::query::{failed_at, unknown_field, wrong_kind};
 use serde_json::Value;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
-use tandem_common::json::{Node, NodeValue, Place};
+use tandem_common::json::{Location, Node, NodeValue};
 use tandem_common::{Error, Result};
 
 /// The body of an aggregation. Whatever is read of it is known; [`Params::finish`] refuses the rest.
@@ -16,7 +16,7 @@ pub(super) struct Params<'n> {
     pub(super) node: &'n Node<'n>,
     known: RefCell<Vec<&'static str>>,
     /// How far a parser would have come that reads from the beginning to the end, where something inside was wrong.
-    reached: Rc<Cell<Option<Place>>>,
+    reached: Rc<Cell<Option<Location>>>,
 }
 
 impl<'n> Params<'n> {
@@ -204,7 +204,7 @@ impl<'n> Params<'n> {
     }
 
     /// Where the body closes, which is where what it lacks is noticed.
-    pub(super) fn close(&self) -> Place {
+    pub(super) fn close(&self) -> Location {
         self.node.close
     }
 }

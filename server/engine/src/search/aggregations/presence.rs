@@ -4,7 +4,7 @@ use super::memory::Memory;
 use super::reading::Read;
 use super::values::{ValuesField, ValuesKind};
 use super::words::Words;
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::sort_columns::Entries;
 use crate::shard::columns::NumberColumn;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ impl Presence {
         Presence { field, memory: Arc::clone(memory), column: Values::None, ords: Read::default() }
     }
 
-    pub(super) fn open(&mut self, place: Place<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.column = Values::None;
         if self.field.constant.is_some() {
             self.column = Values::Constant;

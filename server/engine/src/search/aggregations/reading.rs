@@ -1,7 +1,7 @@
 //! The values of documents, read from the columns of a segment a batch at a time.
 
 use super::values::{ValuesField, ValuesKind};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::sort_keys::index_error;
 use crate::shard::columns::{BLOCK, NumberColumn};
 use serde_json::Value;
@@ -164,7 +164,7 @@ fn is_run(docs: &[DocId]) -> bool {
     }
 }
 
-fn column_of(field: &ValuesField, place: Place<'_>) -> Result<Option<Arc<NumberColumn>>> {
+fn column_of(field: &ValuesField, place: SegmentContext<'_>) -> Result<Option<Arc<NumberColumn>>> {
     match &field.column {
         Some(name) if !matches!(field.kind, ValuesKind::Text | ValuesKind::Ip) => place.view.numbers(place.segment, name),
         _ => Ok(None),
@@ -196,7 +196,7 @@ impl Doubles {
         Ok(Doubles { field, missing, column: None, numbers: Read::default(), read: Read::default() })
     }
 
-    pub(super) fn open(&mut self, place: Place<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.column = column_of(&self.field, place)?;
         Ok(())
     }
@@ -256,7 +256,7 @@ impl Longs {
         Ok(Longs { field, missing, column: None, index: None, documents: 0, numbers: Read::default(), read: Read::default() })
     }
 
-    pub(super) fn open(&mut self, place: Place<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.column = column_of(&self.field, place)?;
         self.documents = place.segment.max_doc();
         let schema = place.segment.schema();
@@ -351,7 +351,7 @@ impl Points {
         Ok(Points { field, missing, column: None, read: Read::default() })
     }
 
-    pub(super) fn open(&mut self, place: Place<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.column = column_of(&self.field, place)?;
         Ok(())
     }

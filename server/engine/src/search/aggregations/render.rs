@@ -1,6 +1,6 @@
 //! The results of aggregations as JSON. They are serialized directly, so that the sources of `top_hits` stay the text that they are.
 
-use super::answer::{Answer, Body, BucketList, Row, TopHits};
+use super::answer::{AggregationResult, Body, BucketList, Row, TopHits};
 use serde::ser::{Error as _, Serialize, SerializeMap, Serializer};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 
 /// Results, or a part of them, for `serde_json`.
-pub struct Rendered<'a, T: ?Sized = [Answer]> {
+pub struct Rendered<'a, T: ?Sized = [AggregationResult]> {
     /// What is shown.
     pub part: &'a T,
     /// Whether the names of aggregations tell their types.
@@ -20,7 +20,7 @@ impl<T: ?Sized> Rendered<'_, T> {
         Rendered { part, typed_keys: self.typed_keys }
     }
 
-    fn name<'n>(&self, answer: &'n Answer) -> Cow<'n, str> {
+    fn name<'n>(&self, answer: &'n AggregationResult) -> Cow<'n, str> {
         let typed = match &answer.body {
             Body::Metric(metric) => metric.typed,
             Body::Hits(_) => "top_hits",
@@ -34,7 +34,7 @@ impl<T: ?Sized> Rendered<'_, T> {
     fn bucket<'f, S: Serializer>(
         &self,
         fields: impl Iterator<Item = (&'f str, &'f Value)>,
-        subs: &[Answer],
+        subs: &[AggregationResult],
         serializer: S,
     ) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(None)?;
@@ -60,7 +60,7 @@ impl Serialize for Rendered<'_, Row> {
     }
 }
 
-impl Serialize for Rendered<'_, Answer> {
+impl Serialize for Rendered<'_, AggregationResult> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut meta = self.part.meta.iter().map(|meta| ("meta", meta));
         match &self.part.body {

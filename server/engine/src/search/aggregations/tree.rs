@@ -1,6 +1,6 @@
 //! `aggs` of a search: what was asked for, as a tree.
 
-use super::answer::{Answer, Body};
+use super::answer::{AggregationResult, Body};
 use super::catalogue;
 use super::collector::{Building, Collector};
 use super::memory::{Held, Limits, Memory};
@@ -226,7 +226,7 @@ impl Aggregations {
     ///
     /// # Errors
     /// More buckets or memory than are allowed; a pipeline aggregation that does not fit what it reads.
-    pub fn finish(&self, partials: Vec<Partial>, limits: Limits) -> Result<(Vec<Answer>, Held)> {
+    pub fn finish(&self, partials: Vec<Partial>, limits: Limits) -> Result<(Vec<AggregationResult>, Held)> {
         let reducing = Reducing::new(limits);
         let answers = self.tree.finish(partials, &reducing)?;
         Ok((answers, Held::new(reducing.memory)))
@@ -363,7 +363,7 @@ impl Tree {
     ///
     /// # Errors
     /// Too many buckets; a pipeline aggregation that does not fit what it reads.
-    pub(super) fn finish(&self, partials: Vec<Partial>, reducing: &Reducing) -> Result<Vec<Answer>> {
+    pub(super) fn finish(&self, partials: Vec<Partial>, reducing: &Reducing) -> Result<Vec<AggregationResult>> {
         let mut answers = Vec::with_capacity(self.entries.len() + self.pipelines.len());
         // A node that knows fewer aggregations than were asked for has none of their results.
         let partials = partials.into_iter().chain(std::iter::repeat(Partial::Empty));
@@ -377,11 +377,11 @@ impl Tree {
                     inner.pipeline.within(&inner.name, inner.meta.as_ref(), buckets)?;
                 }
             }
-            answers.push(Answer { name: entry.name.clone(), meta: entry.meta.clone(), body });
+            answers.push(AggregationResult { name: entry.name.clone(), meta: entry.meta.clone(), body });
         }
         for entry in &self.pipelines {
             if let Some(body) = entry.pipeline.beside(&entry.name, &answers)? {
-                answers.push(Answer { name: entry.name.clone(), meta: entry.meta.clone(), body });
+                answers.push(AggregationResult { name: entry.name.clone(), meta: entry.meta.clone(), body });
             }
         }
         Ok(answers)

@@ -67,7 +67,7 @@ pub(super) enum Order {
 
 /// A segment of a searcher with what is kept open of it.
 #[derive(Clone, Copy)]
-pub(super) struct Place<'s> {
+pub(super) struct SegmentContext<'s> {
     pub(super) shard: &'s ShardSearcher,
     pub(super) segment: &'s SegmentReader,
     pub(super) view: &'s SegmentView,
@@ -75,11 +75,11 @@ pub(super) struct Place<'s> {
     pub(super) ord: u32,
 }
 
-impl<'s> Place<'s> {
+impl<'s> SegmentContext<'s> {
     /// All segments.
-    pub(super) fn all(shard: &'s ShardSearcher) -> impl Iterator<Item = Place<'s>> {
+    pub(super) fn all(shard: &'s ShardSearcher) -> impl Iterator<Item = SegmentContext<'s>> {
         let segments = shard.searcher.segment_readers().iter().zip(shard.views());
-        (0..).zip(segments).map(|(ord, (segment, view))| Place { shard, segment, view, ord })
+        (0..).zip(segments).map(|(ord, (segment, view))| SegmentContext { shard, segment, view, ord })
     }
 
     fn column_of(&self, term: &Term) -> Result<Option<Arc<NumberColumn>>> {
@@ -188,7 +188,7 @@ impl Filter {
     }
 
     /// What is known of a filter that comes again.
-    fn kept(&self, key: &str, place: Place<'_>) -> Result<Option<Arc<KeptMatches>>> {
+    fn kept(&self, key: &str, place: SegmentContext<'_>) -> Result<Option<Arc<KeptMatches>>> {
         if place.segment.max_doc() < LARGE {
             return Ok(None);
         }
@@ -277,12 +277,12 @@ impl Filter {
     ///
     /// # Errors
     /// An index that cannot be read.
-    pub(super) fn open<'s>(&self, place: Place<'s>, order: Order) -> Result<Matches<'s>> {
+    pub(super) fn open<'s>(&self, place: SegmentContext<'s>, order: Order) -> Result<Matches<'s>> {
         let matcher = self.matcher(place, order)?;
         Ok(Matches { matcher, alive: place.segment.alive_bitset(), documents: place.segment.max_doc(), counted: Vec::new() })
     }
 
-    fn matcher<'s>(&self, place: Place<'s>, order: Order) -> Result<Box<dyn Matcher + 's>> {
+    fn matcher<'s>(&self, place: SegmentContext<'s>, order: Order) -> Result<Box<dyn Matcher + 's>> {
         let documents = place.segment.max_doc();
         let same = |matches: bool| Ok(Box::new(Same { matches, documents }) as Box<dyn Matcher>);
         let all = |parts: &[Filter]| parts.iter().map(|part| part.matcher(place, order)).collect::<Result<Vec<_>>>();
@@ -353,7 +353,11 @@ impl Filter {
     }
 
     /// Where a rare part leaves few documents to the others, the column of a frequent term tells of each sooner than its postings do.
-    fn cheapest<'s>(parts: &[Filter], mut opened: Vec<Box<dyn Matcher + 's>>, place: Place<'s>) -> Result<Vec<Box<dyn Matcher + 's>>> {
+    fn cheapest<'s>(
+        parts: &[Filter],
+        mut opened: Vec<Box<dyn Matcher + 's>>,
+        place: SegmentContext<'s>,
+    ) -> Result<Vec<Box<dyn Matcher + 's>>> {
         let rarest = opened.iter().map(|part| part.most()).min().unwrap_or(0);
         for (part, opened) in parts.iter().zip(&mut opened) {
             let part = if let Filter::Recurring(inner, _) = part { inner } else { part };
@@ -365,7 +369,11 @@ impl Filter {
     }
 
     /// Only the dictionary is gone through, from where fitting texts begin.
-    fn fitting<'s>(&self, (path, glob, query): (&str, &Glob, &Arc<dyn IndexQuery>), place: Place<'s>) -> Result<Box<dyn Matcher + 's>> {
+    fn fitting<'s>(
+        &self,
+        (path, glob, query): (&str, &Glob, &Arc<dyn IndexQuery>),
+        place: SegmentContext<'s>,
+    ) -> Result<Box<dyn Matcher + 's>> {
         let documents = place.segment.max_doc();
         let opened = place.view.numbers(place.segment, path)?.zip(place.view.texts(place.segment, path)?);
         let Some((column, texts)) = opened else { return Ok(Box::new(Same { matches: false, documents })) };
@@ -392,7 +400,7 @@ impl Filter {
         Ok(Box::new(AmongTexts::new(column, chosen, documents)))
     }
 
-    fn scan<'s>(place: Place<'s>, query: &Between) -> Result<Box<dyn Matcher + 's>> {
+    fn scan<'s>(place: SegmentContext<'s>, query: &Between) -> Result<Box<dyn Matcher + 's>> {
         let scoring = EnableScoring::disabled_from_searcher(&place.shard.searcher);
         scan(&*query.weight(scoring).map_err(index_error)?, place.segment)
     }
@@ -400,14 +408,14 @@ impl Filter {
 
 /// A segment whose matches are found once somebody asks for them.
 pub(super) struct Segment<'s> {
-    pub(super) place: Place<'s>,
+    pub(super) place: SegmentContext<'s>,
     filter: &'s Filter,
     order: Order,
     matches: Option<Matches<'s>>,
 }
 
 impl<'s> Segment<'s> {
-    pub(super) fn new(place: Place<'s>, filter: &'s Filter, order: Order) -> Self {
+    pub(super) fn new(place: SegmentContext<'s>, filter: &'s Filter, order: Order) -> Self {
         Segment { place, filter, order, matches: None }
     }
 

@@ -55,7 +55,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
 use std::rc::Rc;
 use std::sync::Arc;
-use tandem_common::json::{Node, Place, parse_tree};
+use tandem_common::json::{Location, Node, parse_tree};
 use tandem_common::mapping::FieldType;
 use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
 use tandem_common::settings::nearest;
@@ -448,7 +448,7 @@ fn everything() -> Built {
 struct Common {
     boost: f32,
     /// The parser and the place of `boost`, for parsers that name both.
-    strict: Option<(String, Place)>,
+    strict: Option<(String, Location)>,
     name: Option<String>,
 }
 
@@ -501,7 +501,7 @@ impl Common {
 }
 
 /// A `parsing_exception` that says where.
-pub(super) fn parsing_at(place: Place, reason: impl Into<String>) -> Error {
+pub(super) fn parsing_at(place: Location, reason: impl Into<String>) -> Error {
     Error::Parsing { reason: reason.into(), position: Some(place), cause: None }
 }
 
@@ -510,11 +510,11 @@ fn parsing_of(value: &Node<'_>, cause: Error) -> Error {
     parsing_at_of(value.place, cause)
 }
 
-fn parsing_at_of(place: Place, cause: Error) -> Error {
+fn parsing_at_of(place: Location, cause: Error) -> Error {
     Error::Parsing { reason: cause.to_string(), position: Some(place), cause: Some(Box::new(cause)) }
 }
 
-fn unknown_query(name: &str, place: Place) -> Error {
+fn unknown_query(name: &str, place: Location) -> Error {
     let hint = nearest(NAMES, name).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
     let (line, column) = place;
     let cause = Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{name}]") };
@@ -547,7 +547,7 @@ fn failed_clause(query: &str, key: &str, clause: &Node<'_>, cause: Error) -> Err
     failed_at(query, key, place, cause)
 }
 
-pub(super) fn failed_at(query: &str, key: &str, place: Place, cause: Error) -> Error {
+pub(super) fn failed_at(query: &str, key: &str, place: Location, cause: Error) -> Error {
     let mut chain = std::iter::successors(Some(&cause), |error| error.cause());
     let named = chain.find_map(|error| if let Error::Parsing { position, .. } = error { *position } else { None });
     let (line, column) = named.unwrap_or(place);

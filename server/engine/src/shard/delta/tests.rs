@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::shard::seqno::Lineage;
-use crate::shard::tests::{Place, alone, delete, index, operation, soon, source};
+use crate::shard::tests::{TestStore, alone, delete, index, operation, soon, source};
 use crate::shard::{Condition, CopiedLog, IndexShard, OpenShard, WriteKind, WriteOperation};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -47,7 +47,7 @@ async fn digest(shard: &IndexShard) -> Digest {
 }
 
 /// A leader with documents in several segments, updated and deleted, and a follower that followed in other steps.
-async fn pair(here: &Place, there: &Place, documents: usize) -> (Arc<IndexShard>, Arc<IndexShard>) {
+async fn pair(here: &TestStore, there: &TestStore, documents: usize) -> (Arc<IndexShard>, Arc<IndexShard>) {
     let leader = here.primary().await;
     let follower = IndexShard::create(there.open_shard(), HistoryId("history".into())).await.unwrap();
     follower.activate_follower(PrimaryTerm(1), &alone()).await.unwrap();
@@ -96,7 +96,7 @@ fn saved(report: &DeltaReport) -> BTreeSet<(String, String, i64)> {
 #[tokio::test]
 async fn an_old_leader_becomes_equal_to_the_new_one_by_what_differs() {
     const DOCUMENTS: usize = 4000;
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let (old, new) = pair(&here, &there, DOCUMENTS).await;
     // One operation that the follower never got, then both go their own ways.
     old.one(write(0, 7)).await.unwrap();
@@ -168,7 +168,7 @@ fn seq_no_of(pinned: &DeltaSource, id: &str) -> i64 {
 
 #[tokio::test]
 async fn a_copy_that_only_fell_behind_gets_what_is_new_and_loses_what_is_gone() {
-    let (here, there) = (Place::new().with("index.gc_deletes", "0s"), Place::new());
+    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new());
     let (leader, follower) = pair(&here, &there, 400).await;
     leader.all((0..10).map(|id| write(id, 3)).collect()).await;
     leader.all((10..20).map(|id| delete(&format!("{id}"))).collect()).await;
@@ -189,7 +189,7 @@ async fn a_copy_that_only_fell_behind_gets_what_is_new_and_loses_what_is_gone() 
 
 #[tokio::test]
 async fn a_copy_that_takes_over_the_log_as_well_owes_followers_nothing() {
-    let (here, there) = (Place::new().with("index.gc_deletes", "0s"), Place::new().with("index.gc_deletes", "0s"));
+    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new().with("index.gc_deletes", "0s"));
     let (primary, copy) = pair(&here, &there, 400).await;
     let away_since = copy.history().max_seq_no;
     primary.all((0..10).map(|id| write(id, 3)).collect()).await;
@@ -229,7 +229,7 @@ async fn a_copy_that_takes_over_the_log_as_well_owes_followers_nothing() {
 
 #[tokio::test]
 async fn tombstones_come_along_and_end_when_the_index_has_gone_on() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let (leader, follower) = pair(&here, &there, 40).await;
     let deleted = leader.one(delete("1")).await.unwrap();
     leader.one(index("again", "a")).await.unwrap();
@@ -286,7 +286,7 @@ impl DeltaPeer for Fails {
     }
 }
 
-async fn diverged(here: &Place, there: &Place) -> (Arc<IndexShard>, Arc<IndexShard>) {
+async fn diverged(here: &TestStore, there: &TestStore) -> (Arc<IndexShard>, Arc<IndexShard>) {
     let (old, new) = pair(here, there, 60).await;
     new.open_for_writes(HistoryId("own".into()), PrimaryTerm(1000), &alone()).await.unwrap();
     new.all(vec![write(1, 2), delete("2"), write(100, 2)]).await;
@@ -298,7 +298,7 @@ async fn diverged(here: &Place, there: &Place) -> (Arc<IndexShard>, Arc<IndexSha
 async fn an_attempt_that_ends_anywhere_leaves_everything_as_it_was_and_the_next_one_succeeds() {
     let mut at = 0;
     loop {
-        let (here, there) = (Place::new(), Place::new());
+        let (here, there) = (TestStore::new(), TestStore::new());
         let (old, new) = diverged(&here, &there).await;
         let before = digest(&old).await;
         let pinned = new.begin_delta(old.request_delta("back", "delta").await.unwrap()).await.unwrap();
@@ -325,7 +325,7 @@ async fn an_attempt_that_ends_anywhere_leaves_everything_as_it_was_and_the_next_
 
 #[tokio::test]
 async fn a_complete_generation_outlives_a_crash_before_the_switch() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let (old, new) = diverged(&here, &there).await;
     let (_, prepared) = delta(&old, &new).await;
     drop(old);
@@ -351,7 +351,7 @@ async fn a_complete_generation_outlives_a_crash_before_the_switch() {
 
 #[tokio::test]
 async fn a_copy_that_went_on_is_not_replaced() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let (old, new) = diverged(&here, &there).await;
     let (_, prepared) = delta(&old, &new).await;
     old.activate_primary(PrimaryTerm(1), &alone()).await.unwrap();
@@ -363,7 +363,7 @@ async fn a_copy_that_went_on_is_not_replaced() {
 
 #[tokio::test]
 async fn a_field_of_another_type_is_refused() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let (old, new) = diverged(&here, &there).await;
     let typed = |kind: &str| {
         let body = serde_json::json!({"properties": {"field": {"type": kind}}});
@@ -379,7 +379,7 @@ async fn a_field_of_another_type_is_refused() {
 
 #[tokio::test]
 async fn nested_objects_go_and_come_with_their_document() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let body = serde_json::json!({"properties": {"a": {"type": "nested", "properties": {"x": {"type": "long"}}}}});
     let mapping = Arc::new(Mapping::parse(&body, &MappingRules::default()).unwrap());
     let old = here.primary().await;
@@ -411,7 +411,7 @@ async fn nested_objects_go_and_come_with_their_document() {
 
 #[tokio::test]
 async fn strangers_and_lies_are_refused() {
-    let (here, there, elsewhere) = (Place::new(), Place::new(), Place::new());
+    let (here, there, elsewhere) = (TestStore::new(), TestStore::new(), TestStore::new());
     let (old, new) = diverged(&here, &there).await;
     let stranger = IndexShard::create(elsewhere.open_shard(), HistoryId("stranger".into())).await.unwrap();
     let request = old.request_delta("back", "delta").await.unwrap();
@@ -478,7 +478,7 @@ impl DeltaPeer for Busy {
 
 #[tokio::test]
 async fn a_source_under_writes_gives_the_state_of_its_pin_and_the_rest_as_operations() {
-    let (here, there) = (Place::new(), Place::new().with("index.gc_deletes", "0s"));
+    let (here, there) = (TestStore::new(), TestStore::new().with("index.gc_deletes", "0s"));
     let (old, new) = diverged(&here, &there).await;
     let pinned = new.begin_delta(old.request_delta("back", "delta").await.unwrap()).await.unwrap();
     let peer = Busy { source: pinned.clone(), shard: new.clone(), written: Mutex::default() };
@@ -496,7 +496,7 @@ async fn a_source_under_writes_gives_the_state_of_its_pin_and_the_rest_as_operat
 /// The states that a crash may leave of what was done from `began` on, each opened and checked: of those before `dense` one in
 /// so many, of those after it all.
 async fn crash_states<T>(
-    place: &Place,
+    place: &TestStore,
     disk: &TestDisk,
     (began, dense): (usize, usize),
     check: impl AsyncFn(Arc<IndexShard>, usize) -> std::result::Result<T, String>,
@@ -528,7 +528,7 @@ const CRASH_STRIDE: usize = 9;
 
 #[tokio::test]
 async fn a_crash_at_any_moment_leaves_the_old_state_or_the_new_one() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let (old, new) = diverged(&here, &there).await;
     let before = digest(&old).await;
     old.close().await.unwrap();
@@ -574,7 +574,7 @@ async fn a_crash_at_any_moment_leaves_the_old_state_or_the_new_one() {
 
 #[tokio::test]
 async fn a_crash_at_any_moment_of_a_cut_leaves_the_log_whole_or_cut() {
-    let place = Place::new().with("index.translog.generation_threshold_size", "600b");
+    let place = TestStore::new().with("index.translog.generation_threshold_size", "600b");
     let disk = TestDisk::install(place.path()).unwrap();
     let shard = place.primary().await;
     for id in 0..3 {

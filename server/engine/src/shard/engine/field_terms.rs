@@ -19,7 +19,7 @@ const PIECE_MAX: usize = 16 << 10;
 
 /// A place that a term has in a document.
 #[derive(Clone, Copy, Debug, Default)]
-struct Place {
+struct Occurrence {
     doc: DocId,
     position: u32,
 }
@@ -30,7 +30,7 @@ struct Term {
     /// they have so many bytes.
     start: u32,
     length: u16,
-    first: Place,
+    first: Occurrence,
     last_doc: DocId,
     /// How many places it has after the first.
     further: u32,
@@ -41,7 +41,7 @@ struct Term {
 struct Waiting {
     hash: u32,
     length: u16,
-    place: Place,
+    place: Occurrence,
 }
 
 /// A place in the table of terms: where nothing lies before it that is free, a term is at the place of its hash or behind it.
@@ -64,7 +64,7 @@ pub(super) struct FieldTerms {
     terms: Vec<Term>,
     texts: Vec<u8>,
     /// Each with the number of its term.
-    further: Vec<Vec<(u32, Place)>>,
+    further: Vec<Vec<(u32, Occurrence)>>,
     waiting: Vec<Waiting>,
     waiting_texts: Vec<u8>,
     occurrences: u64,
@@ -92,7 +92,7 @@ impl FieldTerms {
         let mut hasher = self.hasher.build_hasher();
         hasher.write(text);
         let hash = (hasher.finish() >> 32) as u32;
-        self.waiting.push(Waiting { hash, length: text.len() as u16, place: Place { doc, position } });
+        self.waiting.push(Waiting { hash, length: text.len() as u16, place: Occurrence { doc, position } });
         self.waiting_texts.extend_from_slice(text);
         if self.waiting.len() == TOGETHER {
             self.settle();
@@ -137,7 +137,7 @@ impl FieldTerms {
         hash as usize & (self.slots.len() - 1)
     }
 
-    fn put(&mut self, hash: u32, text: &[u8], place: Place) {
+    fn put(&mut self, hash: u32, text: &[u8], place: Occurrence) {
         let mut at = self.slot_of(hash);
         loop {
             let slot = self.slots[at];
@@ -164,7 +164,7 @@ impl FieldTerms {
         self.texts.extend_from_slice(text);
     }
 
-    fn put_further(&mut self, number: u32, place: Place) {
+    fn put_further(&mut self, number: u32, place: Occurrence) {
         let capacity = match self.further.last_mut() {
             Some(piece) if piece.len() < piece.capacity() => return piece.push((number, place)),
             Some(piece) => (piece.capacity() * 2).min(PIECE_MAX),
@@ -201,7 +201,7 @@ impl FieldTerms {
         self.slots.capacity() * size_of::<Slot>()
             + self.terms.capacity() * size_of::<Term>()
             + self.texts.capacity()
-            + further * size_of::<(u32, Place)>()
+            + further * size_of::<(u32, Occurrence)>()
     }
 
     /// Hands over the terms in their order, each with its documents.
@@ -255,7 +255,7 @@ impl FieldTerms {
     }
 
     /// The further places, those of each term together, and for each term the end of its own.
-    fn further_by_term(&mut self) -> (Vec<Place>, Vec<u32>) {
+    fn further_by_term(&mut self) -> (Vec<Occurrence>, Vec<u32>) {
         let further = std::mem::take(&mut self.further);
         if further.is_empty() {
             return (Vec::new(), Vec::new());
@@ -266,7 +266,7 @@ impl FieldTerms {
             Some(begin)
         });
         let mut ends: Vec<u32> = begins.collect();
-        let mut sorted = vec![Place::default(); further.iter().map(Vec::len).sum()];
+        let mut sorted = vec![Occurrence::default(); further.iter().map(Vec::len).sum()];
         for (number, place) in further.into_iter().flatten() {
             let end = &mut ends[number as usize];
             sorted[*end as usize] = place;
@@ -281,13 +281,13 @@ fn text_of<'a>(texts: &'a [u8], term: &Term) -> &'a [u8] {
 }
 
 /// How many documents the places of a term are in.
-fn documents_of(first: Place, further: &[Place]) -> u32 {
+fn documents_of(first: Occurrence, further: &[Occurrence]) -> u32 {
     let before = std::iter::once(&first).chain(further);
     1 + before.zip(further).map(|(before, place)| u32::from(place.doc != before.doc)).sum::<u32>()
 }
 
 /// Writes the documents of a term, each with its positions there.
-fn write_places(to: &mut FieldSerializer<'_>, first: Place, further: &[Place], deltas: &mut Vec<u32>) {
+fn write_places(to: &mut FieldSerializer<'_>, first: Occurrence, further: &[Occurrence], deltas: &mut Vec<u32>) {
     deltas.clear();
     deltas.push(first.position);
     let mut last = first;

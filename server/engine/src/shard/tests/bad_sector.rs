@@ -6,7 +6,7 @@ use tandem_common::env::fs;
 
 #[tokio::test]
 async fn a_bad_sector_is_an_error_of_whoever_checks_the_file() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("a", "text")).await.unwrap();
     shard.flush().await.unwrap();

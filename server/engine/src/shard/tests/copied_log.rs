@@ -9,7 +9,7 @@ use tandem_common::env::disk::{TestDisk, Variant};
 const SEEDS: [u64; 6] = [11, 47, 101, 1009, 5003, 70001];
 
 /// A primary with a history: leased from the second operation on, flushed in between, with some operations above the commit.
-async fn with_history(place: &Place) -> (Arc<IndexShard>, CommitLease) {
+async fn with_history(place: &TestStore) -> (Arc<IndexShard>, CommitLease) {
     let shard = place.primary().await;
     shard.add_lease("follower", SeqNo(1), "ccr").await.unwrap();
     for round in 0..3 {
@@ -35,7 +35,7 @@ async fn copy_log(from: &IndexShard, to: &Path, last: SeqNo) -> CopiedLog {
 
 #[tokio::test]
 async fn a_rebuilt_copy_owes_followers_nothing_when_it_becomes_the_primary() {
-    let (here, there) = (Place::new().with("index.gc_deletes", "0s"), Place::new().with("index.gc_deletes", "0s"));
+    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new().with("index.gc_deletes", "0s"));
     let (primary, lease) = with_history(&here).await;
     let history = primary.history();
     assert!(history.lowest_retained <= SeqNo(1) && lease.checkpoint == SeqNo(15));
@@ -63,7 +63,7 @@ async fn a_rebuilt_copy_owes_followers_nothing_when_it_becomes_the_primary() {
 
 #[tokio::test]
 async fn what_a_copied_log_has_above_the_commit_waits_for_the_primary() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let (primary, lease) = with_history(&here).await;
     copy(&lease, there.path()).await;
     copy_log(&primary, there.path(), SeqNo(16)).await.finish().unwrap();
@@ -80,7 +80,7 @@ async fn what_a_copied_log_has_above_the_commit_waits_for_the_primary() {
 
 #[tokio::test]
 async fn a_copied_log_that_is_not_complete_or_not_the_right_one_is_not_used() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let (primary, lease) = with_history(&here).await;
     let history = primary.history();
     let operations = primary.operations(SeqNo(0), usize::MAX).await.unwrap();
@@ -114,7 +114,7 @@ async fn a_copied_log_that_is_not_complete_or_not_the_right_one_is_not_used() {
 
 #[tokio::test]
 async fn a_copy_with_its_log_is_made_whole_or_not_at_all_whenever_it_crashes() {
-    let (here, there) = (Place::new().with("index.gc_deletes", "0s"), tempfile::tempdir().unwrap());
+    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), tempfile::tempdir().unwrap());
     let (primary, lease) = with_history(&here).await;
     let expected = primary.history().lowest_retained;
     let disk = TestDisk::install(there.path()).unwrap();

@@ -33,7 +33,7 @@ async fn durable(shard: &IndexShard, end: i64) {
     }
 }
 
-async fn replica(place: &Place, term: u64) -> Arc<IndexShard> {
+async fn replica(place: &TestStore, term: u64) -> Arc<IndexShard> {
     let shard = IndexShard::create(place.open_shard(), HistoryId("history".into())).await.unwrap();
     shard.activate_replica(PrimaryTerm(term)).await.unwrap();
     shard
@@ -66,7 +66,7 @@ async fn pump(primary: &IndexShard, copy: &str, shard: &IndexShard) -> CopyProgr
     }
 }
 
-async fn primary_with(place: &Place, others: &[&str]) -> Arc<IndexShard> {
+async fn primary_with(place: &TestStore, others: &[&str]) -> Arc<IndexShard> {
     let shard = IndexShard::create(place.open_shard(), HistoryId("history".into())).await.unwrap();
     shard.activate_primary(PrimaryTerm(1), &names(others)).await.unwrap();
     shard
@@ -74,7 +74,7 @@ async fn primary_with(place: &Place, others: &[&str]) -> Arc<IndexShard> {
 
 #[tokio::test]
 async fn a_write_is_answered_when_every_copy_in_sync_has_it_and_shown_by_none_before() {
-    let (here, there, third) = (Place::new(), Place::new(), Place::new());
+    let (here, there, third) = (TestStore::new(), TestStore::new(), TestStore::new());
     let primary = primary_with(&here, &["b", "c"]).await;
     assert_eq!(primary.copies_in_sync(), names(&["b", "c"]));
     let (b, c) = (replica(&there, 1).await, replica(&third, 1).await);
@@ -103,7 +103,7 @@ async fn a_write_is_answered_when_every_copy_in_sync_has_it_and_shown_by_none_be
 
 #[tokio::test]
 async fn a_refresh_of_a_replica_shows_what_was_acknowledged_before_it_heard_of_that() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let primary = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
     connect(&primary, "b", &b).await;
@@ -122,8 +122,8 @@ async fn a_refresh_of_a_replica_shows_what_was_acknowledged_before_it_heard_of_t
 
 #[tokio::test]
 async fn asynchronous_writes_are_answered_when_every_copy_in_sync_has_written_them() {
-    let here = Place::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
-    let there = Place::new();
+    let here = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let there = TestStore::new();
     let primary = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
     connect(&primary, "b", &b).await;
@@ -140,7 +140,7 @@ async fn asynchronous_writes_are_answered_when_every_copy_in_sync_has_written_th
 
 #[tokio::test]
 async fn a_new_primary_takes_writes_at_once_and_shows_nothing_before_it_heard_of_its_copies() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let old = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
     connect(&old, "b", &b).await;
@@ -183,7 +183,7 @@ async fn a_new_primary_takes_writes_at_once_and_shows_nothing_before_it_heard_of
 
 #[tokio::test]
 async fn a_change_of_role_that_was_given_up_half_way_can_be_made_again() {
-    let here = Place::new();
+    let here = TestStore::new();
     let shard = replica(&here, 1).await;
     // Whoever asked was gone when the term was noted and the role was not yet another.
     shard.inner.log.note_term(PrimaryTerm(2));
@@ -194,7 +194,7 @@ async fn a_change_of_role_that_was_given_up_half_way_can_be_made_again() {
 
 #[tokio::test]
 async fn a_deposed_primary_gives_up_what_the_new_one_does_not_have() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let old = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
     connect(&old, "b", &b).await;
@@ -226,8 +226,8 @@ async fn a_deposed_primary_gives_up_what_the_new_one_does_not_have() {
 
 #[tokio::test]
 async fn a_question_that_was_on_its_way_for_long_cuts_nothing_off() {
-    let (here, there) = (Place::new(), Place::new());
-    let leader = Place::new();
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let leader = TestStore::new();
     let leader = leader.primary().await;
     leader.all((0..6).map(|id| index(&id.to_string(), "a")).collect()).await;
     // A follower cluster's copies: their op terms say nothing about the primary that sent them.
@@ -254,7 +254,7 @@ async fn a_question_that_was_on_its_way_for_long_cuts_nothing_off() {
 
 #[tokio::test]
 async fn a_copy_says_whether_it_has_more_than_its_primary_came_with() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let primary = here.primary().await;
     primary.all((0..4).map(|id| index(&id.to_string(), "a")).collect()).await;
     let b = replica(&there, 1).await;
@@ -269,7 +269,7 @@ async fn a_copy_says_whether_it_has_more_than_its_primary_came_with() {
 
 #[tokio::test]
 async fn a_replica_takes_what_follows_and_nothing_else() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let primary = here.primary().await;
     for text in ["a", "b", "c", "d"] {
         primary.one(index("1", text)).await.unwrap();
@@ -306,7 +306,7 @@ async fn a_replica_takes_what_follows_and_nothing_else() {
 
 #[tokio::test]
 async fn a_replica_waits_for_the_mapping_that_operations_need() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let primary = here.primary().await;
     let b = replica(&there, 1).await;
     connect(&primary, "b", &b).await;
@@ -329,7 +329,7 @@ async fn a_replica_waits_for_the_mapping_that_operations_need() {
 
 #[tokio::test]
 async fn a_replica_refuses_nothing_because_its_memory_is_full() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let primary = here.primary().await;
     primary.all((0..40).map(|id| index(&id.to_string(), &"x".repeat(100))).collect()).await;
     let open = OpenShard { buffer: IndexBuffer::new(1000), ..there.open_shard() };
@@ -354,7 +354,7 @@ async fn news(shard: &IndexShard, end: i64, global: i64) -> (i64, i64) {
 
 #[tokio::test]
 async fn news_for_a_copy_come_with_the_operation_and_not_with_its_sync() {
-    let place = Place::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let place = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
     let shard = primary_with(&place, &["b"]).await;
     assert_eq!(shard.wait_for_copy_news(SeqNo::NONE, SeqNo::NONE, PATIENCE).await, (SeqNo::NONE, SeqNo::NONE), "there are none");
     let waiter = shard.clone();
@@ -381,7 +381,7 @@ async fn news_for_a_copy_come_with_the_operation_and_not_with_its_sync() {
 
 #[tokio::test]
 async fn a_copy_counts_from_when_it_has_caught_up_or_is_let_go() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let primary = here.primary().await;
     primary.one(index("1", "a")).await.unwrap();
     assert!(!primary.bring_in_sync(&name("stranger"), PATIENCE).await);
@@ -414,8 +414,8 @@ async fn a_copy_counts_from_when_it_has_caught_up_or_is_let_go() {
 
 #[tokio::test]
 async fn copies_learn_of_a_fork_when_they_are_matched() {
-    let (here, there) = (Place::new(), Place::new());
-    let leader = Place::new();
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let leader = TestStore::new();
     let leader = leader.primary().await;
     leader.all(vec![index("1", "a"), index("2", "a")]).await;
     let primary = IndexShard::create(here.open_shard(), HistoryId("history".into())).await.unwrap();
@@ -444,7 +444,7 @@ async fn copies_learn_of_a_fork_when_they_are_matched() {
     assert_eq!(b.history().lineage.forks, [Fork { parent: HistoryId("history".into()), fork: SeqNo(1) }]);
     drop(b);
     assert_eq!(there.try_reopen().await.unwrap().history().lineage, primary.history().lineage);
-    let elsewhere = Place::new();
+    let elsewhere = TestStore::new();
     let stranger = IndexShard::create(elsewhere.open_shard(), HistoryId("other".into())).await.unwrap();
     stranger.activate_replica(PrimaryTerm(1000)).await.unwrap();
     let history = primary.history();
@@ -454,8 +454,8 @@ async fn copies_learn_of_a_fork_when_they_are_matched() {
 
 #[tokio::test]
 async fn a_replica_holds_the_history_that_the_primary_has_promised() {
-    let keep = |place: Place| place.with("index.gc_deletes", "0s").with("index.soft_deletes.retention_lease.period", "0s");
-    let (here, there) = (Place::new().with("index.gc_deletes", "0s"), keep(Place::new()));
+    let keep = |place: TestStore| place.with("index.gc_deletes", "0s").with("index.soft_deletes.retention_lease.period", "0s");
+    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), keep(TestStore::new()));
     let primary = here.primary().await;
     let b = replica(&there, 1).await;
     connect(&primary, "b", &b).await;
@@ -491,7 +491,7 @@ async fn a_replica_holds_the_history_that_the_primary_has_promised() {
 
 #[tokio::test]
 async fn a_copy_that_joins_finds_what_it_still_needs() {
-    let place = Place::new().with("index.gc_deletes", "0s");
+    let place = TestStore::new().with("index.gc_deletes", "0s");
     let primary = place.primary().await;
     for id in 0..6 {
         primary.one(index(&id.to_string(), "a")).await.unwrap();
@@ -514,7 +514,7 @@ async fn a_copy_that_joins_finds_what_it_still_needs() {
 
 #[tokio::test]
 async fn a_new_primary_shows_what_its_log_held_once_that_is_committed_whatever_the_refresh_interval() {
-    let place = Place::new().with("index.refresh_interval", "-1");
+    let place = TestStore::new().with("index.refresh_interval", "-1");
     let shard = primary_with(&place, &["b"]).await;
     let write = writing(&shard, vec![index("1", "a")]);
     assert_eq!(shard.wait_for_copy_news(SeqNo::NONE, SeqNo::NONE, PATIENCE).await.0, SeqNo(0));

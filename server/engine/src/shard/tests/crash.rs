@@ -5,7 +5,7 @@ use tandem_common::env::fs;
 
 #[tokio::test]
 async fn acknowledged_writes_survive_a_crash_and_versions_go_on() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.one(index("1", "b")).await.unwrap();
@@ -23,7 +23,7 @@ async fn acknowledged_writes_survive_a_crash_and_versions_go_on() {
 
 #[tokio::test]
 async fn a_crash_after_a_flush_replays_only_what_came_later() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     for id in 0..50 {
         shard.one(index(&format!("{id}"), "a")).await.unwrap();
@@ -44,7 +44,7 @@ async fn a_crash_after_a_flush_replays_only_what_came_later() {
 
 #[tokio::test]
 async fn closing_and_opening_keeps_everything_and_can_be_done_twice() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.close().await.unwrap();
@@ -58,7 +58,7 @@ async fn closing_and_opening_keeps_everything_and_can_be_done_twice() {
 
 #[tokio::test]
 async fn a_store_is_open_once() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     assert!(matches!(IndexShard::open(place.open_shard()).await, Err(Error::ShardNotReady { .. })));
     drop(shard);
@@ -68,7 +68,7 @@ async fn a_store_is_open_once() {
 
 #[tokio::test]
 async fn a_torn_tail_is_cut_and_writing_goes_on_behind_it() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     for id in ["1", "2", "3"] {
         shard.one(index(id, "a")).await.unwrap();
@@ -94,7 +94,7 @@ async fn a_torn_tail_is_cut_and_writing_goes_on_behind_it() {
 
 #[tokio::test]
 async fn every_flipped_bit_in_what_was_synced_is_found_with_file_and_offset() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     for id in ["1", "2", "3"] {
         shard.one(index(id, "a")).await.unwrap();
@@ -120,7 +120,7 @@ async fn every_flipped_bit_in_what_was_synced_is_found_with_file_and_offset() {
 
 #[tokio::test]
 async fn a_log_that_lost_synced_bytes_is_refused() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     for id in ["1", "2", "3"] {
         shard.one(index(id, "a")).await.unwrap();
@@ -135,7 +135,7 @@ async fn a_log_that_lost_synced_bytes_is_refused() {
 
 #[tokio::test]
 async fn damage_in_the_index_commit_is_found() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.close().await.unwrap();

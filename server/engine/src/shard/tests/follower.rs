@@ -25,7 +25,7 @@ async fn states(shard: &IndexShard, ids: usize) -> Vec<Option<GetResult>> {
 
 #[tokio::test]
 async fn a_follower_from_files_and_operations_equals_its_leader() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let leader = here.primary().await;
     for round in 0..3 {
         leader.all((0..20).map(|id| index(&format!("{id}"), &format!("{round}"))).collect()).await;
@@ -64,7 +64,7 @@ async fn a_follower_from_files_and_operations_equals_its_leader() {
 
 #[tokio::test]
 async fn leased_files_stay_until_the_lease_is_dropped() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     for id in 0..3 {
         shard.one(index(&format!("{id}"), "a")).await.unwrap();
@@ -88,7 +88,7 @@ async fn leased_files_stay_until_the_lease_is_dropped() {
 
 #[tokio::test]
 async fn a_file_that_was_copied_wrongly_is_refused() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let leader = here.primary().await;
     leader.one(index("1", "a")).await.unwrap();
     let lease = leader.acquire_commit().await.unwrap();
@@ -117,7 +117,7 @@ fn logged(seq_no: i64, op_term: u64, id: &str) -> LoggedOperation {
 
 #[tokio::test]
 async fn a_follower_refuses_gaps_and_other_histories_and_local_writes() {
-    let place = Place::new();
+    let place = TestStore::new();
     let follower = IndexShard::create(place.open_shard(), HistoryId("leader".into())).await.unwrap();
     follower.activate_follower(PrimaryTerm(1), &alone()).await.unwrap();
     let first = vec![logged(0, 5, "a"), logged(1, 5, "b")];
@@ -138,7 +138,7 @@ async fn a_follower_refuses_gaps_and_other_histories_and_local_writes() {
 
 #[tokio::test]
 async fn a_follower_opened_for_writes_has_a_history_of_its_own() {
-    let place = Place::new();
+    let place = TestStore::new();
     let follower = IndexShard::create(place.open_shard(), HistoryId("leader".into())).await.unwrap();
     follower.activate_follower(PrimaryTerm(1), &alone()).await.unwrap();
     follower.append_replicated(vec![logged(0, 5, "a"), logged(1, 5, "b")], soon()).await.unwrap();
@@ -160,7 +160,7 @@ async fn a_follower_opened_for_writes_has_a_history_of_its_own() {
 
 #[tokio::test]
 async fn a_copy_that_was_not_activated_shows_nothing_above_its_global_checkpoint() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.flush().await.unwrap();

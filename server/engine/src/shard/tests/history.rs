@@ -15,7 +15,7 @@ async fn seq_nos(shard: &IndexShard, from: i64, bytes_max: usize) -> Result<Vec<
 
 #[tokio::test]
 async fn operations_come_in_order_from_memory_and_from_files() {
-    let place = Place::new().with("index.translog.generation_threshold_size", "4kb");
+    let place = TestStore::new().with("index.translog.generation_threshold_size", "4kb");
     let shard = place.primary().await;
     for round in 0..20 {
         write_many(&shard, round * 10, round * 10 + 10).await;
@@ -36,7 +36,7 @@ async fn operations_come_in_order_from_memory_and_from_files() {
 
 #[tokio::test]
 async fn a_flush_trims_what_nobody_needs_and_leases_keep_it_across_a_restart() {
-    let place = Place::new().with("index.gc_deletes", "0s");
+    let place = TestStore::new().with("index.gc_deletes", "0s");
     let shard = place.primary().await;
     write_many(&shard, 0, 10).await;
     shard.flush().await.unwrap();
@@ -71,7 +71,7 @@ async fn a_flush_trims_what_nobody_needs_and_leases_keep_it_across_a_restart() {
 
 #[tokio::test]
 async fn leases_keep_no_more_than_their_bound_and_the_holder_is_told_why() {
-    let place = Place::new().with("index.gc_deletes", "0s").with("index.soft_deletes.retention.max_bytes", "3kb");
+    let place = TestStore::new().with("index.gc_deletes", "0s").with("index.soft_deletes.retention.max_bytes", "3kb");
     let shard = place.primary().await;
     shard.add_lease("dead", SeqNo(0), "ccr").await.unwrap();
     shard.add_lease("slow", SeqNo(10), "ccr").await.unwrap();
@@ -95,7 +95,7 @@ async fn leases_keep_no_more_than_their_bound_and_the_holder_is_told_why() {
 
 #[tokio::test]
 async fn lease_changes_whose_askers_are_gone_do_not_get_in_each_other_s_way() {
-    let here = Place::new();
+    let here = TestStore::new();
     let shard = here.primary().await;
     for number in 0..300 {
         // The change has begun, and nobody waits for it any more.
@@ -110,7 +110,7 @@ async fn lease_changes_whose_askers_are_gone_do_not_get_in_each_other_s_way() {
 
 #[tokio::test]
 async fn a_copy_that_grants_no_leases_ends_none() {
-    let place = Place::new().with("index.gc_deletes", "0s").with("index.soft_deletes.retention.max_bytes", "1b");
+    let place = TestStore::new().with("index.gc_deletes", "0s").with("index.soft_deletes.retention.max_bytes", "1b");
     let shard = place.primary().await;
     write_many(&shard, 0, 10).await;
     shard.add_lease("follower", SeqNo(0), "ccr").await.unwrap();
@@ -124,7 +124,7 @@ async fn a_copy_that_grants_no_leases_ends_none() {
 
 #[tokio::test]
 async fn the_tombstone_window_keeps_the_log_until_it_is_over() {
-    let place = Place::new().with("index.gc_deletes", "1h");
+    let place = TestStore::new().with("index.gc_deletes", "1h");
     let shard = place.primary().await;
     write_many(&shard, 0, 10).await;
     let deleted = shard.one(delete("1")).await.unwrap();
@@ -134,14 +134,14 @@ async fn the_tombstone_window_keeps_the_log_until_it_is_over() {
     assert_eq!(shard.history().lowest_retained, SeqNo(0));
     assert_eq!(shard.one(index("1", "b")).await.unwrap().version, deleted.version + 1);
     shard.flush().await.unwrap();
-    shard.set_settings(Arc::new(Place::new().with("index.gc_deletes", "0s").settings));
+    shard.set_settings(Arc::new(TestStore::new().with("index.gc_deletes", "0s").settings));
     shard.trim_history().await.unwrap();
     assert_eq!(shard.history().lowest_retained, SeqNo(12));
 }
 
 #[tokio::test]
 async fn a_lease_that_nobody_renews_ends() {
-    let place = Place::new().with("index.soft_deletes.retention_lease.period", "0s");
+    let place = TestStore::new().with("index.soft_deletes.retention_lease.period", "0s");
     let shard = place.primary().await;
     shard.add_lease("a", SeqNo(0), "ccr").await.unwrap();
     while !shard.leases().is_empty() {
@@ -152,7 +152,7 @@ async fn a_lease_that_nobody_renews_ends() {
 
 #[tokio::test]
 async fn a_long_poll_ends_when_the_checkpoint_is_reached_or_the_limit_is_over() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     assert_eq!(shard.wait_global_checkpoint(SeqNo(0), Duration::from_millis(5)).await, SeqNo(-1));
     let waiting = shard.wait_global_checkpoint(SeqNo(0), Duration::from_secs(30));
@@ -162,7 +162,7 @@ async fn a_long_poll_ends_when_the_checkpoint_is_reached_or_the_limit_is_over() 
 
 #[tokio::test]
 async fn terms_are_known_also_for_what_was_trimmed() {
-    let place = Place::new().with("index.gc_deletes", "0s");
+    let place = TestStore::new().with("index.gc_deletes", "0s");
     let shard = place.primary().await;
     write_many(&shard, 0, 3).await;
     shard.close().await.unwrap();
@@ -179,7 +179,7 @@ async fn terms_are_known_also_for_what_was_trimmed() {
 
 #[tokio::test]
 async fn an_operation_says_whether_its_document_is_new_and_a_copy_relies_on_it() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let primary = here.primary().await;
     let copy = IndexShard::create(there.open_shard(), HistoryId("history".into())).await.unwrap();
     copy.activate_follower(PrimaryTerm(1), &alone()).await.unwrap();

@@ -17,7 +17,7 @@ async fn holds_within(limit: Duration, holds: impl Fn() -> bool) -> bool {
 
 #[tokio::test(start_paused = true)]
 async fn the_translog_goes_without_another_write_once_no_lease_needs_it() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     shard.add_lease("follower", SeqNo(0), "ccr").await.unwrap();
     shard.one(index("a", "text")).await.unwrap();
@@ -29,7 +29,7 @@ async fn the_translog_goes_without_another_write_once_no_lease_needs_it() {
 
 #[tokio::test(start_paused = true)]
 async fn the_translog_of_before_a_restart_goes_too() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("a", "text")).await.unwrap();
     shard.close().await.unwrap();
@@ -40,7 +40,7 @@ async fn the_translog_of_before_a_restart_goes_too() {
 
 #[tokio::test]
 async fn a_merge_is_searched_and_flushed_without_another_write() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     for segment in 0..8 {
         shard.flush().await.unwrap();

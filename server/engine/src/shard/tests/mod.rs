@@ -27,17 +27,17 @@ use tandem_common::{AllocationId, HistoryId, IndexUuid};
 use tempfile::TempDir;
 
 /// A folder and how to open a shard in it.
-pub(super) struct Place {
+pub(super) struct TestStore {
     folder: TempDir,
     settings: Settings,
 }
 
-impl Place {
-    pub(super) fn new() -> Place {
-        Place { folder: tempfile::tempdir().unwrap(), settings: Settings::new() }
+impl TestStore {
+    pub(super) fn new() -> TestStore {
+        TestStore { folder: tempfile::tempdir().unwrap(), settings: Settings::new() }
     }
 
-    pub(super) fn with(mut self, key: &str, value: &str) -> Place {
+    pub(super) fn with(mut self, key: &str, value: &str) -> TestStore {
         self.settings.set(key, value);
         self
     }

@@ -80,7 +80,7 @@ fn same(result: &WriteResult, expected: &Expected) {
 }
 
 async fn run(steps: Vec<Do>) {
-    let place = Place::new().with("index.translog.generation_threshold_size", "1kb");
+    let place = TestStore::new().with("index.translog.generation_threshold_size", "1kb");
     let mut shard = place.primary().await;
     let mut model = Model { term: 1, ..Model::default() };
     for step in steps {

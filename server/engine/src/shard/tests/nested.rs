@@ -29,7 +29,7 @@ fn mapping() -> Arc<Mapping> {
 
 #[tokio::test]
 async fn objects_are_replaced_deleted_merged_and_recovered_with_their_document() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     shard.write_nested("0", json!({})).await;
     shard.set_mapping(mapping());

@@ -4,7 +4,7 @@ use super::*;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_commit_that_is_taken_under_load_holds_each_document_once() {
-    let here = Place::new();
+    let here = TestStore::new();
     let leader = here.primary().await;
     let stop = AtomicBool::new(false);
     let writing = async {
@@ -19,7 +19,7 @@ async fn a_commit_that_is_taken_under_load_holds_each_document_once() {
     };
     let copying = async {
         for round in 0..25 {
-            let there = Place::new();
+            let there = TestStore::new();
             let lease = leader.acquire_commit().await.unwrap();
             follower::copy(&lease, there.path()).await;
             let copied = IndexShard::create_from_files(there.open_shard(), lease.describe()).await.unwrap();

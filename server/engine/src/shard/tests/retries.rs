@@ -31,7 +31,7 @@ fn answers(results: Vec<Result<WriteResult>>) -> Vec<WriteResult> {
 #[tokio::test]
 async fn a_replay_is_answered_as_the_first_time_also_after_a_refresh_a_flush_and_a_crash() {
     use WriteOutcome::{Created, Deleted, NotFound, Updated};
-    let place = Place::new().with("index.gc_deletes", "0s");
+    let place = TestStore::new().with("index.gc_deletes", "0s");
     let shard = place.primary().await;
     let first = answers(shard.all(life()).await);
     assert_eq!(
@@ -58,7 +58,7 @@ async fn a_replay_is_answered_as_the_first_time_also_after_a_refresh_a_flush_and
 
 #[tokio::test]
 async fn a_replay_of_an_operation_in_flight_waits_for_it() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     let (first, second) = tokio::join!(shard.one(with_id(7, delete("1"))), shard.one(with_id(7, delete("1"))));
     assert_eq!(first.unwrap(), second.unwrap());
@@ -67,7 +67,7 @@ async fn a_replay_of_an_operation_in_flight_waits_for_it() {
 
 #[tokio::test]
 async fn the_same_id_for_another_document_is_another_operation() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     assert_eq!(shard.one(with_id(7, index("1", "a"))).await.unwrap().seq_no, SeqNo(0));
     assert_eq!(shard.one(with_id(7, index("2", "a"))).await.unwrap().seq_no, SeqNo(1));
@@ -75,7 +75,7 @@ async fn the_same_id_for_another_document_is_another_operation() {
 
 #[tokio::test]
 async fn a_refused_operation_is_decided_again() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     let create = || with_id(7, operation("1", WriteKind::Create { source: source("b") }, Condition::None));
@@ -86,7 +86,7 @@ async fn a_refused_operation_is_decided_again() {
 
 #[tokio::test]
 async fn a_new_document_that_may_be_a_forgotten_retry_is_looked_up() {
-    let place = Place::new().with("index.gc_deletes", "0s");
+    let place = TestStore::new().with("index.gc_deletes", "0s");
     let shard = place.primary().await;
     shard.one(new(700, "1")).await.unwrap();
     let forget = |shard: &IndexShard| {
@@ -115,7 +115,7 @@ async fn a_new_document_that_may_be_a_forgotten_retry_is_looked_up() {
 
 #[tokio::test]
 async fn a_follower_knows_the_operations_of_its_leader() {
-    let (here, there) = (Place::new(), Place::new());
+    let (here, there) = (TestStore::new(), TestStore::new());
     let leader = here.primary().await;
     let first = answers(leader.all(life()).await);
     let follower = IndexShard::create(there.open_shard(), HistoryId("history".into())).await.unwrap();

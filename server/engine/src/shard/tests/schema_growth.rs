@@ -31,7 +31,7 @@ impl IndexShard {
 
 #[tokio::test]
 async fn numbers_are_told_while_the_index_has_fields_that_the_searcher_does_not_know() {
-    let place = Place::new().with("index.refresh_interval", "-1");
+    let place = TestStore::new().with("index.refresh_interval", "-1");
     let shard = place.primary().await;
     shard.write_dynamic("1", r#"{"a": 1}"#).await;
     shard.refresh().await.unwrap();
@@ -46,7 +46,7 @@ async fn numbers_are_told_while_the_index_has_fields_that_the_searcher_does_not_
 
 #[tokio::test]
 async fn documents_before_and_after_a_new_field_are_found_merged_and_survive_a_crash() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     for round in 0..4 {
         shard.write_dynamic(&format!("a{round}"), r#"{"title": "first words"}"#).await;
@@ -77,7 +77,7 @@ async fn documents_before_and_after_a_new_field_are_found_merged_and_survive_a_c
 
 #[tokio::test]
 async fn a_new_mapping_alone_reaches_the_searcher() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     let body = serde_json::json!({"properties": {"name": {"type": "keyword"}}});
     let mapping = shard.mapping().merge(&body, &MappingRules::from_settings(&Settings::new())).unwrap();

@@ -23,7 +23,7 @@ async fn pending(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>) -> to
 
 #[tokio::test]
 async fn what_was_undone_never_happened() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     for id in ["refreshed", "deleted", "kept"] {
         shard.one(index(id, "a")).await.unwrap();
@@ -74,7 +74,7 @@ async fn what_was_undone_never_happened() {
 
 #[tokio::test]
 async fn a_copy_that_is_alone_can_count_its_whole_log_as_committed() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     hold_back(&shard);
@@ -89,7 +89,7 @@ async fn a_copy_that_is_alone_can_count_its_whole_log_as_committed() {
 
 #[tokio::test]
 async fn a_cut_survives_a_crash() {
-    let place = Place::new().with("index.translog.generation_threshold_size", "1kb");
+    let place = TestStore::new().with("index.translog.generation_threshold_size", "1kb");
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     hold_back(&shard);

@@ -25,7 +25,7 @@ fn mapping() -> Arc<Mapping> {
     Arc::new(Mapping::parse(&body, &MappingRules::default()).unwrap())
 }
 
-async fn shard(place: &Place) -> Arc<IndexShard> {
+async fn shard(place: &TestStore) -> Arc<IndexShard> {
     let shard = place.primary().await;
     // The fields come after the index was made.
     shard.write_words("0", json!({})).await;
@@ -39,7 +39,7 @@ async fn shard(place: &Place) -> Arc<IndexShard> {
 
 #[tokio::test]
 async fn the_values_of_a_text_stand_as_far_apart_as_its_mapping_says() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = shard(&place).await;
     let phrase = |field: &str, slop: u32| json!({"match_phrase": {field: {"query": "two three", "slop": slop}}});
     for (field, slop, expected) in [("t", 0, 0), ("t", 99, 0), ("t", 100, 1), ("near", 0, 1)] {
@@ -49,7 +49,7 @@ async fn the_values_of_a_text_stand_as_far_apart_as_its_mapping_says() {
 
 #[tokio::test]
 async fn documents_are_suggested_by_weight_until_they_are_deleted() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = shard(&place).await;
     let source = SearchSource::parse(&json!({"suggest": {"r": {"prefix": "FOO b", "completion": {"field": "c"}}}})).unwrap();
     let suggested = |shard: &IndexShard| {
@@ -65,7 +65,7 @@ async fn documents_are_suggested_by_weight_until_they_are_deleted() {
 
 #[tokio::test]
 async fn runs_of_words_are_found_by_how_they_begin() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = shard(&place).await;
     for (query, expected) in [
         (json!({"term": {"s._2gram": "quick brown"}}), 1),
@@ -83,7 +83,7 @@ async fn runs_of_words_are_found_by_how_they_begin() {
 
 #[tokio::test]
 async fn words_that_were_sorted_by_are_kept_in_memory_and_counted() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = shard(&place).await;
     assert!(shard.stats().field_data.is_empty());
     let source = SearchSource::parse(&json!({"sort": [{"t": "desc"}]})).unwrap();

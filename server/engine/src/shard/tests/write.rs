@@ -11,7 +11,7 @@ fn detail(result: Result<WriteResult>) -> String {
 
 #[tokio::test]
 async fn a_document_goes_through_its_life() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     let created = shard.one(index("1", "a")).await.unwrap();
     assert_eq!(created, WriteResult { seq_no: SeqNo(0), op_term: PrimaryTerm(1), version: 1, outcome: WriteOutcome::Created });
@@ -31,7 +31,7 @@ async fn a_document_goes_through_its_life() {
 
 #[tokio::test]
 async fn versions_go_on_when_the_last_state_is_only_in_the_index() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.one(index("2", "a")).await.unwrap();
@@ -49,7 +49,7 @@ async fn versions_go_on_when_the_last_state_is_only_in_the_index() {
 
 #[tokio::test]
 async fn a_failed_item_takes_no_place_in_the_log() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     let results = shard
         .all(vec![
@@ -69,7 +69,7 @@ async fn a_failed_item_takes_no_place_in_the_log() {
 
 #[tokio::test]
 async fn external_versions_only_rise() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     let external = |version| operation("1", WriteKind::Index { source: source("a") }, Condition::External(version));
     assert_eq!(shard.one(external(7)).await.unwrap().version, 7);
@@ -80,7 +80,7 @@ async fn external_versions_only_rise() {
 
 #[tokio::test]
 async fn a_write_is_searchable_after_a_refresh_and_not_before() {
-    let place = Place::new().with("index.refresh_interval", "-1");
+    let place = TestStore::new().with("index.refresh_interval", "-1");
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     assert_eq!(shard.searchable("1").await, None);
@@ -98,7 +98,7 @@ async fn a_write_is_searchable_after_a_refresh_and_not_before() {
 
 #[tokio::test]
 async fn without_a_refresh_interval_a_write_becomes_searchable_by_itself() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     let written = shard.one(index("1", "a")).await.unwrap();
     shard.wait_refreshed(written.seq_no, soon()).await.unwrap();
@@ -107,7 +107,7 @@ async fn without_a_refresh_interval_a_write_becomes_searchable_by_itself() {
 
 #[tokio::test]
 async fn the_first_search_after_a_while_shows_what_nobody_refreshed() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     // As if refreshing were so dear that it is put off for as long as it may be.
     shard.inner.work.times.lock().refresh_cost = Duration::from_secs(60);
@@ -119,7 +119,7 @@ async fn the_first_search_after_a_while_shows_what_nobody_refreshed() {
 /// On one thread, so that writers arrive together however the system schedules threads.
 #[tokio::test]
 async fn writers_at_once_get_a_contiguous_log_with_few_syncs() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     let before = shard.inner.log.syncs();
     let writers: Vec<_> = (0..32)
@@ -168,7 +168,7 @@ async fn futures_all<F: Future<Output = Vec<i64>>>(futures: Vec<F>) -> Vec<i64> 
 
 #[tokio::test]
 async fn a_flush_that_takes_long_holds_up_no_refresh() {
-    let place = Place::new().with("index.translog.flush_threshold_size", "1b");
+    let place = TestStore::new().with("index.translog.flush_threshold_size", "1b");
     let shard = place.primary().await;
     let turn = shard.inner.flush_turn.lock().await;
     for text in ["a", "b", "c"] {
@@ -181,7 +181,7 @@ async fn a_flush_that_takes_long_holds_up_no_refresh() {
 
 #[tokio::test]
 async fn asynchronous_durability_answers_before_the_sync_and_shows_nothing_before_it() {
-    let place = Place::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let place = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
     let shard = place.primary().await;
     shard.one(index("0", "a")).await.unwrap();
     let synced = shard.inner.log.syncs();
@@ -199,7 +199,7 @@ async fn asynchronous_durability_answers_before_the_sync_and_shows_nothing_befor
 
 #[tokio::test]
 async fn a_copy_that_nobody_activated_takes_no_writes() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = IndexShard::create(place.open_shard(), HistoryId("h".into())).await.unwrap();
     let parsed = shard.parse(delete("1")).unwrap();
     assert!(matches!(shard.write(vec![parsed], soon()).await, Err(Error::ShardNotReady { .. })));
@@ -210,7 +210,7 @@ async fn a_copy_that_nobody_activated_takes_no_writes() {
 
 #[tokio::test]
 async fn a_forced_merge_leaves_one_segment_without_deleted_documents() {
-    let place = Place::new().with("index.refresh_interval", "-1");
+    let place = TestStore::new().with("index.refresh_interval", "-1");
     let shard = place.primary().await;
     for round in 0..5 {
         let operations = (0..20).map(|id| index(&format!("{id}"), &format!("{round}"))).collect();
@@ -225,7 +225,7 @@ async fn a_forced_merge_leaves_one_segment_without_deleted_documents() {
 
 #[tokio::test]
 async fn routing_comes_back() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     let routed = WriteOperation { routing: Some("r".into()), ..index("1", "a") };
     shard.one(routed).await.unwrap();
@@ -236,7 +236,7 @@ async fn routing_comes_back() {
 
 #[tokio::test]
 async fn too_much_that_waits_to_be_refreshed_refuses_writes_until_it_is() {
-    let place = Place::new().with("index.refresh_interval", "-1");
+    let place = TestStore::new().with("index.refresh_interval", "-1");
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.inner.sequencer.lock().backlog.add(SeqNo(0), 1 << 30);
@@ -254,7 +254,7 @@ async fn too_much_that_waits_to_be_refreshed_refuses_writes_until_it_is() {
 
 #[tokio::test]
 async fn a_failed_shard_answers_with_its_error_and_its_searchers_go_on() {
-    let place = Place::new();
+    let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.refresh().await.unwrap();

@@ -5,7 +5,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use tandem_cluster::index_names;
 use tandem_cluster::state::{AliasMetadata, ComponentTemplate, IndexTemplate, LegacyTemplate, TemplateParts};
-use tandem_common::json::{self, Node, NodeValue, Place};
+use tandem_common::json::{self, Location, Node, NodeValue};
 use tandem_common::{Error, Result, Settings};
 
 /// The name under which the errors of a parser go.
@@ -155,7 +155,7 @@ fn unknown_field(parser: Parser, name: &str, node: &Node<'_>) -> Error {
 fn within<T>(parser: Parser, name: &str, node: &Node<'_>, read: Result<T>) -> Result<T> {
     read.map_err(|error| match error {
         error @ (Error::XContentParse { .. } | Error::NumberFormat { .. }) => {
-            let (line, column): Place = match &error {
+            let (line, column): Location = match &error {
                 Error::XContentParse { .. } => inner_place(node),
                 _ => node.place,
             };
@@ -170,7 +170,7 @@ fn within<T>(parser: Parser, name: &str, node: &Node<'_>, read: Result<T>) -> Re
 }
 
 /// Where OpenSearch's parser stands when a part of `node` is unknown to it: at the value of the unknown field.
-fn inner_place(node: &Node<'_>) -> Place {
+fn inner_place(node: &Node<'_>) -> Location {
     let known = ["settings", "mappings", "aliases"];
     node.fields().filter_map(Result::ok).find(|(name, _)| !known.contains(name)).map_or(node.place, |(_, value)| value.place)
 }

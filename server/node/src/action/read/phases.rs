@@ -13,7 +13,7 @@ use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
 use tandem_common::{Checkpoint, Context, Error, IndexUuid, Result, blocking};
-use tandem_engine::search::{Hit, QueryResult, SearchSource, Suggestion, Winner, fetch_phase, from_wire, to_wire};
+use tandem_engine::search::{Hit, QueryResult, SearchSource, Suggestion, TopDoc, fetch_phase, from_wire, to_wire};
 use tandem_engine::shard::{IndexShard, ShardSearcher};
 use tandem_proto::shard as wire;
 
@@ -131,7 +131,7 @@ pub(super) async fn fetch(
     context: &Context,
     snapshot: Snapshot,
     source: &Arc<SearchSource>,
-    winners: Vec<Winner>,
+    winners: Vec<TopDoc>,
     now_millis: i64,
 ) -> Result<Vec<Hit>> {
     match snapshot {
@@ -151,7 +151,7 @@ async fn fetch_here(
     shard: Arc<IndexShard>,
     searcher: ShardSearcher,
     source: Arc<SearchSource>,
-    winners: Vec<Winner>,
+    winners: Vec<TopDoc>,
     now_millis: i64,
 ) -> Result<Vec<Hit>> {
     let state = services.cluster.state();

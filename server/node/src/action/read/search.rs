@@ -15,7 +15,7 @@ use tandem_common::error::ShardFailure;
 use tandem_common::settings::catalogue::DEFAULT_SEARCH_TIMEOUT;
 use tandem_common::{Checkpoint, Context, Error, Result};
 use tandem_engine::search::{
-    AggregationAnswer, HeldMemory, QueryResult, Reduced, SuggestRequest, Suggestion, TotalRelation, Winner, check_sort_types,
+    AggregationAnswer, HeldMemory, QueryResult, Reduced, SuggestRequest, Suggestion, TopDoc, TotalRelation, check_sort_types,
     compare_shards, merge_suggestions, reduce,
 };
 pub use tandem_engine::search::{Hit, SearchSource};
@@ -104,7 +104,7 @@ struct Answered {
 }
 
 /// A shard that found winners, and the searcher that found them.
-struct Place {
+struct FetchTarget {
     index: String,
     number: u32,
     snapshot: Snapshot,
@@ -186,7 +186,7 @@ async fn once(services: &Services, context: &Context, request: &SearchRequest, i
     let (mut places, mut results, mut suggested, mut published) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for Answered { index, number, found } in answered {
         published.extend(found.published.map(|state| (index.name.clone(), number, state)));
-        places.push(Place { index: index.name.clone(), number, snapshot: found.snapshot });
+        places.push(FetchTarget { index: index.name.clone(), number, snapshot: found.snapshot });
         results.push(found.result);
         suggested.push(found.suggested);
     }
@@ -201,7 +201,7 @@ async fn once(services: &Services, context: &Context, request: &SearchRequest, i
     }
     // One shard answers both phases at once, and then fails in the first.
     let phase = if places.len() == 1 { "query" } else { "fetch" };
-    let winners: Vec<Winner> = reduced.winners.iter().cloned().chain(suggested.iter().flatten().map(as_winner)).collect();
+    let winners: Vec<TopDoc> = reduced.winners.iter().cloned().chain(suggested.iter().flatten().map(as_winner)).collect();
     let (mut hits, failures) = fetch(services, context, &request.source, places, &winners, now_millis).await;
     let gone = failures.iter().any(|failure| failure.reason.is_absence());
     let failed = u32::try_from(failures.len()).unwrap_or(u32::MAX);
@@ -233,8 +233,8 @@ fn aggregated(services: &Services, source: &SearchSource, results: &mut [QueryRe
 }
 
 /// A suggestion's document, to be loaded like a hit.
-fn as_winner(suggestion: &Suggestion) -> Winner {
-    Winner {
+fn as_winner(suggestion: &Suggestion) -> TopDoc {
+    TopDoc {
         shard_position: suggestion.shard_position,
         segment: suggestion.segment,
         doc: suggestion.doc,
@@ -296,15 +296,15 @@ async fn fetch(
     services: &Services,
     context: &Context,
     source: &SearchSource,
-    places: Vec<Place>,
-    winners: &[Winner],
+    places: Vec<FetchTarget>,
+    winners: &[TopDoc],
     now_millis: i64,
 ) -> Fetched {
     let source = Arc::new(source.clone());
     let mut running = Vec::new();
-    for (position, Place { index, number, snapshot }) in (0u32..).zip(places) {
+    for (position, FetchTarget { index, number, snapshot }) in (0u32..).zip(places) {
         let of_shard = winners.iter().enumerate().filter(|(_, winner)| winner.shard_position == position);
-        let (ranks, mine): (Vec<usize>, Vec<Winner>) = of_shard.map(|(rank, winner)| (rank, winner.clone())).unzip();
+        let (ranks, mine): (Vec<usize>, Vec<TopDoc>) = of_shard.map(|(rank, winner)| (rank, winner.clone())).unzip();
         if mine.is_empty() {
             phases::release(services, snapshot);
             continue;

@@ -75,7 +75,7 @@ struct Pulled {
 
 /// Where a pull begins, and what both logs must agree on before it.
 #[derive(Clone, Copy)]
-struct Place {
+struct PullPosition {
     from: SeqNo,
     previous: Option<PrimaryTerm>,
 }
@@ -166,7 +166,7 @@ impl ShardTask {
         let mut renewed = self.renew_lease(&entry, &shard).await.inspect_err(|error| progress.count_failed_read(error))?;
         let history = shard.history();
         let at = history.max_seq_no;
-        let mut place = Place { from: at.next(), previous: history.lineage.op_term_at(at) };
+        let mut place = PullPosition { from: at.next(), previous: history.lineage.op_term_at(at) };
         let mut pulled = self.pull(&entry, &shard, place, &progress).await?;
         loop {
             backoff.reset();
@@ -175,7 +175,7 @@ impl ShardTask {
             }
             self.catch_up_metadata(&uuid, &shard, &pulled).await?;
             if let Some(last) = pulled.operations.last() {
-                place = Place { from: last.seq_no.next(), previous: Some(last.op_term) };
+                place = PullPosition { from: last.seq_no.next(), previous: Some(last.op_term) };
             }
             if !pulled.operations.is_empty() {
                 self.refuse_blocked()?;
@@ -210,7 +210,7 @@ impl ShardTask {
         resolve::refuse_blocked(&self.index, blocks)
     }
 
-    async fn pull(&self, entry: &ReplicationEntry, shard: &IndexShard, place: Place, progress: &FollowProgress) -> Result<Pulled> {
+    async fn pull(&self, entry: &ReplicationEntry, shard: &IndexShard, place: PullPosition, progress: &FollowProgress) -> Result<Pulled> {
         let state = self.services.cluster.state();
         let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
         let known = state.replications.get(&self.index).filter(|_| self.keeps_metadata()).map(|entry| entry.taken_over);

@@ -18,7 +18,7 @@ use crate::search::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::search::aggregations::reading::Longs;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use jiff::tz::TimeZone;
 use std::collections::BTreeSet;
 use tandem_common::mapping::field_types::{DateInterval, DateRounding, parse_zone};
@@ -292,7 +292,7 @@ impl AutoDateHistogramCollector<'_> {
 }
 
 impl Collector for AutoDateHistogramCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.values.open(place)?;
         self.subs.open(place)
     }

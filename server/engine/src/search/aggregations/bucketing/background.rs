@@ -3,7 +3,7 @@
 use crate::search::aggregations::collector::each_list;
 use crate::search::aggregations::filter::Filter;
 use crate::search::aggregations::keys::Keys;
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::{Query, QueryContext};
 use crate::search::sort_keys::index_error;
 use foldhash::fast::RandomState;
@@ -38,7 +38,7 @@ impl<'s> Background<'s> {
         });
         let mut filter = filter.map(|query| Filter::new(query, context)).transpose()?;
         let mut size = 0;
-        for place in Place::all(context.shard) {
+        for place in SegmentContext::all(context.shard) {
             size += match &mut filter {
                 None => u64::from(place.segment.max_doc()),
                 Some(filter) => {
@@ -95,7 +95,7 @@ impl<'s> Background<'s> {
     }
 
     fn look_up(&mut self, field: Field, words: &[(u64, String)]) -> Result<()> {
-        for place in Place::all(self.context.shard) {
+        for place in SegmentContext::all(self.context.shard) {
             let index = place.segment.inverted_index(field).map_err(index_error)?;
             if let Some(filter) = &mut self.filter {
                 filter.open(place)?;
@@ -123,7 +123,7 @@ impl<'s> Background<'s> {
 
     /// Counts by the doc values of all documents.
     fn scan(&mut self, keys: &mut Keys) -> Result<()> {
-        for place in Place::all(self.context.shard) {
+        for place in SegmentContext::all(self.context.shard) {
             keys.open(place)?;
             if let Some(filter) = &mut self.filter {
                 filter.open(place)?;

@@ -14,7 +14,7 @@ use crate::search::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::search::aggregations::reading::{Doubles, Longs, Points};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesField, ValuesKind, ValuesParams, ip_of};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::parsing_at;
 use jiff::tz::TimeZone;
 use serde_json::{Map, Value};
@@ -340,7 +340,7 @@ struct CompositeCollector<'s> {
 }
 
 impl Collector for CompositeCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.combinations.open(place)?;
         self.subs.open(place)
     }

@@ -16,7 +16,7 @@ use crate::search::aggregations::partial::{Buckets, Key, Partial};
 use crate::search::aggregations::reading::Longs;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesField, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::matches::BLOCK;
 use jiff::tz::TimeZone;
 use std::ops::Range;
@@ -301,7 +301,7 @@ impl DateHistogramCollector<'_> {
 }
 
 impl Collector for DateHistogramCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.values.open(place)?;
         self.subs.open(place)
     }

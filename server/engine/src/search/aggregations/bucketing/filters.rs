@@ -7,7 +7,7 @@ use crate::search::aggregations::filter::Filter;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::{Buckets, Key, Partial};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::{Query, parsing_at};
 use serde_json::Map;
 use tandem_common::json::NodeValue;
@@ -108,7 +108,7 @@ struct FiltersCollector<'s> {
 }
 
 impl Collector for FiltersCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.filters.iter_mut().try_for_each(|filter| filter.open(place))?;
         self.subs.open(place)
     }

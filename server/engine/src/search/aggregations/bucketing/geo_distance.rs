@@ -9,7 +9,7 @@ use crate::search::aggregations::partial::{Key, Partial};
 use crate::search::aggregations::reading::Points;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::{EARTH_RADIUS, UNITS, distance, failed_at, parsing_at};
 use serde_json::Map;
 use tandem_common::json::{Node, NodeValue, java_double};
@@ -155,7 +155,7 @@ struct GeoDistanceCollector<'s> {
 }
 
 impl Collector for GeoDistanceCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.points.iter_mut().try_for_each(|points| points.open(place))?;
         self.buckets.open(place)
     }

@@ -12,7 +12,7 @@ use crate::search::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::search::aggregations::reading::Points;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::wrong_kind;
 use serde_json::Map;
 use std::cmp::Ordering;
@@ -153,7 +153,7 @@ struct GeoGridCollector<'s> {
 }
 
 impl Collector for GeoGridCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.points.open(place)?;
         self.subs.open(place)
     }

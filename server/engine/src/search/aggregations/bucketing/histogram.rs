@@ -15,7 +15,7 @@ use crate::search::aggregations::partial::{Buckets, Key, Partial};
 use crate::search::aggregations::reading::Doubles;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::sort_keys::text_of;
 use serde_json::{Map, Value};
 use tandem_common::{Error, Result};
@@ -186,7 +186,7 @@ struct HistogramCollector<'s> {
 }
 
 impl Collector for HistogramCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.values.open(place)?;
         self.subs.open(place)
     }

@@ -8,7 +8,7 @@ use crate::search::aggregations::params::{Params, text_of};
 use crate::search::aggregations::partial::{Key, Partial};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesKind, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::{failed_at, parsing_at};
 use serde_json::Map;
 use std::net::Ipv6Addr;
@@ -128,7 +128,7 @@ struct IpRangeCollector<'s> {
 }
 
 impl Collector for IpRangeCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.keys.iter_mut().try_for_each(|keys| keys.open(place))?;
         self.buckets.open(place)
     }

@@ -12,7 +12,7 @@ use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use serde_json::{Map, Value};
 use std::collections::HashSet;
 use tandem_common::{Error, Result};
@@ -135,7 +135,7 @@ struct MultiTermsCollector<'s> {
 }
 
 impl Collector for MultiTermsCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.combinations.open(place)?;
         if self.asked.thresholds.min_doc_count == 0 {
             each_list(0..place.segment.max_doc(), &mut |docs| {

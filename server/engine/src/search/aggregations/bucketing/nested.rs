@@ -8,7 +8,7 @@ use crate::search::aggregations::metrics::Unmapped;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::{Partial, Single};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::{Bits, QueryContext, around, bits_of, parsing_at};
 use crate::search::sort_keys::index_error;
 use foldhash::fast::RandomState;
@@ -118,7 +118,7 @@ struct NestedCollector<'s> {
 }
 
 impl Collector for NestedCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.objects = match &self.wanted {
             Some(term) => bits_of(place.segment, term).map_err(index_error)?,
             None => around(place.segment, self.field, None).map_err(index_error)?,

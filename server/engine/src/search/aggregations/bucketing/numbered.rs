@@ -4,7 +4,7 @@ use crate::search::aggregations::buckets::BucketTable;
 use crate::search::aggregations::collector::{Batch, Building, Chosen, Subs};
 use crate::search::aggregations::partial::{Buckets, Key, Partial};
 use crate::search::aggregations::tree::Tree;
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use tandem_common::Result;
 
 /// Collects documents into them.
@@ -24,7 +24,7 @@ impl<'s> Numbered<'s> {
         Ok(Numbered { subs: Subs::new(subs, building)?, table, chosen: Chosen::default(), last: vec![0; count] })
     }
 
-    pub(super) fn open(&mut self, place: Place<'_>) -> Result<()> {
+    pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.subs.open(place)
     }
 

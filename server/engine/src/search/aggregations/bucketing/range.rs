@@ -10,7 +10,7 @@ use crate::search::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::search::aggregations::reading::Doubles;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesField, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::sort_keys::text_of;
 use serde_json::{Map, Value};
 use tandem_common::env::clock;
@@ -163,7 +163,7 @@ struct RangeCollector<'s> {
 }
 
 impl Collector for RangeCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.values.open(place)?;
         self.subs.open(place)
     }

@@ -7,7 +7,7 @@ use crate::search::aggregations::order::by_key;
 use crate::search::aggregations::partial::{Buckets, Key, Partial};
 use crate::search::aggregations::tree::Tree;
 use crate::search::aggregations::values::{ValuesField, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::QueryContext;
 use crate::search::sort_keys::index_error;
 use crate::shard::schema::upper_name;
@@ -146,7 +146,7 @@ impl RangeHistogramCollector<'_> {
 }
 
 impl Collector for RangeHistogramCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         let columns = place.segment.fast_fields();
         let lower = columns.column_opt(&self.ranges.path).map_err(index_error)?;
         self.columns = lower.zip(columns.column_opt(&upper_name(&self.ranges.path)).map_err(index_error)?);

@@ -17,7 +17,7 @@ use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::{Bucket, Buckets, Partial};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesKind, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use serde_json::Map;
 use tandem_common::{Error, Result};
 
@@ -103,7 +103,7 @@ struct RareTermsCollector<'s> {
 }
 
 impl Collector for RareTermsCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.keys.open(place)?;
         if let Some(lowest) = self.keys.lowest() {
             self.table.begin_at(lowest);

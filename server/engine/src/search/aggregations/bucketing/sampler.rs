@@ -11,7 +11,7 @@ use crate::search::aggregations::params::{Params, long_of};
 use crate::search::aggregations::partial::{Partial, Single};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesKind, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::matches::BLOCK;
 use crate::search::query::{QueryContext, parsing_at};
 use crate::shard::columns::{NumberColumn, seq_no_of};
@@ -209,7 +209,7 @@ impl SamplerCollector<'_> {
             all.extend(sample.list.iter().map(|candidate| (candidate.segment, candidate.doc, owning, candidate.score)));
         }
         all.sort_unstable_by_key(|(segment, doc, owning, _)| (*segment, *doc, *owning));
-        let places: Vec<Place<'_>> = Place::all(self.context.shard).collect();
+        let places: Vec<SegmentContext<'_>> = SegmentContext::all(self.context.shard).collect();
         for documents in all.chunk_by(|a, b| a.0 == b.0) {
             let Some(place) = documents.first().and_then(|(segment, ..)| places.get(*segment as usize)) else { continue };
             self.subs.open(*place)?;
@@ -224,7 +224,7 @@ impl SamplerCollector<'_> {
 }
 
 impl Collector for SamplerCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.segment = place.ord;
         self.seq_nos = place.view.numbers(place.segment, "_seq_no")?;
         self.keys.iter_mut().try_for_each(|keys| keys.open(place))

@@ -18,7 +18,7 @@ use crate::search::aggregations::partial::{Bucket, Buckets, Partial};
 use crate::search::aggregations::ranking::{best_first, map_order};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesKind, ValuesParams, no_scripts};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::Query;
 use serde_json::Map;
 use tandem_common::{Error, Result};
@@ -227,7 +227,7 @@ struct SignificantTermsCollector<'s> {
 }
 
 impl Collector for SignificantTermsCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.keys.open(place)?;
         if let Some(lowest) = self.keys.lowest() {
             self.table.begin_at(lowest);

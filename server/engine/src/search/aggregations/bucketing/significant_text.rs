@@ -16,7 +16,7 @@ use crate::search::aggregations::partial::{Bucket, Key, Partial};
 use crate::search::aggregations::repeats::Repeats;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{ValuesField, ValuesKind};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::{QueryContext, normalized_by};
 use crate::search::sort_keys::index_error;
 use crate::shard::stored_document::StoredDocument;
@@ -196,7 +196,7 @@ impl SignificantTextCollector<'_> {
 }
 
 impl Collector for SignificantTextCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.segment = place.ord;
         Ok(())
     }

@@ -9,7 +9,7 @@ use crate::search::aggregations::partial::{Partial, Single};
 use crate::search::aggregations::presence::Presence;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::Query;
 use std::ops::Range;
 use tandem_common::{Error, Result};
@@ -115,7 +115,7 @@ struct SingleCollector<'s> {
 }
 
 impl Collector for SingleCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         match &mut self.accepts {
             Accepting::All => {}
             Accepting::Filter(filter) => filter.open(place)?,

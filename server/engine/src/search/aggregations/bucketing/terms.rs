@@ -14,7 +14,7 @@ use crate::search::aggregations::partial::{Bucket, Buckets, Partial};
 use crate::search::aggregations::reading::has_repeats;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesKind, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use serde_json::Map;
 use std::collections::HashSet;
 use std::ops::Range;
@@ -252,7 +252,7 @@ impl TermsCollector<'_> {
     }
 
     /// All values of a segment, also of documents that do not match.
-    fn see_all(&mut self, place: Place<'_>) -> Result<()> {
+    fn see_all(&mut self, place: SegmentContext<'_>) -> Result<()> {
         each_list(0..place.segment.max_doc(), &mut |docs| {
             self.keys.read(docs)?;
             let codes = std::mem::take(&mut self.keys.read.values);
@@ -280,7 +280,7 @@ impl TermsCollector<'_> {
 }
 
 impl Collector for TermsCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.keys.open(place)?;
         if let Some(lowest) = self.keys.lowest() {
             self.table.begin_at(lowest);

@@ -10,7 +10,7 @@ use crate::search::aggregations::order::by_key;
 use crate::search::aggregations::partial::{ALLOCATION_BYTES, Bucket, Buckets, Key, Partial};
 use crate::search::aggregations::reading::Read;
 use crate::search::aggregations::values::{ValuesField, ValuesKind};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::shard::columns::NumberColumn;
 use crate::shard::searcher::ShardSearcher;
 use foldhash::fast::RandomState;
@@ -145,7 +145,7 @@ struct First {
 
 impl TopKeywords<'_> {
     fn list_of(&self, segment: &Counted, wanted: usize) -> Result<Arc<Fullest>> {
-        let place = Place::all(self.shard).nth(segment.ord).filter(|_| segment.is_whole);
+        let place = SegmentContext::all(self.shard).nth(segment.ord).filter(|_| segment.is_whole);
         match (place, &self.field.column) {
             (Some(place), Some(name)) => {
                 place.view.derived.get(&format!("{wanted} fullest terms of {name}"), Fullest::bytes, || segment.fullest(wanted))
@@ -210,7 +210,7 @@ impl TopKeywords<'_> {
 }
 
 impl Collector for TopKeywords<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         let Some(name) = &self.field.column else { return Ok(()) };
         let opened = place.view.texts(place.segment, name)?.zip(place.view.numbers(place.segment, name)?);
         self.is_counted = opened.is_some();
@@ -232,7 +232,7 @@ impl Collector for TopKeywords<'_> {
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
         let Some(segment) = self.segments.last_mut().filter(|_| self.is_counted) else { return Ok(()) };
-        let place = Place::all(self.shard).nth(segment.ord).filter(|place| docs == (0..place.segment.max_doc()));
+        let place = SegmentContext::all(self.shard).nth(segment.ord).filter(|place| docs == (0..place.segment.max_doc()));
         let (Some(place), Some(name)) = (place, &self.field.column) else { return self.collect_lists(docs, owning) };
         let (terms, ords, read) = (segment.column.num_terms(), &segment.ords, &mut self.read);
         let bytes = |counts: &Vec<u32>| size_of_val(counts.as_slice());

@@ -13,7 +13,7 @@ use crate::search::aggregations::partial::{Bucket, Buckets, Key, Partial};
 use crate::search::aggregations::reading::Doubles;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesKind, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use serde_json::Map;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -246,7 +246,7 @@ struct VariableWidthCollector<'s> {
 }
 
 impl Collector for VariableWidthCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.values.open(place)?;
         self.subs.open(place)
     }

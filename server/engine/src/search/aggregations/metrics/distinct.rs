@@ -12,7 +12,7 @@ use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::shard::searcher::ShardSearcher;
 use foldhash::fast::RandomState;
 use serde::{Deserialize, Serialize};
@@ -351,7 +351,7 @@ impl CardinalityCollector<'_> {
 }
 
 impl Collector for CardinalityCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.segment = place.ord as usize;
         self.keys.open(place)
     }
@@ -376,7 +376,7 @@ impl Collector for CardinalityCollector<'_> {
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        let place = Place::all(self.shard).nth(self.segment).filter(|place| docs == (0..place.segment.max_doc()));
+        let place = SegmentContext::all(self.shard).nth(self.segment).filter(|place| docs == (0..place.segment.max_doc()));
         let (Some(place), Some(name)) = (place, self.keys.plain_column()) else { return self.collect_lists(docs, owning) };
         let all = place.view.derived.get(&format!("values of {name} in {} bits", self.precision), Distinct::bytes, || {
             let mut all = Distinct::new(self.precision);

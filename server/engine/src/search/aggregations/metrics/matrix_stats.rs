@@ -13,7 +13,7 @@ use crate::search::aggregations::ranking::map_order;
 use crate::search::aggregations::reading::Doubles;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesKind, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::query::parsing_at;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -281,7 +281,7 @@ struct MatrixCollector {
 }
 
 impl Collector for MatrixCollector {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.values.iter_mut().try_for_each(|values| values.open(place))
     }
 

@@ -9,7 +9,7 @@ use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::reading::{Doubles, has_repeats};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
@@ -317,7 +317,7 @@ pub(in crate::search::aggregations) fn extended(moments: &Moments, printer: &Pri
 pub(in crate::search::aggregations) struct Unmapped;
 
 impl Collector for Unmapped {
-    fn open(&mut self, _place: Place<'_>) -> Result<()> {
+    fn open(&mut self, _place: SegmentContext<'_>) -> Result<()> {
         Ok(())
     }
 
@@ -404,7 +404,7 @@ impl MomentsCollector {
 }
 
 impl Collector for MomentsCollector {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.values.open(place)
     }
 

@@ -12,7 +12,7 @@ use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::reading::Doubles;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesKind, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
@@ -285,7 +285,7 @@ struct DigestCollector<'s> {
 }
 
 impl Collector for DigestCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.values.open(place)
     }
 

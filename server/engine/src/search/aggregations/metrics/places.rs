@@ -9,7 +9,7 @@ use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::reading::Points;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, json};
 use tandem_common::Result;
@@ -139,7 +139,7 @@ struct PlacesCollector {
 }
 
 impl Collector for PlacesCollector {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.points.open(place)
     }
 

@@ -9,10 +9,10 @@ use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::collect::{Best, Candidate};
 use crate::search::fetch::{Hit, fetch_phase};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use crate::search::key_reader::KeyReader;
 use crate::search::query::QueryContext;
-use crate::search::query_phase::{Winner, sort_winners};
+use crate::search::query_phase::{TopDoc, sort_winners};
 use crate::search::sort::{SortSpec, SortValue};
 use crate::search::sort_keys::SortKey;
 use crate::search::source::SearchSource;
@@ -172,7 +172,7 @@ struct ShownHit<'h> {
 struct Found {
     total: u64,
     max_score: Option<f32>,
-    winners: Vec<Winner>,
+    winners: Vec<TopDoc>,
 }
 
 struct TopHitsCollector<'s> {
@@ -194,7 +194,7 @@ impl TopHitsCollector<'_> {
         for (best, found) in self.open.iter_mut().zip(&mut self.found) {
             let Some(best) = best.take() else { continue };
             for candidate in best.into_candidates() {
-                found.winners.push(Winner {
+                found.winners.push(TopDoc {
                     shard_position: 0,
                     segment: self.segment,
                     doc: candidate.doc,
@@ -209,7 +209,7 @@ impl TopHitsCollector<'_> {
     }
 
     /// Which objects the winners are, where they are nested ones.
-    fn locate(&self, winners: &[Winner]) -> Result<Vec<Option<Located>>> {
+    fn locate(&self, winners: &[TopDoc]) -> Result<Vec<Option<Located>>> {
         let mut opened = HashMap::new();
         let mut located = Vec::with_capacity(winners.len());
         for winner in winners {
@@ -222,7 +222,7 @@ impl TopHitsCollector<'_> {
         Ok(located)
     }
 
-    fn shown(&self, hit: &Hit, winner: &Winner, nested: Option<&Located>) -> Result<String> {
+    fn shown(&self, hit: &Hit, winner: &TopDoc, nested: Option<&Located>) -> Result<String> {
         let mut out = Map::new();
         out.insert("_index".to_owned(), self.context.shard.shard.index.as_str().into());
         if !hit.id.is_empty() {
@@ -247,7 +247,7 @@ impl TopHitsCollector<'_> {
 }
 
 impl Collector for TopHitsCollector<'_> {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.close();
         self.segment = place.ord;
         self.readers = self.keys.iter().map(|key| key.reader(&self.context, place.segment)).collect::<Result<_>>()?;
@@ -259,7 +259,7 @@ impl Collector for TopHitsCollector<'_> {
         for (at, doc) in batch.docs.iter().enumerate() {
             let owning = batch.owning.of(at) as usize;
             if self.found.len() <= owning {
-                let each = 256 + self.asked.limit().min(USUAL_HITS) * (size_of::<Candidate>() + size_of::<Winner>());
+                let each = 256 + self.asked.limit().min(USUAL_HITS) * (size_of::<Candidate>() + size_of::<TopDoc>());
                 self.memory.take((owning + 1 - self.found.len()) * each)?;
                 self.found.resize_with(owning + 1, Found::default);
                 self.open.resize_with(owning + 1, || None);
@@ -282,14 +282,14 @@ impl Collector for TopHitsCollector<'_> {
         self.close();
         let Some(found) = self.found.get_mut(owning as usize).map(std::mem::take) else { return Ok(Partial::Empty) };
         let nested = self.locate(&found.winners)?;
-        let whole = |(winner, nested): (&Winner, &Option<Located>)| match nested {
-            Some(nested) => Winner { doc: nested.document, ..winner.clone() },
+        let whole = |(winner, nested): (&TopDoc, &Option<Located>)| match nested {
+            Some(nested) => TopDoc { doc: nested.document, ..winner.clone() },
             None => winner.clone(),
         };
-        let documents: Vec<Winner> = found.winners.iter().zip(&nested).map(whole).collect();
+        let documents: Vec<TopDoc> = found.winners.iter().zip(&nested).map(whole).collect();
         let hits = fetch_phase(self.context.shard, &self.asked.source, &documents, self.context.now_millis, self.context.settings)?;
         let shard = &self.context.shard.shard;
-        let top = |((rank, hit), (winner, nested)): ((u32, &Hit), (&Winner, &Option<Located>))| {
+        let top = |((rank, hit), (winner, nested)): ((u32, &Hit), (&TopDoc, &Option<Located>))| {
             Ok(TopHit {
                 sort: winner.sort.clone(),
                 score: winner.score.unwrap_or_default(),

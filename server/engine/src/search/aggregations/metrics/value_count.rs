@@ -6,7 +6,7 @@ use crate::search::aggregations::collector::{Batch, Building, Collector};
 use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::presence::Presence;
 use crate::search::aggregations::values::ValuesField;
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use std::ops::Range;
 use tandem_common::Result;
 use tantivy::DocId;
@@ -22,7 +22,7 @@ struct ValueCount {
 }
 
 impl Collector for ValueCount {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.presence.open(place)
     }
 

@@ -10,7 +10,7 @@ use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::reading::Doubles;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
-use crate::search::filter::Place;
+use crate::search::filter::SegmentContext;
 use serde::{Deserialize, Serialize};
 use tandem_common::{Error, Result};
 
@@ -98,7 +98,7 @@ struct WeightedCollector {
 }
 
 impl Collector for WeightedCollector {
-    fn open(&mut self, place: Place<'_>) -> Result<()> {
+    fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.values.open(place)?;
         self.weights.open(place)
     }

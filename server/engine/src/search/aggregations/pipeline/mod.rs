@@ -11,7 +11,7 @@ pub(super) use moving_avg::MovingAverage;
 pub(super) use parents::{CumulativeSum, Derivative, SerialDifference};
 pub(super) use siblings::BucketMetrics;
 
-use super::answer::{Answer, Body, BucketList, Found, Metric, Row};
+use super::answer::{AggregationResult, Body, BucketList, Found, Metric, Row};
 use super::decimal_format::DecimalFormat;
 use super::params::{Params, text_of};
 use super::tree::{Entry, PipelineEntry, Tree};
@@ -33,7 +33,7 @@ pub(in crate::search) trait Pipeline: Debug + Send + Sync {
     ///
     /// # Errors
     /// A path that leads to no number.
-    fn beside(&self, _name: &str, _answers: &[Answer]) -> Result<Option<Body>> {
+    fn beside(&self, _name: &str, _answers: &[AggregationResult]) -> Result<Option<Body>> {
         Ok(None)
     }
 

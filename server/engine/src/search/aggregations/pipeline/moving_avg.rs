@@ -2,7 +2,7 @@
 
 use super::smoothing::Model;
 use super::{GapPolicy, Pipeline, format, lacking, not_in_histogram, simple};
-use crate::search::aggregations::answer::{Answer, Body, BucketList, Row};
+use crate::search::aggregations::answer::{AggregationResult, Body, BucketList, Row};
 use crate::search::aggregations::decimal_format::DecimalFormat;
 use crate::search::aggregations::format::number;
 use crate::search::aggregations::params::{Params, long_of, text_of};
@@ -171,7 +171,7 @@ impl Pipeline for MovingAverage {
     fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList) -> Result<()> {
         let add = |row: &mut Row, value: f64| {
             let body = Body::Metric(simple("simple_value", value, self.format.as_ref()));
-            row.subs.push(Answer { name: name.to_owned(), meta: meta.cloned(), body });
+            row.subs.push(AggregationResult { name: name.to_owned(), meta: meta.cloned(), body });
         };
         let found = buckets
             .rows

@@ -1,7 +1,7 @@
 //! `cumulative_sum`, `derivative` and `serial_diff`: numbers of each bucket and those before it.
 
 use super::{GapPolicy, Pipeline, buckets_path, format, lacking, not_in_histogram, simple};
-use crate::search::aggregations::answer::{Answer, Body, BucketList, Metric, Row};
+use crate::search::aggregations::answer::{AggregationResult, Body, BucketList, Metric, Row};
 use crate::search::aggregations::bucketing::calendar_interval;
 use crate::search::aggregations::decimal_format::DecimalFormat;
 use crate::search::aggregations::format::number;
@@ -12,7 +12,7 @@ use tandem_common::mapping::field_types::DateInterval;
 use tandem_common::{Error, Result, units};
 
 fn add(row: &mut Row, name: &str, meta: Option<&Value>, metric: Metric) {
-    row.subs.push(Answer { name: name.to_owned(), meta: meta.cloned(), body: Body::Metric(metric) });
+    row.subs.push(AggregationResult { name: name.to_owned(), meta: meta.cloned(), body: Body::Metric(metric) });
 }
 
 /// `cumulative_sum` with its parameters.

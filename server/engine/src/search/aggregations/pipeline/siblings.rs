@@ -2,7 +2,7 @@
 //! numbers of all the buckets of an aggregation beside this one.
 
 use super::{GapPolicy, Pipeline, buckets_path, first_name, format, into_buckets, lacking, simple};
-use crate::search::aggregations::answer::{Answer, Body, Metric};
+use crate::search::aggregations::answer::{AggregationResult, Body, Metric};
 use crate::search::aggregations::decimal_format::DecimalFormat;
 use crate::search::aggregations::format::{Printer, number};
 use crate::search::aggregations::metrics::{Moments, extended, stats};
@@ -93,7 +93,7 @@ impl Pipeline for BucketMetrics {
         (!is_there).then(|| format!("No aggregation [{next}] found for path [{}]", self.path))
     }
 
-    fn beside(&self, _name: &str, answers: &[Answer]) -> Result<Option<Body>> {
+    fn beside(&self, _name: &str, answers: &[AggregationResult]) -> Result<Option<Body>> {
         let (first, rest) = into_buckets(&self.path, |name| answers.iter().any(|answer| answer.name == name));
         if rest.is_empty() {
             let reason = format!(
@@ -103,7 +103,7 @@ impl Pipeline for BucketMetrics {
             return Err(Error::AggregationExecution { reason, cause: None });
         }
         let mut found: Vec<(&str, f64)> = Vec::new();
-        if let Some(Answer { body: Body::Buckets(buckets), .. }) = answers.iter().find(|answer| answer.name == first) {
+        if let Some(AggregationResult { body: Body::Buckets(buckets), .. }) = answers.iter().find(|answer| answer.name == first) {
             for row in &buckets.rows {
                 if let Some(value) = self.gaps.number(row, rest)?.filter(|value| !value.is_nan()) {
                     found.push((&row.name, value));

@@ -111,7 +111,7 @@ struct Count {
 
 struct World {
     seed: u64,
-    place: Place,
+    place: TestStore,
     copies: Vec<Copy>,
     dice: Dice,
     /// What the cluster manager has decided.
@@ -149,13 +149,13 @@ fn of_leader(seq_no: i64) -> LoggedOperation {
     }
 }
 
-fn open_at(place: &Place, folder: &Path) -> OpenShard {
+fn open_at(place: &TestStore, folder: &Path) -> OpenShard {
     OpenShard { path: folder.join("shard"), ..place.open_shard() }
 }
 
 impl World {
     async fn begin(seed: u64) -> Result<World, String> {
-        let place = Place::new().with("index.translog.generation_threshold_size", "2kb");
+        let place = TestStore::new().with("index.translog.generation_threshold_size", "2kb");
         let place = if seed.is_multiple_of(3) { place.with("index.refresh_interval", "-1") } else { place };
         let mut copies = Vec::new();
         for node in 0..NODES {

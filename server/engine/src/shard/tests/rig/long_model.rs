@@ -56,7 +56,7 @@ struct Count {
 }
 
 struct Life {
-    place: Place,
+    place: TestStore,
     folder: TempDir,
     disk: TestDisk,
     shard: Option<Arc<IndexShard>>,
@@ -68,7 +68,7 @@ struct Life {
 impl Life {
     async fn begin(seed: u64) -> Life {
         let forgetful = seed % 2 == 1;
-        let place = Place::new().with("index.translog.generation_threshold_size", "4kb");
+        let place = TestStore::new().with("index.translog.generation_threshold_size", "4kb");
         let place = if forgetful { place.with("index.gc_deletes", "0s") } else { place };
         let place = if seed.is_multiple_of(3) { place.with("index.refresh_interval", "-1") } else { place };
         let folder = tempfile::tempdir().unwrap();

@@ -87,7 +87,7 @@ impl<T: Clone + PartialEq> Stage<T> {
 
 /// A shard on a disk under test.
 pub(in crate::shard) struct Rig {
-    pub(super) place: Place,
+    pub(super) place: TestStore,
     pub(super) disk: TestDisk,
     pub(super) shard: Option<Arc<IndexShard>>,
     pub(super) journal: Journal,
@@ -103,7 +103,7 @@ const CHECK_TERM: u64 = 1 << 40;
 impl Rig {
     /// An empty folder; nothing is created yet.
     pub(in crate::shard) fn new(settings: &[(&str, &str)]) -> Rig {
-        let place = settings.iter().fold(Place::new(), |place, (key, value)| place.with(key, value));
+        let place = settings.iter().fold(TestStore::new(), |place, (key, value)| place.with(key, value));
         let disk = TestDisk::install(place.path()).unwrap();
         switch::cover(place.path());
         let asynchronous = settings.contains(&("index.translog.durability", "async"));

@@ -110,7 +110,7 @@ fn a_panic_of_the_index_library_fails_the_copy_alone() {
         });
     });
     runtime.block_on(async {
-        let place = Place::new();
+        let place = TestStore::new();
         let other = place.primary().await;
         other.one(index("1", "a")).await.unwrap();
         other.refresh().await.unwrap();
