@@ -174,8 +174,8 @@ async fn live(folder: &str) -> Result<()> {
         IndexShard::create(open_shard(folder)?, HistoryId("history".into())).await?
     };
     // A term higher than any before: the length of the log rises with each life.
-    let term = PrimaryTerm(u64::try_from(shard.history().max_seq_no.0 + 2).unwrap_or(1));
-    shard.activate_primary(term, &std::collections::BTreeSet::new()).await?;
+    let primary_term = PrimaryTerm(u64::try_from(shard.history().max_seq_no.0 + 2).unwrap_or(1));
+    shard.activate_primary(primary_term, &std::collections::BTreeSet::new()).await?;
     check(&shard, &reached).await?;
     say(&format!("checked {} operations", shard.history().max_seq_no.next()))?;
     let writers = (0..WRITERS).map(|writer| {

@@ -73,10 +73,10 @@ pub fn allocate(state: &mut ClusterState, facts: &mut Facts, scope: Scope<'_>) {
             let Some(copies) = routing.shards.get_mut(number as usize) else { continue };
             let mut allocation =
                 Allocation { index: &index, number, copies, landscape: &mut landscape, of_index: &mut of_index, facts: &mut *facts };
-            if let Some(term) = allocation.run()
+            if let Some(primary_term) = allocation.run()
                 && let Some(shard) = state.indices.get_mut(&index.name).and_then(|i| Arc::make_mut(i).shards.get_mut(number as usize))
             {
-                shard.primary_term = term;
+                shard.primary_term = primary_term;
             }
         }
         afterwards.count(&shared, true, 1);

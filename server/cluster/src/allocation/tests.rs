@@ -58,8 +58,8 @@ fn start_one(state: &mut ClusterState) -> bool {
         for (shard, copies) in (0u32..).zip(&routing.shards) {
             let Some(copy) = copies.iter().find(|copy| copy.state == CopyState::Initializing) else { continue };
             let primary = copies.iter().find(|copy| copy.primary).unwrap();
-            let term = state.index_by_uuid(uuid).unwrap().shards[shard as usize].primary_term;
-            let claim = PrimaryClaim { allocation_id: primary.allocation_id.clone().unwrap(), term };
+            let primary_term = state.index_by_uuid(uuid).unwrap().shards[shard as usize].primary_term;
+            let claim = PrimaryClaim { allocation_id: primary.allocation_id.clone().unwrap(), primary_term };
             found = Some(ShardStarted {
                 uuid: uuid.clone(),
                 shard,
@@ -143,7 +143,8 @@ fn a_new_node_gets_its_share_a_few_copies_at_a_time() {
     let terms: Vec<u64> = state.indices["i"].shards.iter().map(|shard| shard.primary_term.0).collect();
     settle(&mut state);
     assert_eq!(counts(&state).values().copied().collect::<Vec<_>>(), [4, 4, 4]);
-    let moved_primaries = state.indices["i"].shards.iter().zip(&terms).filter(|(shard, term)| shard.primary_term.0 > **term).count();
+    let moved_primaries =
+        state.indices["i"].shards.iter().zip(&terms).filter(|(shard, primary_term)| shard.primary_term.0 > **primary_term).count();
     assert_eq!(moved_primaries, 0, "replicas move first");
 }
 
@@ -213,7 +214,7 @@ fn a_replica_whose_primary_is_gone_comes_up_no_further_and_a_stale_copy_may_take
     leave(&mut state, other);
     let by = PrimaryClaim {
         allocation_id: copies(&state, "i").iter().find(|copy| copy.primary).unwrap().allocation_id.clone().unwrap(),
-        term: state.indices["i"].shards[0].primary_term,
+        primary_term: state.indices["i"].shards[0].primary_term,
     };
     let old = copies(&state, "i").iter().find(|copy| !copy.primary).unwrap().allocation_id.clone().unwrap();
     let gone =

@@ -221,7 +221,7 @@ mod tests {
     fn claim(state: &ClusterState, shard: u32) -> PrimaryClaim {
         let index = &state.indices["f"];
         let allocation_id = state.primary(&index.uuid, shard).unwrap().allocation_id.clone().unwrap();
-        PrimaryClaim { allocation_id, term: index.shards[shard as usize].primary_term }
+        PrimaryClaim { allocation_id, primary_term: index.shards[shard as usize].primary_term }
     }
 
     fn finish(state: &ClusterState, shard: u32, delta_id: u64) -> FinishDelta {
@@ -261,7 +261,7 @@ mod tests {
         Command::FinishDelta(done.clone()).apply(&mut state, &mut facts()).unwrap();
         let shard = &state.indices["f"].shards[0];
         assert_eq!(shard.in_sync, [done.by.allocation_id.clone()].into());
-        assert_eq!(shard.primary_term.0, done.by.term.0 + 1);
+        assert_eq!(shard.primary_term.0, done.by.primary_term.0 + 1);
         let after = state.copies(&uuid, 0);
         assert_eq!(after[0], before[0], "the primary goes on");
         assert!(after[1].state != CopyState::Started && after[1].allocation_id != before[1].allocation_id);

@@ -49,7 +49,8 @@ pub struct PrimaryClaim {
     /// Its data.
     pub allocation_id: AllocationId,
     /// Its term.
-    pub term: PrimaryTerm,
+    #[serde(rename = "term")]
+    pub primary_term: PrimaryTerm,
 }
 
 pub(super) fn copies_of<'a>(state: &'a mut ClusterState, uuid: &IndexUuid, shard: u32) -> Result<&'a mut Vec<ShardRouting>> {
@@ -85,14 +86,17 @@ pub(super) fn metadata_of<'a>(state: &'a mut ClusterState, uuid: &IndexUuid, sha
 impl PrimaryClaim {
     /// Refuses who is not the primary, or no longer.
     pub(super) fn check(&self, state: &mut ClusterState, uuid: &IndexUuid, shard: u32) -> Result<()> {
-        let term = metadata_of(state, uuid, shard)?.primary_term;
+        let primary_term = metadata_of(state, uuid, shard)?.primary_term;
         let primary = copies_of(state, uuid, shard)?.iter().find(|copy| copy.primary && copy.is_started());
         let is_it = primary.is_some_and(|copy| copy.allocation_id.as_ref() == Some(&self.allocation_id));
-        if is_it && term == self.term {
+        if is_it && primary_term == self.primary_term {
             return Ok(());
         }
         Err(Error::IllegalState {
-            reason: format!("the copy [{}] of shard [{shard}] is not the primary under term [{}] any more", self.allocation_id, self.term),
+            reason: format!(
+                "the copy [{}] of shard [{shard}] is not the primary under term [{}] any more",
+                self.allocation_id, self.primary_term
+            ),
         })
     }
 }

@@ -329,7 +329,7 @@ fn copies(state: &ClusterState) -> &[ShardRouting] {
 
 fn claim(state: &ClusterState) -> PrimaryClaim {
     let primary = copies(state).iter().find(|copy| copy.primary).unwrap();
-    PrimaryClaim { allocation_id: primary.allocation_id.clone().unwrap(), term: state.indices["a"].shards[0].primary_term }
+    PrimaryClaim { allocation_id: primary.allocation_id.clone().unwrap(), primary_term: state.indices["a"].shards[0].primary_term }
 }
 
 fn start_replicas(state: &mut ClusterState) {
@@ -508,8 +508,8 @@ fn a_primary_that_makes_way_names_the_copy_that_takes_over() {
         let primaries: Vec<&ShardRouting> = copies(&state).iter().filter(|copy| copy.primary).collect();
         assert_eq!((primaries.len(), &primaries[0].allocation_id), (1, &heir.allocation_id));
         assert_eq!(primaries[0].is_started(), serves);
-        let term = state.indices["a"].shards[0].primary_term;
-        assert_eq!(term.0, old.term.0 + u64::from(serves), "one that comes up gets its term when it reports itself");
+        let primary_term = state.indices["a"].shards[0].primary_term;
+        assert_eq!(primary_term.0, old.primary_term.0 + u64::from(serves), "one that comes up gets its term when it reports itself");
     }
 }
 

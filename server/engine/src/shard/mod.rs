@@ -128,9 +128,9 @@ enum Role {
 
 impl Role {
     /// The term under which it is held.
-    fn term(self) -> Option<PrimaryTerm> {
+    fn primary_term(self) -> Option<PrimaryTerm> {
         match self {
-            Role::Primary(term) | Role::Follower(term) | Role::Replica(term) => Some(term),
+            Role::Primary(primary_term) | Role::Follower(primary_term) | Role::Replica(primary_term) => Some(primary_term),
             Role::Inactive | Role::Closed => None,
         }
     }

@@ -53,7 +53,7 @@ pub enum Condition {
         /// Its sequence number.
         seq_no: SeqNo,
         /// Its op term.
-        term: PrimaryTerm,
+        primary_term: PrimaryTerm,
     },
     /// The given version must be greater than the present one, and becomes it.
     External(i64),

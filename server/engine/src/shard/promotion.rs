@@ -14,22 +14,22 @@ pub(super) const DRAIN_WAIT: Duration = Duration::from_secs(60);
 
 impl Inner {
     /// Refuses a term below one that this copy has seen, or another role under the same term.
-    pub(super) fn check_term(&self, role: Role, term: PrimaryTerm) -> Result<()> {
+    pub(super) fn check_term(&self, role: Role, primary_term: PrimaryTerm) -> Result<()> {
         self.check()?;
         let present = self.sequencer.lock().role;
         let highest = self.log.highest_term();
         // The highest term may be one whose activation was given up half-way: the role is still that of the term before.
-        let other_role = present.term() == Some(term) && present != role;
-        if term < highest || other_role {
-            return Err(self.deposed(term));
+        let other_role = present.primary_term() == Some(primary_term) && present != role;
+        if primary_term < highest || other_role {
+            return Err(self.deposed(primary_term));
         }
         Ok(())
     }
 
     /// The error for whoever acts under a term that is over.
-    pub(super) fn deposed(&self, term: PrimaryTerm) -> Error {
+    pub(super) fn deposed(&self, primary_term: PrimaryTerm) -> Error {
         let highest = self.log.highest_term();
-        Error::IllegalState { reason: format!("{} has seen primary term [{highest}], it cannot act under [{term}]", self.shard) }
+        Error::IllegalState { reason: format!("{} has seen primary term [{highest}], it cannot act under [{primary_term}]", self.shard) }
     }
 
     /// Stores the present identity of the log and the highest term.
@@ -38,15 +38,15 @@ impl Inner {
         blocking::run(move || owned.log.store_checkpoint()).await.inspect_err(|error| self.judge(error))
     }
 
-    async fn activate(self: &Arc<Self>, role: Role, term: PrimaryTerm, others_in_sync: &BTreeSet<AllocationId>) -> Result<()> {
+    async fn activate(self: &Arc<Self>, role: Role, primary_term: PrimaryTerm, others_in_sync: &BTreeSet<AllocationId>) -> Result<()> {
         let _turn = self.flush_turn.lock().await;
-        self.check_term(role, term)?;
+        self.check_term(role, primary_term)?;
         if self.sequencer.lock().role == role {
             return Ok(());
         }
-        self.log.note_term(term);
+        self.log.note_term(primary_term);
         // The term is durable before anything is sequenced under it.
-        if !self.log.stores_term(term) && !planted::is(Bug::TermNotStored, &self.path) {
+        if !self.log.stores_term(primary_term) && !planted::is(Bug::TermNotStored, &self.path) {
             self.store_identity().await?;
         }
         {
@@ -117,7 +117,7 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Makes this copy the primary under `term`: writes are sequenced here, behind the whole log that it has. A write is
+    /// Makes this copy the primary under `primary_term`: writes are sequenced here, behind the whole log that it has. A write is
     /// committed once `others_in_sync` hold it too; of what they hold now nothing is known, so the global checkpoint stands
     /// still until each of them was heard of ([`Self::note_copy`]) or is removed. Without others the whole log is committed and
     /// searchable at once. Only this copy's own log is waited for. Doing it again under the same term changes nothing, also
@@ -126,8 +126,8 @@ impl IndexShard {
     /// # Errors
     /// [`Error::IllegalState`] for a term below one that this copy has seen.
     #[tandem_common::boxed]
-    pub async fn activate_primary(&self, term: PrimaryTerm, others_in_sync: &BTreeSet<AllocationId>) -> Result<()> {
-        self.inner.activate(Role::Primary(term), term, others_in_sync).await
+    pub async fn activate_primary(&self, primary_term: PrimaryTerm, others_in_sync: &BTreeSet<AllocationId>) -> Result<()> {
+        self.inner.activate(Role::Primary(primary_term), primary_term, others_in_sync).await
     }
 
     /// Where the log of this primary ended when it came from its disk, as long as nothing newer is committed: then a copy that
@@ -146,23 +146,23 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn commit_all(&self) -> Result<()> {
         self.inner.step_down(Role::Inactive)?;
-        let term = self.inner.log.highest_term();
-        self.inner.activate(Role::Primary(term), term, &BTreeSet::new()).await?;
+        let primary_term = self.inner.log.highest_term();
+        self.inner.activate(Role::Primary(primary_term), primary_term, &BTreeSet::new()).await?;
         self.inner.step_down(Role::Inactive)
     }
 
     /// Makes this copy the primary of a follower index: only replicated operations are accepted, under the terms they
-    /// bring; `term` only fences. `others_in_sync` as for [`Self::activate_primary`].
+    /// bring; `primary_term` only fences. `others_in_sync` as for [`Self::activate_primary`].
     ///
     /// # Errors
     /// [`Error::IllegalState`] for a term below one that this copy has seen.
     #[tandem_common::boxed]
-    pub async fn activate_follower(&self, term: PrimaryTerm, others_in_sync: &BTreeSet<AllocationId>) -> Result<()> {
-        self.inner.activate(Role::Follower(term), term, others_in_sync).await
+    pub async fn activate_follower(&self, primary_term: PrimaryTerm, others_in_sync: &BTreeSet<AllocationId>) -> Result<()> {
+        self.inner.activate(Role::Follower(primary_term), primary_term, others_in_sync).await
     }
 
     /// Turns a follower whose replication was stopped into a primary of its own: nothing replicated is accepted any more,
-    /// the log is committed to its end, the fork is stored, and only then writes are sequenced, under `history` and `term`.
+    /// the log is committed to its end, the fork is stored, and only then writes are sequenced, under `history` and `primary_term`.
     /// `others_in_sync` count as well; what is known of copies already stays known. They have to be streamed to meanwhile, as
     /// their word is waited for, and matched again afterwards: only that tells them of the fork.
     ///
@@ -170,19 +170,24 @@ impl IndexShard {
     /// [`Error::IllegalState`] when this copy is no follower, or for a term that is not above every op term of its log;
     /// [`Error::Timeout`] when the copies do not answer, to be tried again.
     #[tandem_common::boxed]
-    pub async fn open_for_writes(&self, history: HistoryId, term: PrimaryTerm, others_in_sync: &BTreeSet<AllocationId>) -> Result<()> {
+    pub async fn open_for_writes(
+        &self,
+        history: HistoryId,
+        primary_term: PrimaryTerm,
+        others_in_sync: &BTreeSet<AllocationId>,
+    ) -> Result<()> {
         let inner = &self.inner;
         let _turn = inner.flush_turn.lock().await;
         inner.check()?;
         let lineage = inner.log.lineage();
-        if lineage.history == history && inner.sequencer.lock().role == Role::Primary(term) {
+        if lineage.history == history && inner.sequencer.lock().role == Role::Primary(primary_term) {
             return Ok(());
         }
         let highest = inner.log.highest_term();
-        if term < highest || lineage.last_op_term().is_some_and(|last| term <= last) {
+        if primary_term < highest || lineage.last_op_term().is_some_and(|last| primary_term <= last) {
             let last = lineage.last_op_term().unwrap_or(PrimaryTerm(0));
             return Err(Error::IllegalState {
-                reason: format!("{} cannot be opened for writes under [{term}]: it has seen [{}]", inner.shard, highest.max(last)),
+                reason: format!("{} cannot be opened for writes under [{primary_term}]: it has seen [{}]", inner.shard, highest.max(last)),
             });
         }
         {
@@ -202,14 +207,14 @@ impl IndexShard {
         if lineage.history != history {
             inner.log.fork(history, inner.log.max_seq_no());
         }
-        inner.log.note_term(term);
+        inner.log.note_term(primary_term);
         inner.store_identity().await?;
         {
             let mut sequencer = inner.sequencer.lock();
             if sequencer.role == Role::Closed {
                 return Err(inner.closed());
             }
-            sequencer.role = Role::Primary(term);
+            sequencer.role = Role::Primary(primary_term);
         }
         inner.catch_up(inner.global()).await
     }

@@ -32,23 +32,23 @@ pub struct CopyProgress {
 
 impl Inner {
     /// Refuses everybody but the primary of the present term.
-    fn check_primary(&self, sequencer: &Sequencer, term: PrimaryTerm) -> Result<()> {
+    fn check_primary(&self, sequencer: &Sequencer, primary_term: PrimaryTerm) -> Result<()> {
         match sequencer.role {
             Role::Closed => Err(self.closed()),
-            Role::Replica(present) if present == term => Ok(()),
-            Role::Replica(present) if present > term && planted::is(Bug::LowerTermAccepted, &self.path) => Ok(()),
-            _ if term < self.log.highest_term() => Err(self.deposed(term)),
-            _ => Err(Error::ShardNotReady { reason: format!("{} is not a replica under primary term [{term}]", self.shard) }),
+            Role::Replica(present) if present == primary_term => Ok(()),
+            Role::Replica(present) if present > primary_term && planted::is(Bug::LowerTermAccepted, &self.path) => Ok(()),
+            _ if primary_term < self.log.highest_term() => Err(self.deposed(primary_term)),
+            _ => Err(Error::ShardNotReady { reason: format!("{} is not a replica under primary term [{primary_term}]", self.shard) }),
         }
     }
 
     /// As [`Self::check_primary`], and the two logs must have been compared.
-    fn check_matched(&self, sequencer: &Sequencer, term: PrimaryTerm) -> Result<()> {
-        self.check_primary(sequencer, term)?;
+    fn check_matched(&self, sequencer: &Sequencer, primary_term: PrimaryTerm) -> Result<()> {
+        self.check_primary(sequencer, primary_term)?;
         if sequencer.matched {
             return Ok(());
         }
-        Err(Error::ShardNotReady { reason: format!("{} was not matched with its primary of term [{term}]", self.shard) })
+        Err(Error::ShardNotReady { reason: format!("{} was not matched with its primary of term [{primary_term}]", self.shard) })
     }
 
     /// Waits for the mapping that the operations were read under: without it the index would leave out what it cannot name.
@@ -93,7 +93,7 @@ impl Inner {
 
     fn sequence_as_replica(
         &self,
-        term: PrimaryTerm,
+        primary_term: PrimaryTerm,
         previous: SeqNo,
         operations: Vec<LoggedOperation>,
     ) -> Result<Option<(SeqNo, PrimaryTerm)>> {
@@ -101,7 +101,7 @@ impl Inner {
         if let Some(error) = &self.progress.borrow().failed {
             return Err(error.clone());
         }
-        self.check_matched(&sequencer, term)?;
+        self.check_matched(&sequencer, primary_term)?;
         let Some(first) = operations.first() else { return Ok(None) };
         if first.seq_no != previous.next() {
             let reason = format!("operation [{}] does not follow [{previous}]", first.seq_no);
@@ -113,11 +113,11 @@ impl Inner {
     }
 
     /// Takes the global checkpoint as far as this copy can vouch for it, and says how far it has come.
-    fn advance(self: &Arc<Self>, term: PrimaryTerm, global_checkpoint: SeqNo) -> Result<CopyProgress> {
+    fn advance(self: &Arc<Self>, primary_term: PrimaryTerm, global_checkpoint: SeqNo) -> Result<CopyProgress> {
         let (answer, moved) = {
             // Under the lock that fences a cut: none can come between the look at the log and the change.
             let sequencer = self.sequencer.lock();
-            self.check_matched(&sequencer, term)?;
+            self.check_matched(&sequencer, primary_term)?;
             let (local, refreshed, before) = {
                 let progress = self.progress.borrow();
                 (progress.local, progress.refreshed, progress.global)
@@ -142,40 +142,40 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Makes this copy a replica of the primary of `term`, which is durable first. Client writes are refused from here on;
+    /// Makes this copy a replica of the primary of `primary_term`, which is durable first. Client writes are refused from here on;
     /// those that wait are told that they never happened when they are undone, or answered when the new primary has them. The
     /// global checkpoint comes from the stream only. Doing it again under the same term changes nothing.
     ///
     /// # Errors
     /// [`Error::IllegalState`] for a term below one that this copy has seen, or under which it is the primary itself.
     #[tandem_common::boxed]
-    pub async fn activate_replica(&self, term: PrimaryTerm) -> Result<()> {
+    pub async fn activate_replica(&self, primary_term: PrimaryTerm) -> Result<()> {
         let inner = &self.inner;
-        let role = Role::Replica(term);
+        let role = Role::Replica(primary_term);
         let _turn = inner.flush_turn.lock().await;
-        inner.check_term(role, term)?;
+        inner.check_term(role, primary_term)?;
         if inner.sequencer.lock().role == role {
             return Ok(());
         }
-        inner.log.note_term(term);
+        inner.log.note_term(primary_term);
         inner.store_identity().await?;
         inner.step_down(role)
     }
 
     /// Whether this copy holds everything that its primary had when that came from its disk, and more. Asked before the logs are
     /// matched: afterwards whatever is here came from that primary.
-    pub fn has_more_than(&self, term: PrimaryTerm, primary: &Lineage, began_with: SeqNo) -> bool {
+    pub fn has_more_than(&self, primary_term: PrimaryTerm, primary: &Lineage, began_with: SeqNo) -> bool {
         let log = &self.inner.log;
         let (lineage, end) = log.identity();
         // What a peer names may be any number: only below the end here is there a next one for sure.
-        if log.matched_term() == Some(term) || end <= began_with {
+        if log.matched_term() == Some(primary_term) || end <= began_with {
             return false;
         }
         let same_history = lineage.history_at(began_with.next()) == primary.history_at(began_with.next());
         same_history && lineage.last_shared(began_with, primary, began_with) == Some(began_with)
     }
 
-    /// Finds the last operation that this copy shares with the primary of `term`, whose log has this lineage and ends at
+    /// Finds the last operation that this copy shares with the primary of `primary_term`, whose log has this lineage and ends at
     /// `primary_end`, and forgets what lies above it, durably. Everything up to there is durable here. Until this was done under
     /// a term, nothing is appended under it.
     ///
@@ -186,18 +186,18 @@ impl IndexShard {
     /// [`Error::IllegalState`] for a lower term, [`Error::ShardNotReady`] for a higher one. [`Error::HistoryMismatch`] when the
     /// two have nothing in common, or less than is committed here.
     #[tandem_common::boxed]
-    pub async fn match_log(&self, term: PrimaryTerm, primary: &Lineage, primary_end: SeqNo) -> Result<SeqNo> {
+    pub async fn match_log(&self, primary_term: PrimaryTerm, primary: &Lineage, primary_end: SeqNo) -> Result<SeqNo> {
         let inner = &self.inner;
         let _turn = inner.flush_turn.lock().await;
         inner.check()?;
         let (end, matched) = {
             let sequencer = inner.sequencer.lock();
-            inner.check_primary(&sequencer, term)?;
+            inner.check_primary(&sequencer, primary_term)?;
             (sequencer.last, sequencer.matched)
         };
         let (lineage, _) = inner.log.identity();
         // Then operations may be coming in meanwhile, too.
-        let known = inner.log.matched_term() == Some(term);
+        let known = inner.log.matched_term() == Some(primary_term);
         let shared = match known {
             true => end,
             false => lineage.last_shared(end, primary, primary_end).ok_or_else(|| {
@@ -209,19 +209,19 @@ impl IndexShard {
             inner.cut_log(shared).await?;
         }
         if !known || primary.forks.len() > lineage.forks.len() {
-            inner.log.note_match(term, primary);
+            inner.log.note_match(primary_term, primary);
             inner.store_identity().await?;
         }
         inner.sync_log(clock::now() + DRAIN_WAIT).await?;
         if !matched {
             let mut sequencer = inner.sequencer.lock();
-            inner.check_primary(&sequencer, term)?;
+            inner.check_primary(&sequencer, primary_term)?;
             sequencer.matched = true;
         }
         Ok(shared)
     }
 
-    /// Appends what the primary of `term` has behind `previous`: contiguous from at most one above the end of the log on; what
+    /// Appends what the primary of `primary_term` has behind `previous`: contiguous from at most one above the end of the log on; what
     /// is already held is skipped where the op terms are equal. Answers when all of it is durable. The global checkpoint is
     /// taken as far as this copy's log is durable; without operations, that is all that is done.
     ///
@@ -236,7 +236,7 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn append_as_replica(
         &self,
-        term: PrimaryTerm,
+        primary_term: PrimaryTerm,
         previous: SeqNo,
         operations: Vec<LoggedOperation>,
         global_checkpoint: SeqNo,
@@ -245,18 +245,18 @@ impl IndexShard {
         let inner = &self.inner;
         inner.check()?;
         if operations.is_empty() {
-            return inner.advance(term, global_checkpoint);
+            return inner.advance(primary_term, global_checkpoint);
         }
         let started = clock::now();
         let count = operations.len() as u64;
         // Nobody else is waited for.
-        inner.check_matched(&inner.sequencer.lock(), term)?;
+        inner.check_matched(&inner.sequencer.lock(), primary_term)?;
         inner.wait_for_mapping(&operations, deadline).await?;
         inner.let_index_follow(deadline).await;
-        let last = inner.sequence_as_replica(term, previous, operations)?;
+        let last = inner.sequence_as_replica(primary_term, previous, operations)?;
         inner.work.times.lock().written = started;
         // What was committed before need not wait for the disk once more.
-        let early = inner.advance(term, global_checkpoint)?;
+        let early = inner.advance(primary_term, global_checkpoint)?;
         if inner.log.has_pending() {
             inner.want_sync();
         }
@@ -268,6 +268,6 @@ impl IndexShard {
             inner.wait_for_operation(deadline, "the operations of the primary", (seq_no, op_term), reached).await?;
         }
         inner.counters.indexing.add(count, clock::now().saturating_duration_since(started));
-        inner.advance(term, global_checkpoint)
+        inner.advance(primary_term, global_checkpoint)
     }
 }

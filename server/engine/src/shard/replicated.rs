@@ -43,7 +43,7 @@ impl Inner {
             if seq_no <= sequencer.last {
                 let held = self.log.op_term_at(seq_no);
                 if held != Some(op_term) {
-                    let held = held.map_or_else(|| "none".to_owned(), |term| term.to_string());
+                    let held = held.map_or_else(|| "none".to_owned(), |op_term| op_term.to_string());
                     return Err(Error::HistoryMismatch {
                         seq_no: seq_no.0,
                         detail: format!("this copy holds op term [{held}], the other [{op_term}]"),

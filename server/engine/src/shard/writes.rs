@@ -118,11 +118,11 @@ fn decide(kind: &WriteKind, condition: Condition, present: Present) -> Result<Ve
         return Err(format!("document already exists (current version [{}])", live.version));
     }
     let version = match (condition, current) {
-        (Condition::IfSeqNo { seq_no, term }, _) => match live {
-            None => return Err(format!("required seqNo [{seq_no}], primary term [{term}]. but no document was found")),
-            Some(live) if (live.seq_no != seq_no || live.op_term != term) && !planted::is(Bug::ConditionIgnored) => {
+        (Condition::IfSeqNo { seq_no, primary_term }, _) => match live {
+            None => return Err(format!("required seqNo [{seq_no}], primary term [{primary_term}]. but no document was found")),
+            Some(live) if (live.seq_no != seq_no || live.op_term != primary_term) && !planted::is(Bug::ConditionIgnored) => {
                 return Err(format!(
-                    "required seqNo [{seq_no}], primary term [{term}]. current document has seqNo [{}] and primary term [{}]",
+                    "required seqNo [{seq_no}], primary term [{primary_term}]. current document has seqNo [{}] and primary term [{}]",
                     live.seq_no, live.op_term
                 ));
             }
@@ -283,7 +283,7 @@ impl Inner {
             return Err(error.clone());
         }
         let op_term = match sequencer.role {
-            Role::Primary(term) => term,
+            Role::Primary(primary_term) => primary_term,
             Role::Closed => return Err(self.closed()),
             Role::Inactive | Role::Follower(_) | Role::Replica(_) => {
                 return Err(Error::ShardNotReady { reason: format!("{} is not the active primary", self.shard) });
@@ -473,7 +473,7 @@ impl IndexShard {
     /// The term of the primary under which this copy writes, if it does.
     pub fn primary_term(&self) -> Option<PrimaryTerm> {
         match self.inner.sequencer.lock().role {
-            Role::Primary(term) | Role::Follower(term) => Some(term),
+            Role::Primary(primary_term) | Role::Follower(primary_term) => Some(primary_term),
             Role::Inactive | Role::Replica(_) | Role::Closed => None,
         }
     }
@@ -509,7 +509,7 @@ mod tests {
     fn versions_follow_the_rules() {
         use WriteOutcome::{Created, Deleted, NotFound, Updated};
         let create = WriteKind::Create { source: Bytes::new() };
-        let if_seq_no = Condition::IfSeqNo { seq_no: SeqNo(7), term: PrimaryTerm(2) };
+        let if_seq_no = Condition::IfSeqNo { seq_no: SeqNo(7), primary_term: PrimaryTerm(2) };
         let ok = |version, outcome| Ok(Verdict { version, outcome });
         let conflict = |detail: &str| Err(detail.to_owned());
         let table = [
@@ -526,7 +526,7 @@ mod tests {
             (index(), if_seq_no, known(4, true), conflict("required seqNo [7], primary term [2]. but no document was found")),
             (
                 WriteKind::Delete,
-                Condition::IfSeqNo { seq_no: SeqNo(10), term: PrimaryTerm(1) },
+                Condition::IfSeqNo { seq_no: SeqNo(10), primary_term: PrimaryTerm(1) },
                 known(4, false),
                 conflict("required seqNo [10], primary term [1]. current document has seqNo [7] and primary term [2]"),
             ),

@@ -188,7 +188,7 @@ pub async fn answer(services: &Services, context: &Context, question: Question) 
         Question::ForceMerge(uuid, shard, segments) => {
             services.indices.serving(context, &(uuid, shard)).await?.force_merge(segments).await?;
         }
-        Question::ActiveSince(uuid, shard, term) => services.indices.active_since(context, &(uuid, shard), term).await?,
+        Question::ActiveSince(uuid, shard, primary_term) => services.indices.active_since(context, &(uuid, shard), primary_term).await?,
         Question::Figures(uuids) => {
             let open = services.indices.open_copies(&uuids);
             let figures = open.into_iter().map(|((uuid, shard), copy)| {

@@ -258,12 +258,12 @@ async fn wait_open(services: &Services, context: &Context, after: &ClusterState,
 
 /// Waits until the primary of a shard is active under this term or a later one; whether it is. Its node may die meanwhile, and come
 /// back without it: so it is asked for where it is now. A shard of which no copy is left is not waited for.
-async fn is_open(services: &Services, context: &Context, uuid: &IndexUuid, number: u32, term: PrimaryTerm) -> bool {
+async fn is_open(services: &Services, context: &Context, uuid: &IndexUuid, number: u32, primary_term: PrimaryTerm) -> bool {
     let primary = |state: &ClusterState| state.primary(uuid, number).and_then(|copy| copy.node.clone());
     while !context.remaining().is_zero() {
         let state = services.cluster.state();
         let Some(node) = primary(&state) else { return true };
-        let question = Question::ActiveSince(uuid.clone(), number, term);
+        let question = Question::ActiveSince(uuid.clone(), number, primary_term);
         let asked = Box::pin(ask(services, context, &node, question, context.remaining()));
         let moved = || Error::ShardNotReady { reason: format!("[{uuid}][{number}] primary shard has moved") };
         if services.cluster.while_holds(asked, |now| primary(now).as_ref() == Some(&node), moved).await.is_ok() {

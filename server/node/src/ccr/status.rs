@@ -315,7 +315,7 @@ pub(super) async fn ask_leader(
     let request = wire::ReadOperationsRequest {
         shard: Some(shard_ref(entry, number)),
         from_seq_no: place.last.next().0,
-        previous_op_term: place.op_term.map(|term| term.0),
+        previous_op_term: place.op_term.map(|op_term| op_term.0),
         history_id: place.history.to_string(),
         mapping_version: u64::MAX,
         ..wire::ReadOperationsRequest::default()

@@ -68,7 +68,7 @@ pub(super) struct Handle {
 /// What a stream is for: another needs another stream.
 #[derive(Clone, PartialEq, Eq)]
 struct Purpose {
-    term: PrimaryTerm,
+    primary_term: PrimaryTerm,
     /// A copy learns of a fork when it is matched anew.
     history: HistoryId,
 }
@@ -90,7 +90,7 @@ pub(super) fn reconcile(indices: &Arc<IndicesService>, state: &ClusterState, sco
         let mut others: BTreeSet<AllocationId> = assigned.chain(metadata.in_sync.iter().cloned()).collect();
         others.remove(&me);
         end_leases(indices, &shard, &others);
-        let purpose = Purpose { term: metadata.primary_term, history: shard.history().history };
+        let purpose = Purpose { primary_term: metadata.primary_term, history: shard.history().history };
         present.insert(key.clone(), Arc::clone(&shard));
         for id in others {
             wanted.insert((key.clone(), id), (purpose.clone(), me.clone(), Arc::clone(&shard)));
@@ -116,7 +116,7 @@ pub(super) fn reconcile(indices: &Arc<IndicesService>, state: &ClusterState, sco
             continue;
         }
         let cancelled = CancellationToken::new();
-        let claim = PrimaryClaim { allocation_id: me, term: purpose.term };
+        let claim = PrimaryClaim { allocation_id: me, primary_term: purpose.primary_term };
         streams.insert((key.clone(), id.clone()), Handle { purpose, cancelled: cancelled.clone() });
         let stream = Arc::new(Stream { indices: Arc::clone(indices), key, id, claim, shard });
         indices.tasks.spawn("copy-stream", async move {
@@ -270,7 +270,7 @@ impl Stream {
             index_uuid: self.key.0.to_string(),
             shard: self.key.1,
             allocation_id: self.id.to_string(),
-            primary_term: self.claim.term.0,
+            primary_term: self.claim.primary_term.0,
         }
     }
 
@@ -459,17 +459,17 @@ fn routing_of(state: &ClusterState, key: &ShardKey, id: &AllocationId) -> Option
 /// what may have been acknowledged.
 #[tandem_common::boxed]
 pub async fn match_copy(indices: &IndicesService, request: wire::MatchRequest) -> Result<wire::MatchResponse> {
-    let (key, id, term) = read_ref(request.copy)?;
+    let (key, id, primary_term) = read_ref(request.copy)?;
     let (shard, session) = indices.copy(&key, &id).ok_or_else(|| not_here(&id))?;
     let lineage = serde_json::from_slice(&request.lineage)
         .map_err(|error| Error::illegal_argument(format!("the lineage of a primary cannot be read: {error}")))?;
-    shard.activate_replica(term).await?;
-    indices.note_replica(&key, &id, term);
-    if let Some(began) = request.began_with.filter(|began| shard.has_more_than(term, &lineage, SeqNo(*began))) {
+    shard.activate_replica(primary_term).await?;
+    indices.note_replica(&key, &id, primary_term);
+    if let Some(began) = request.began_with.filter(|began| shard.has_more_than(primary_term, &lineage, SeqNo(*began))) {
         let detail = format!("this copy goes up to [{}], the log of the primary to [{began}]", shard.history().max_seq_no);
         return Err(Error::HistoryMismatch { seq_no: began, detail });
     }
-    let last = shard.match_log(term, &lineage, SeqNo(request.end)).await?;
+    let last = shard.match_log(primary_term, &lineage, SeqNo(request.end)).await?;
     Ok(wire::MatchResponse { last: last.0, session: session.0 })
 }
 
@@ -483,7 +483,7 @@ pub async fn append_to_copy(
     context: &Context,
     request: wire::ReplicateRequest,
 ) -> Result<wire::ReplicateResponse> {
-    let (key, id, term) = read_ref(request.copy)?;
+    let (key, id, primary_term) = read_ref(request.copy)?;
     let (shard, _) = indices.copy(&key, &id).ok_or_else(|| not_here(&id))?;
     let mapping_version = request.operations.iter().map(|operation| operation.mapping_version).max();
     if let Some(version) = mapping_version.filter(|version| *version > shard.mapping().version) {
@@ -498,7 +498,7 @@ pub async fn append_to_copy(
     let count = request.operations.len() as u64;
     let operations = request.operations.into_iter().map(super::history::operations::from_wire).collect();
     let (previous, global) = (SeqNo(request.previous), SeqNo(request.global_checkpoint));
-    let progress = shard.append_as_replica(term, previous, operations, global, context.deadline).await?;
+    let progress = shard.append_as_replica(primary_term, previous, operations, global, context.deadline).await?;
     if count > 0 && routing_of(&indices.cluster.state(), &key, &id).is_some_and(|copy| !copy.is_started()) {
         indices.note_recovered(&key, count);
     }

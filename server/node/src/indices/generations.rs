@@ -52,7 +52,7 @@ impl IndicesService {
         prepared: PreparedGeneration,
     ) -> Result<()> {
         let (by, session) = self.leave_for(&delta.key, &shard)?;
-        let (key, term) = (delta.key.clone(), by.term);
+        let (key, primary_term) = (delta.key.clone(), by.primary_term);
         let (tell, told) = oneshot::channel();
         let indices = Arc::clone(self);
         self.tasks.spawn("delta-switch", async move {
@@ -61,7 +61,7 @@ impl IndicesService {
             let _ = tell.send(outcome);
         });
         told.await.map_err(|_| Error::ShardNotReady { reason: "the node is stopping".into() })??;
-        self.active_since(context, &key, PrimaryTerm(term.0 + 1)).await
+        self.active_since(context, &key, PrimaryTerm(primary_term.0 + 1)).await
     }
 
     /// Reports a switch that was made before, by a process that did not get to report it.
@@ -70,16 +70,16 @@ impl IndicesService {
     /// The primary is elsewhere; the report is refused, or nobody takes it.
     #[tandem_common::boxed]
     pub async fn report_switched(&self, context: &Context, delta: &Delta, shard: &IndexShard, made: &PreparedGeneration) -> Result<()> {
-        let term = self.active_primary(&delta.key)?.1;
-        let by = self.claim(&delta.key, term)?;
+        let primary_term = self.active_primary(&delta.key)?.1;
+        let by = self.claim(&delta.key, primary_term)?;
         self.report_delta(delta, shard, made, by).await?;
-        self.active_since(context, &delta.key, PrimaryTerm(term.0 + 1)).await
+        self.active_since(context, &delta.key, PrimaryTerm(primary_term.0 + 1)).await
     }
 
-    fn claim(&self, key: &ShardKey, term: PrimaryTerm) -> Result<PrimaryClaim> {
+    fn claim(&self, key: &ShardKey, primary_term: PrimaryTerm) -> Result<PrimaryClaim> {
         let slots = self.slots.lock();
         let slot = slots.get(key).ok_or_else(|| not_here(key))?;
-        Ok(PrimaryClaim { allocation_id: slot.allocation_id.clone(), term })
+        Ok(PrimaryClaim { allocation_id: slot.allocation_id.clone(), primary_term })
     }
 
     /// Takes a copy out of service for its switch: no other step begins with it meanwhile.
@@ -88,10 +88,10 @@ impl IndicesService {
         let slot = slots.get_mut(key).filter(|slot| !slot.busy && !slot.leaving).ok_or_else(|| not_here(key))?;
         let is_it = slot.shard.as_ref().is_some_and(|open| Arc::ptr_eq(open, shard));
         match slot.active {
-            Some((term, Role::Follower)) if is_it => {
+            Some((primary_term, Role::Follower)) if is_it => {
                 slot.busy = true;
                 slot.active = None;
-                Ok((PrimaryClaim { allocation_id: slot.allocation_id.clone(), term }, slot.session))
+                Ok((PrimaryClaim { allocation_id: slot.allocation_id.clone(), primary_term }, slot.session))
             }
             _ => Err(not_here(key)),
         }
@@ -106,7 +106,7 @@ impl IndicesService {
     ) -> Result<()> {
         // The streams to the other copies end with what they have said so far.
         self.changed(&delta.key);
-        let term = by.term;
+        let primary_term = by.primary_term;
         let switched = match open_shard(self, &delta.key, &delta.index) {
             Ok(open) => shard.switch_generation(prepared, open).await,
             Err(error) => Err(error),
@@ -134,7 +134,7 @@ impl IndicesService {
             }
             Err(error) => {
                 if let Some(slot) = self.slots.lock().get_mut(&delta.key).filter(|slot| slot.session == session) {
-                    slot.active = Some((term, Role::Follower));
+                    slot.active = Some((primary_term, Role::Follower));
                 }
                 Err(error)
             }

@@ -136,8 +136,8 @@ impl IndicesService {
     pub fn active(&self, key: &ShardKey) -> Option<(Arc<IndexShard>, Role, PrimaryTerm)> {
         let slots = self.slots.lock();
         let slot = slots.get(key)?;
-        let (term, role) = slot.active?;
-        Some((Arc::clone(slot.shard.as_ref()?), role, term))
+        let (primary_term, role) = slot.active?;
+        Some((Arc::clone(slot.shard.as_ref()?), role, primary_term))
     }
 
     /// The active primary of a shard on this node, and its term.
@@ -146,7 +146,7 @@ impl IndicesService {
     /// [`Error::ShardNotReady`]: it is elsewhere, or nowhere yet.
     pub fn active_primary(&self, key: &ShardKey) -> Result<(Arc<IndexShard>, PrimaryTerm)> {
         match self.active(key) {
-            Some((shard, role, term)) if role.is_primary() => Ok((shard, term)),
+            Some((shard, role, primary_term)) if role.is_primary() => Ok((shard, primary_term)),
             _ => Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard is not active on this node", key.0, key.1) }),
         }
     }
@@ -159,12 +159,12 @@ impl IndicesService {
     }
 
     /// A primary has spoken to a copy under this term: the copy is its replica from then on.
-    pub(crate) fn note_replica(&self, key: &ShardKey, allocation_id: &AllocationId, term: PrimaryTerm) {
+    pub(crate) fn note_replica(&self, key: &ShardKey, allocation_id: &AllocationId, primary_term: PrimaryTerm) {
         let mut slots = self.slots.lock();
         if let Some(slot) = slots.get_mut(key).filter(|slot| slot.allocation_id == *allocation_id)
-            && slot.active.is_none_or(|(before, _)| before < term)
+            && slot.active.is_none_or(|(before, _)| before < primary_term)
         {
-            slot.active = Some((term, Role::Replica));
+            slot.active = Some((primary_term, Role::Replica));
         }
     }
 
@@ -244,18 +244,20 @@ impl IndicesService {
     /// # Errors
     /// It does not become so in time.
     #[tandem_common::boxed]
-    pub async fn active_since(&self, context: &Context, key: &ShardKey, term: PrimaryTerm) -> Result<()> {
+    pub async fn active_since(&self, context: &Context, key: &ShardKey, primary_term: PrimaryTerm) -> Result<()> {
         let mut changes = self.changes.subscribe();
         let search = async {
             loop {
                 changes.borrow_and_update();
-                if self.active(key).is_some_and(|(_, _, active)| active >= term) || changes.changed().await.is_err() {
+                if self.active(key).is_some_and(|(_, _, active)| active >= primary_term) || changes.changed().await.is_err() {
                     return;
                 }
             }
         };
         let waited = clock::timeout(context.remaining(), search).await;
-        waited.ok_or_else(|| Error::Timeout { reason: format!("[{}][{}] is not yet open under term [{term}]; it will be", key.0, key.1) })
+        waited.ok_or_else(|| Error::Timeout {
+            reason: format!("[{}][{}] is not yet open under term [{primary_term}]; it will be", key.0, key.1),
+        })
     }
 
     /// Whether a shard's primary is going to be on another node, or the index is gone.

@@ -70,7 +70,7 @@ enum Step {
     Report,
     /// Serve under this term.
     Activate {
-        term: PrimaryTerm,
+        primary_term: PrimaryTerm,
         role: Role,
         /// The history it should be in.
         history: HistoryId,
@@ -119,8 +119,8 @@ fn next_step(desired: Option<&Desired>, slot: Option<&SlotView<'_>>) -> Step {
     }
     let Some(shard) = desired.index.shards.get(desired.shard as usize) else { return Step::Nothing };
     match slot.active {
-        Some((term, active)) if term >= shard.primary_term && active == role => Step::Nothing,
-        _ => Step::Activate { term: shard.primary_term, role, history: shard.history.clone() },
+        Some((primary_term, active)) if primary_term >= shard.primary_term && active == role => Step::Nothing,
+        _ => Step::Activate { primary_term: shard.primary_term, role, history: shard.history.clone() },
     }
 }
 
@@ -311,7 +311,7 @@ impl Job {
             Step::Nothing => Ok(()),
             Step::Open => self.open().await,
             Step::Report => self.report().await,
-            Step::Activate { term, role, history } => self.activate(term, role, history).await,
+            Step::Activate { primary_term, role, history } => self.activate(primary_term, role, history).await,
             Step::Close => self.close().await,
             Step::Fail => Err(self.shard.as_ref().and_then(|shard| shard.failure()).unwrap_or_else(|| Error::internal("a copy failed"))),
         };
@@ -364,16 +364,16 @@ impl Job {
         }
     }
 
-    async fn activate(&self, term: PrimaryTerm, role: Role, history: HistoryId) -> Result<()> {
+    async fn activate(&self, primary_term: PrimaryTerm, role: Role, history: HistoryId) -> Result<()> {
         let (Some(shard), Some(desired)) = (&self.shard, &self.desired) else { return Ok(()) };
         let others = &desired.others_in_sync;
         match role {
-            Role::Replica => shard.activate_replica(term).await?,
-            Role::Follower => shard.activate_follower(term, others).await?,
+            Role::Replica => shard.activate_replica(primary_term).await?,
+            Role::Follower => shard.activate_follower(primary_term, others).await?,
             // A history of its own: what was a follower until now opens for writes.
             Role::Primary if shard.history().history != history => {
-                self.follow_first(shard, term, others).await?;
-                match shard.open_for_writes(history, term, others).await {
+                self.follow_first(shard, primary_term, others).await?;
+                match shard.open_for_writes(history, primary_term, others).await {
                     Err(error @ Error::Timeout { .. }) => {
                         tracing::warn!(shard = %self.name(), %error, "a shard does not open for writes yet");
                         return Ok(());
@@ -381,12 +381,12 @@ impl Job {
                     opened => opened?,
                 }
             }
-            Role::Primary => shard.activate_primary(term, others).await?,
+            Role::Primary => shard.activate_primary(primary_term, others).await?,
         }
         if let Some(slot) = self.own_slot(&mut self.indices.slots.lock()) {
-            slot.active = Some((term, role));
+            slot.active = Some((primary_term, role));
         }
-        tracing::debug!(shard = %self.name(), primary_term = term.0, ?role, "shard is active");
+        tracing::debug!(shard = %self.name(), primary_term = primary_term.0, ?role, "shard is active");
         self.flush_what_was_replayed(shard);
         Ok(())
     }
@@ -394,14 +394,14 @@ impl Job {
     /// A fork waits for the other copies, and only what is active as a primary speaks to them. A copy that was a replica until now,
     /// or was opened just now, therefore becomes what it would have been before the fork; under the term before, because nobody
     /// may take it for open yet.
-    async fn follow_first(&self, shard: &IndexShard, term: PrimaryTerm, others: &BTreeSet<AllocationId>) -> Result<()> {
+    async fn follow_first(&self, shard: &IndexShard, primary_term: PrimaryTerm, others: &BTreeSet<AllocationId>) -> Result<()> {
         let before = self.own_slot(&mut self.indices.slots.lock()).and_then(|slot| slot.active);
         if matches!(before, Some((_, Role::Follower))) {
             return Ok(());
         }
-        shard.activate_follower(term, others).await?;
+        shard.activate_follower(primary_term, others).await?;
         if let Some(slot) = self.own_slot(&mut self.indices.slots.lock()) {
-            slot.active = Some((before.map_or(PrimaryTerm(0), |(term, _)| term), Role::Follower));
+            slot.active = Some((before.map_or(PrimaryTerm(0), |(primary_term, _)| primary_term), Role::Follower));
         }
         self.indices.changed(&self.key);
         Ok(())
@@ -547,8 +547,8 @@ mod tests {
     use std::collections::BTreeSet;
     use tandem_cluster::state::ShardMetadata;
 
-    fn desired(term: u64, session: Option<u64>, role: Role) -> Desired {
-        let shard = ShardMetadata { primary_term: PrimaryTerm(term), in_sync: BTreeSet::new(), history: HistoryId("h".into()) };
+    fn desired(primary_term: u64, session: Option<u64>, role: Role) -> Desired {
+        let shard = ShardMetadata { primary_term: PrimaryTerm(primary_term), in_sync: BTreeSet::new(), history: HistoryId("h".into()) };
         let index = IndexMetadata {
             name: "i".into(),
             uuid: IndexUuid("u".into()),
@@ -566,8 +566,8 @@ mod tests {
         Desired { index, shard: 0, allocation_id, session, role, others_in_sync: BTreeSet::new() }
     }
 
-    fn activate(term: u64, role: Role) -> Step {
-        Step::Activate { term: PrimaryTerm(term), role, history: HistoryId("h".into()) }
+    fn activate(primary_term: u64, role: Role) -> Step {
+        Step::Activate { primary_term: PrimaryTerm(primary_term), role, history: HistoryId("h".into()) }
     }
 
     #[test]
@@ -575,7 +575,7 @@ mod tests {
         let id = AllocationId("a".into());
         let slot =
             |open, active| SlotView { allocation_id: &id, session: SessionId(7), open, active, failed: false, index_was_closed: false };
-        let primary = |term| Some((PrimaryTerm(term), Role::Primary));
+        let primary = |primary_term| Some((PrimaryTerm(primary_term), Role::Primary));
         let cases = [
             (Some(desired(1, None, Role::Primary)), None, Step::Open),
             (Some(desired(1, None, Role::Primary)), Some(slot(false, None)), Step::Open),

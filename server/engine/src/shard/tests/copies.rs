@@ -33,35 +33,35 @@ async fn durable(shard: &IndexShard, end: i64) {
     }
 }
 
-async fn replica(place: &TestStore, term: u64) -> Arc<IndexShard> {
+async fn replica(place: &TestStore, primary_term: u64) -> Arc<IndexShard> {
     let shard = IndexShard::create(place.open_shard(), HistoryId("history".into())).await.unwrap();
-    shard.activate_replica(PrimaryTerm(term)).await.unwrap();
+    shard.activate_replica(PrimaryTerm(primary_term)).await.unwrap();
     shard
 }
 
 /// Compares the logs and tells the primary what the copy has.
 async fn connect(primary: &IndexShard, copy: &str, shard: &IndexShard) -> SeqNo {
-    let term = primary.primary_term().unwrap();
+    let primary_term = primary.primary_term().unwrap();
     let history = primary.history();
-    shard.activate_replica(term).await.unwrap();
-    let matched = shard.match_log(term, &history.lineage, history.max_seq_no).await.unwrap();
+    shard.activate_replica(primary_term).await.unwrap();
+    let matched = shard.match_log(primary_term, &history.lineage, history.max_seq_no).await.unwrap();
     primary.track_copy(&name(copy), matched);
     matched
 }
 
 /// Moves everything that the primary has to the copy, and the answer back; then what is committed by that.
 async fn pump(primary: &IndexShard, copy: &str, shard: &IndexShard) -> CopyProgress {
-    let term = primary.primary_term().unwrap();
+    let primary_term = primary.primary_term().unwrap();
     loop {
         let previous = shard.history().max_seq_no;
         let operations = primary.operations_for_copy(previous.next(), 1000).await.unwrap();
         let done = operations.is_empty();
         let global = primary.history().global_checkpoint;
-        let progress = shard.append_as_replica(term, previous, operations, global, soon()).await.unwrap();
+        let progress = shard.append_as_replica(primary_term, previous, operations, global, soon()).await.unwrap();
         primary.note_copy(&name(copy), progress.local_checkpoint);
         if done {
             let global = primary.history().global_checkpoint;
-            return shard.append_as_replica(term, previous, Vec::new(), global, soon()).await.unwrap();
+            return shard.append_as_replica(primary_term, previous, Vec::new(), global, soon()).await.unwrap();
         }
     }
 }
@@ -262,8 +262,8 @@ async fn a_copy_says_whether_it_has_more_than_its_primary_came_with() {
     pump(&primary, "b", &b).await;
     let lineage = primary.history().lineage;
     // (where the primary began, under which term it asks, the answer): what was matched under a term came from that primary.
-    for (began, term, more) in [(1, 2, true), (3, 2, false), (i64::MAX, 2, false), (1, 1, false)] {
-        assert_eq!(b.has_more_than(PrimaryTerm(term), &lineage, SeqNo(began)), more, "[{began}] under [{term}]");
+    for (began, primary_term, more) in [(1, 2, true), (3, 2, false), (i64::MAX, 2, false), (1, 1, false)] {
+        assert_eq!(b.has_more_than(PrimaryTerm(primary_term), &lineage, SeqNo(began)), more, "[{began}] under [{primary_term}]");
     }
 }
 

@@ -172,7 +172,7 @@ async fn terms_are_known_also_for_what_was_trimmed() {
     drop(shard);
     let shard = place.reopen(6).await;
     shard.flush().await.unwrap();
-    let terms: Vec<_> = (-1..6).map(|n| shard.op_term_at(SeqNo(n)).map(|term| term.0)).collect();
+    let terms: Vec<_> = (-1..6).map(|n| shard.op_term_at(SeqNo(n)).map(|op_term| op_term.0)).collect();
     assert_eq!(terms, [None, Some(1), Some(1), Some(1), Some(5), Some(5), None]);
     assert_eq!(shard.history().lowest_retained, SeqNo(5));
 }

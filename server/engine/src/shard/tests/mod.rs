@@ -75,9 +75,9 @@ impl TestStore {
         }
     }
 
-    pub(super) async fn reopen(&self, term: u64) -> Arc<IndexShard> {
+    pub(super) async fn reopen(&self, primary_term: u64) -> Arc<IndexShard> {
         let shard = self.try_reopen().await.unwrap();
-        shard.activate_primary(PrimaryTerm(term), &alone()).await.unwrap();
+        shard.activate_primary(PrimaryTerm(primary_term), &alone()).await.unwrap();
         shard
     }
 

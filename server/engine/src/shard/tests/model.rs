@@ -46,13 +46,13 @@ struct Expected {
 struct Model {
     documents: HashMap<String, Expected>,
     next: i64,
-    term: u64,
+    primary_term: u64,
 }
 
 impl Model {
     fn put(&mut self, id: &str, value: Option<String>) -> Expected {
         let version = self.documents.get(id).map_or(1, |before| before.version + 1);
-        let expected = Expected { version, seq_no: self.next, op_term: self.term, value };
+        let expected = Expected { version, seq_no: self.next, op_term: self.primary_term, value };
         self.next += 1;
         self.documents.insert(id.to_owned(), expected.clone());
         expected
@@ -82,7 +82,7 @@ fn same(result: &WriteResult, expected: &Expected) {
 async fn run(steps: Vec<Do>) {
     let place = TestStore::new().with("index.translog.generation_threshold_size", "1kb");
     let mut shard = place.primary().await;
-    let mut model = Model { term: 1, ..Model::default() };
+    let mut model = Model { primary_term: 1, ..Model::default() };
     for step in steps {
         match step {
             Do::Index(id, value) => {
@@ -104,7 +104,7 @@ async fn run(steps: Vec<Do>) {
                 let known = model.documents.get(&id).map_or(0, |document| document.seq_no);
                 let condition = Condition::IfSeqNo {
                     seq_no: SeqNo(if right { known } else { known + 1 }),
-                    term: PrimaryTerm(model.documents.get(&id).map_or(1, |document| document.op_term)),
+                    primary_term: PrimaryTerm(model.documents.get(&id).map_or(1, |document| document.op_term)),
                 };
                 let result = shard.one(operation(&id, WriteKind::Index { source: source(&value) }, condition)).await;
                 if right && model.live(&id).is_some() {
@@ -139,8 +139,8 @@ async fn run(steps: Vec<Do>) {
                     shard.close().await.unwrap();
                 }
                 drop(shard);
-                model.term += 1;
-                shard = place.reopen(model.term).await;
+                model.primary_term += 1;
+                shard = place.reopen(model.primary_term).await;
                 check(&shard, &model, false).await;
             }
         }

@@ -12,7 +12,7 @@ fn new(operation_id: u64, id: &str) -> WriteOperation {
 
 /// One of each kind, in an order in which none fails.
 fn life() -> Vec<WriteOperation> {
-    let condition = Condition::IfSeqNo { seq_no: SeqNo(0), term: PrimaryTerm(1) };
+    let condition = Condition::IfSeqNo { seq_no: SeqNo(0), primary_term: PrimaryTerm(1) };
     vec![
         with_id(1000, operation("1", WriteKind::Create { source: source("a") }, Condition::None)),
         with_id(1001, operation("1", WriteKind::Index { source: source("b") }, condition)),

@@ -28,32 +28,32 @@ fn in_background<T: Send + 'static>(work: impl Future<Output = T> + Send + 'stat
 }
 
 /// One connection: compares the logs, then sends until something is wrong.
-async fn connection(primary: &IndexShard, term: PrimaryTerm, to: usize, copy: &IndexShard) -> Result<()> {
-    copy.activate_replica(term).await?;
+async fn connection(primary: &IndexShard, primary_term: PrimaryTerm, to: usize, copy: &IndexShard) -> Result<()> {
+    copy.activate_replica(primary_term).await?;
     let history = primary.history();
-    let matched = copy.match_log(term, &history.lineage, history.max_seq_no).await?;
+    let matched = copy.match_log(primary_term, &history.lineage, history.max_seq_no).await?;
     primary.track_copy(&name(to), matched);
     let mut end = matched;
     let mut global = SeqNo::NONE;
-    while primary.primary_term() == Some(term) {
+    while primary.primary_term() == Some(primary_term) {
         primary.wait_for_copy_news(end, global, POLL).await;
         let operations = primary.operations_for_copy(end.next(), 2000).await?;
         global = primary.history().global_checkpoint;
         let previous = end;
         end = operations.last().map_or(end, |last| last.seq_no);
-        let progress = copy.append_as_replica(term, previous, operations, global, soon()).await?;
+        let progress = copy.append_as_replica(primary_term, previous, operations, global, soon()).await?;
         primary.note_copy(&name(to), progress.local_checkpoint);
     }
     Ok(())
 }
 
 /// Streams to a copy until another primary is heard of.
-async fn stream(primary: Arc<IndexShard>, term: PrimaryTerm, to: usize, copy: Arc<IndexShard>) -> Result<()> {
+async fn stream(primary: Arc<IndexShard>, primary_term: PrimaryTerm, to: usize, copy: Arc<IndexShard>) -> Result<()> {
     let deadline = soon();
-    while primary.primary_term() == Some(term) {
-        match connection(&primary, term, to, &copy).await {
+    while primary.primary_term() == Some(primary_term) {
+        match connection(&primary, primary_term, to, &copy).await {
             Ok(()) => {}
-            Err(Error::IllegalState { .. }) if copy.inner.log.highest_term() > term => return Ok(()),
+            Err(Error::IllegalState { .. }) if copy.inner.log.highest_term() > primary_term => return Ok(()),
             Err(error @ Error::ShardNotReady { .. }) if clock::now() < deadline => tracing::debug!(%error, "again"),
             Err(error) => return Err(error),
         }
@@ -93,18 +93,18 @@ async fn nothing_acknowledged_is_lost_while_the_primary_changes_under_load() {
     let answers = Answers::default();
     let (mut streams, mut writers) = (Vec::new(), Vec::new());
     for round in 0..ROUNDS {
-        let (node, term) = (round % COPIES, PrimaryTerm(round as u64 + 1));
+        let (node, primary_term) = (round % COPIES, PrimaryTerm(round as u64 + 1));
         let others: Vec<usize> = (0..COPIES).filter(|other| *other != node).collect();
-        shards[node].activate_primary(term, &others.iter().map(|other| name(*other)).collect()).await.unwrap();
+        shards[node].activate_primary(primary_term, &others.iter().map(|other| name(*other)).collect()).await.unwrap();
         for other in others {
-            streams.push(in_background(stream(shards[node].clone(), term, other, shards[other].clone())));
+            streams.push(in_background(stream(shards[node].clone(), primary_term, other, shards[other].clone())));
         }
         for number in 0..WRITERS {
             writers.push(in_background(writer(shards[node].clone(), number, answers.clone())));
         }
         let (deadline, before) = (soon(), answers.lock().len());
         while answers.lock().len() < before + ANSWERED {
-            assert!(clock::now() < deadline, "the copies do not come along under {term}");
+            assert!(clock::now() < deadline, "the copies do not come along under {primary_term}");
             clock::sleep(Duration::from_millis(1)).await;
         }
     }

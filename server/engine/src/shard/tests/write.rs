@@ -55,9 +55,9 @@ async fn a_failed_item_takes_no_place_in_the_log() {
         .all(vec![
             index("1", "a"),
             operation("1", WriteKind::Create { source: source("b") }, Condition::None),
-            operation("1", WriteKind::Delete, Condition::IfSeqNo { seq_no: SeqNo(9), term: PrimaryTerm(1) }),
+            operation("1", WriteKind::Delete, Condition::IfSeqNo { seq_no: SeqNo(9), primary_term: PrimaryTerm(1) }),
             index("2", "c"),
-            operation("1", WriteKind::Index { source: source("d") }, Condition::IfSeqNo { seq_no: SeqNo(0), term: PrimaryTerm(1) }),
+            operation("1", WriteKind::Index { source: source("d") }, Condition::IfSeqNo { seq_no: SeqNo(0), primary_term: PrimaryTerm(1) }),
         ])
         .await;
     let seq_nos: Vec<_> = results.iter().map(|result| result.as_ref().ok().map(|result| result.seq_no.0)).collect();

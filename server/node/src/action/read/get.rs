@@ -161,10 +161,10 @@ async fn get_here(services: &Services, context: &Context, key: &ShardKey, reques
     };
     if request.linearizable {
         let state = services.cluster.read_index(context).await?;
-        let term = state.index_by_uuid(&key.0).and_then(|index| index.shards.get(key.1 as usize)).map(|shard| shard.primary_term);
+        let primary_term = state.index_by_uuid(&key.0).and_then(|index| index.shards.get(key.1 as usize)).map(|shard| shard.primary_term);
         let (_, own) = services.indices.active_primary(key)?;
         // Whoever else is the primary by now has a higher term.
-        if term != Some(own) {
+        if primary_term != Some(own) {
             return Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard has moved", key.0, key.1) });
         }
     }

@@ -361,7 +361,7 @@ fn plan(position: usize, item: ShardItem) -> Result<Ready, Box<ShardItem>> {
 fn condition_of(condition: WriteCondition) -> Condition {
     match condition {
         WriteCondition::None => Condition::None,
-        WriteCondition::IfSeqNo { seq_no, primary_term } => Condition::IfSeqNo { seq_no, term: primary_term },
+        WriteCondition::IfSeqNo { seq_no, primary_term } => Condition::IfSeqNo { seq_no, primary_term },
         WriteCondition::External(version) => Condition::External(version),
         WriteCondition::ExternalOrEqual(version) => Condition::ExternalOrEqual(version),
     }

@@ -119,11 +119,12 @@ fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
     }
     match (if_seq_no, if_primary_term.unwrap_or(0)) {
         (Some(_), 0) => reasons.push("ifSeqNo is set, but primary term is [0]".to_owned()),
-        (Some(seq_no), term) => {
-            update.condition = Some(WriteCondition::IfSeqNo { seq_no: SeqNo(seq_no), primary_term: PrimaryTerm(term.unsigned_abs()) });
+        (Some(seq_no), primary_term) => {
+            update.condition =
+                Some(WriteCondition::IfSeqNo { seq_no: SeqNo(seq_no), primary_term: PrimaryTerm(primary_term.unsigned_abs()) });
         }
         (None, 0) => {}
-        (None, term) => reasons.push(format!("ifSeqNo is unassigned, but primary term is [{term}]")),
+        (None, primary_term) => reasons.push(format!("ifSeqNo is unassigned, but primary term is [{primary_term}]")),
     }
     let conditional = conditional || update.condition.is_some();
     if conditional && update.doc_as_upsert {
@@ -247,7 +248,7 @@ fn change(
     }
     let source = source_of(document)?;
     let shown = filter.map(|filter| (filter, source.clone()));
-    let condition = Condition::IfSeqNo { seq_no: found.seq_no, term: found.op_term };
+    let condition = Condition::IfSeqNo { seq_no: found.seq_no, primary_term: found.op_term };
     let routing = item.routing.clone().or(found.routing);
     Ok(Planned::Write { kind: WriteKind::Index { source }, condition, routing, shown })
 }

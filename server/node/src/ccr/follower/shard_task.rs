@@ -224,7 +224,7 @@ impl ShardTask {
             aliases_version: known.map(|known| known.aliases),
             // A failure ends with the next answer, which an idle leader would hold back.
             wait_millis: if progress.failure().is_some() { 0 } else { POLL_WAIT.as_millis() as u32 },
-            previous_op_term: place.previous.map(|term| term.0),
+            previous_op_term: place.previous.map(|op_term| op_term.0),
             history_id: shard.history().history.to_string(),
             mapping_version: state.index_by_uuid(&entry.follower_uuid).map_or(0, |index| index.mapping.version),
             relayed: false,

@@ -15,7 +15,7 @@ use tandem_proto::shard as wire;
 #[tandem_common::boxed]
 pub async fn plan(indices: &IndicesService, context: &Context, request: wire::PlanRecoveryRequest) -> Result<wire::PlanRecoveryResponse> {
     let key = (IndexUuid(request.index_uuid), request.shard);
-    let (shard, term) = indices.active_primary(&key)?;
+    let (shard, primary_term) = indices.active_primary(&key)?;
     let lineage: Lineage = serde_json::from_slice(&request.lineage)
         .map_err(|error| Error::illegal_argument(format!("the lineage of a copy cannot be read: {error}")))?;
     let copy = AllocationId(request.allocation_id);
@@ -45,7 +45,7 @@ pub async fn plan(indices: &IndicesService, context: &Context, request: wire::Pl
         let state = indices.cluster.state();
         let mine = state.primary(&key.0, key.1).and_then(|copy| copy.allocation_id.clone());
         let allocation_id = mine.ok_or_else(|| Error::ShardNotReady { reason: "the primary has moved".into() })?;
-        let by = Some(PrimaryClaim { allocation_id, term });
+        let by = Some(PrimaryClaim { allocation_id, primary_term });
         let reason = "its log cannot go on".to_owned();
         let failed = ShardFailed { uuid: key.0, shard: key.1, allocation_id: copy.clone(), by, reason, in_favour_of: None };
         indices.cluster.submit(context, Command::ShardFailed(failed)).await?;
@@ -100,7 +100,7 @@ mod tests {
     fn operations_are_enough_while_nothing_is_lost_on_either_side() {
         let lineage = |terms: &[(i64, u64)]| {
             let mut lineage = Lineage::new(HistoryId("h".into()));
-            terms.iter().for_each(|(seq_no, term)| lineage.note(SeqNo(*seq_no), PrimaryTerm(*term)));
+            terms.iter().for_each(|(seq_no, op_term)| lineage.note(SeqNo(*seq_no), PrimaryTerm(*op_term)));
             lineage
         };
         let here = |lowest: i64| HistoryState {

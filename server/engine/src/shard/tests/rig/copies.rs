@@ -46,10 +46,10 @@ enum Belief {
 }
 
 impl Belief {
-    fn term(self) -> u64 {
+    fn primary_term(self) -> u64 {
         match self {
             Belief::Nothing => 0,
-            Belief::Primary(term) | Belief::Replica(term) => term,
+            Belief::Primary(primary_term) | Belief::Replica(primary_term) => primary_term,
         }
     }
 }
@@ -68,7 +68,7 @@ struct Message {
     from: Node,
     to: Node,
     name: AllocationId,
-    term: u64,
+    primary_term: u64,
     previous: SeqNo,
     operations: Vec<LoggedOperation>,
     global: SeqNo,
@@ -78,7 +78,7 @@ struct Message {
 #[derive(Clone, Debug)]
 struct Question {
     to: Node,
-    term: u64,
+    primary_term: u64,
     lineage: Lineage,
     end: SeqNo,
 }
@@ -115,7 +115,7 @@ struct World {
     copies: Vec<Copy>,
     dice: Dice,
     /// What the cluster manager has decided.
-    term: u64,
+    primary_term: u64,
     primary: Node,
     in_sync: BTreeSet<Node>,
     streams: BTreeMap<(Node, Node), Stream>,
@@ -170,7 +170,7 @@ impl World {
             place,
             copies,
             dice: Dice(seed << 32),
-            term: 0,
+            primary_term: 0,
             primary: 0,
             in_sync: BTreeSet::from([0, 1, 2]),
             streams: BTreeMap::new(),
@@ -203,7 +203,7 @@ impl World {
     fn some_primary(&mut self) -> Option<(Node, u64)> {
         let node = if self.dice.below(4) == 0 { self.any() } else { self.primary };
         match self.copies[node].belief {
-            Belief::Primary(term) => Some((node, term)),
+            Belief::Primary(primary_term) => Some((node, primary_term)),
             Belief::Nothing | Belief::Replica(_) => None,
         }
     }
@@ -293,18 +293,18 @@ impl World {
     /// The cluster manager makes a copy in sync the primary. Nobody else hears of it yet.
     async fn promote(&mut self, node: Node) -> Result<(), String> {
         self.count.promotions += 1;
-        self.term += 1 + self.dice.below(2);
+        self.primary_term += 1 + self.dice.below(2);
         self.primary = node;
         self.cut_streams(|from, _| from == node);
-        let term = PrimaryTerm(self.term);
+        let primary_term = PrimaryTerm(self.primary_term);
         let others = self.in_sync.iter().filter(|other| **other != node).map(|other| self.copies[*other].name.clone()).collect();
         let shard = self.shard(node);
         let activated = match self.follows() {
-            true => shard.activate_follower(term, &others).await,
-            false => shard.activate_primary(term, &others).await,
+            true => shard.activate_follower(primary_term, &others).await,
+            false => shard.activate_primary(primary_term, &others).await,
         };
         activated.map_err(|error| format!("promotion: {error}"))?;
-        self.copies[node].belief = Belief::Primary(self.term);
+        self.copies[node].belief = Belief::Primary(self.primary_term);
         Ok(())
     }
 
@@ -315,31 +315,34 @@ impl World {
     }
 
     async fn ask(&mut self, question: Question) -> Result<Option<SeqNo>, String> {
-        let Question { to, term, lineage, end } = question;
+        let Question { to, primary_term, lineage, end } = question;
         let (shard, before) = (self.shard(to), self.shard(to).inner.log.cuts());
-        let matched = shard.match_log(PrimaryTerm(term), &lineage, end).await;
+        let matched = shard.match_log(PrimaryTerm(primary_term), &lineage, end).await;
         self.count.cuts += shard.inner.log.cuts() - before;
         match matched {
             Ok(matched) => Ok(Some(matched)),
-            Err(Error::IllegalState { .. } | Error::ShardNotReady { .. }) if self.copies[to].belief != Belief::Replica(term) => {
+            Err(Error::IllegalState { .. } | Error::ShardNotReady { .. }) if self.copies[to].belief != Belief::Replica(primary_term) => {
                 self.count.fenced += 1;
                 Ok(None)
             }
-            Err(error) => Err(format!("the match of copy {to} under term {term}: {error}")),
+            Err(error) => Err(format!("the match of copy {to} under term {primary_term}: {error}")),
         }
     }
 
     /// A primary opens a stream to another copy, which hears of its term by that.
     async fn connect(&mut self, from: Node, to: Node) -> Result<(), String> {
-        let Belief::Primary(term) = self.copies[from].belief else { return Ok(()) };
+        let Belief::Primary(primary_term) = self.copies[from].belief else { return Ok(()) };
         self.cut_streams(|one, other| (one, other) == (from, to));
         let history = self.shard(from).history();
-        if self.copies[to].belief.term() < term {
+        if self.copies[to].belief.primary_term() < primary_term {
             self.cut_streams(|one, _| one == to);
-            self.shard(to).activate_replica(PrimaryTerm(term)).await.map_err(|error| format!("copy {to} hears of {term}: {error}"))?;
-            self.copies[to].belief = Belief::Replica(term);
+            self.shard(to)
+                .activate_replica(PrimaryTerm(primary_term))
+                .await
+                .map_err(|error| format!("copy {to} hears of {primary_term}: {error}"))?;
+            self.copies[to].belief = Belief::Replica(primary_term);
         }
-        let question = Question { to, term, lineage: history.lineage, end: history.max_seq_no };
+        let question = Question { to, primary_term, lineage: history.lineage, end: history.max_seq_no };
         if self.asked.len() < 6 {
             self.asked.push(question.clone());
         }
@@ -351,7 +354,7 @@ impl World {
     }
 
     async fn send(&mut self, from: Node, to: Node) -> Result<(), String> {
-        let Belief::Primary(term) = self.copies[from].belief else { return Ok(()) };
+        let Belief::Primary(primary_term) = self.copies[from].belief else { return Ok(()) };
         let bytes_max = self.dice.below(1200) as usize;
         let shard = self.shard(from);
         let Some(stream) = self.streams.get_mut(&(from, to)).filter(|stream| stream.sent.len() < IN_FLIGHT_MAX) else { return Ok(()) };
@@ -359,20 +362,20 @@ impl World {
         let previous = SeqNo(stream.next.0 - 1);
         stream.next = operations.last().map_or(stream.next, |last| last.seq_no.next());
         let (name, global) = (self.copies[to].name.clone(), shard.history().global_checkpoint);
-        stream.sent.push_back(Message { from, to, name, term, previous, operations, global });
+        stream.sent.push_back(Message { from, to, name, primary_term, previous, operations, global });
         Ok(())
     }
 
     /// One message arrives, and its answer, or not.
     async fn deliver(&mut self, message: Message) -> Result<(), String> {
-        let Message { from, to, name, term, previous, operations, global } = message;
+        let Message { from, to, name, primary_term, previous, operations, global } = message;
         if self.copies[to].name != name {
             return Ok(());
         }
         let (shard, belief) = (self.shard(to), self.copies[to].belief);
         let end = operations.last().map_or(previous, |last| last.seq_no);
         let answer = {
-            let mut appending = pin!(shard.append_as_replica(PrimaryTerm(term), previous, operations, global, soon()));
+            let mut appending = pin!(shard.append_as_replica(PrimaryTerm(primary_term), previous, operations, global, soon()));
             let first = std::future::poll_fn(|context| Poll::Ready(appending.as_mut().poll(context))).await;
             match first {
                 Poll::Ready(answer) => answer,
@@ -389,9 +392,9 @@ impl World {
         };
         match answer {
             Ok(progress) => {
-                must!(belief == Belief::Replica(term), "copy {to}, which is {belief:?}, obeys term {term}");
+                must!(belief == Belief::Replica(primary_term), "copy {to}, which is {belief:?}, obeys term {primary_term}");
                 must!(progress.local_checkpoint >= end, "copy {to} answers {progress:?} to operations up to [{end}]");
-                if self.copies[from].belief == Belief::Primary(term) && self.dice.below(5) > 0 {
+                if self.copies[from].belief == Belief::Primary(primary_term) && self.dice.below(5) > 0 {
                     self.shard(from).note_copy(&name, progress.local_checkpoint);
                 }
                 if self.dice.below(40) == 0 {
@@ -400,10 +403,10 @@ impl World {
             }
             // Something before it got lost, or its term is over, or the copy has to be matched again.
             Err(Error::IllegalState { .. } | Error::ShardNotReady { .. }) => {
-                self.count.fenced += usize::from(belief.term() > term);
+                self.count.fenced += usize::from(belief.primary_term() > primary_term);
                 self.cut_streams(|one, other| (one, other) == (from, to));
             }
-            Err(error) => return Err(format!("copy {to} answers a message of term {term}: {error}")),
+            Err(error) => return Err(format!("copy {to} answers a message of term {primary_term}: {error}")),
         }
         Ok(())
     }
@@ -437,8 +440,8 @@ impl World {
 
     /// The primary takes a copy into its set, and tells the cluster manager.
     async fn join(&mut self, node: Node) -> Result<(), String> {
-        let Belief::Primary(term) = self.copies[self.primary].belief else { return Ok(()) };
-        if node == self.primary || term != self.term || !self.streams.contains_key(&(self.primary, node)) {
+        let Belief::Primary(primary_term) = self.copies[self.primary].belief else { return Ok(()) };
+        if node == self.primary || primary_term != self.primary_term || !self.streams.contains_key(&(self.primary, node)) {
             return Ok(());
         }
         let (primary, shard, name) = (self.primary, self.shard(self.primary), self.copies[node].name.clone());
@@ -447,7 +450,8 @@ impl World {
             if limit.is_zero() { Ok(()) } else { self.pump(primary, node).await }
         });
         pumped?;
-        let known = self.copies[node].name == name && self.primary == primary && self.copies[primary].belief == Belief::Primary(term);
+        let known =
+            self.copies[node].name == name && self.primary == primary && self.copies[primary].belief == Belief::Primary(primary_term);
         if came && known {
             self.count.joined += usize::from(self.in_sync.insert(node));
         }
@@ -456,8 +460,8 @@ impl World {
 
     /// The primary has the cluster manager take a copy out of the set.
     fn fail_copy(&mut self, node: Node) {
-        let Belief::Primary(term) = self.copies[self.primary].belief else { return };
-        if node != self.primary && term == self.term {
+        let Belief::Primary(primary_term) = self.copies[self.primary].belief else { return };
+        if node != self.primary && primary_term == self.primary_term {
             self.in_sync.remove(&node);
             self.shard(self.primary).remove_copy(&self.copies[node].name);
         }

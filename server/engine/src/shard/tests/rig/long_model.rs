@@ -42,7 +42,7 @@ struct Model {
     /// (id, source) by sequence number.
     log: Vec<(String, Option<Bytes>)>,
     leases: BTreeMap<String, i64>,
-    term: u64,
+    primary_term: u64,
     /// Deletions are forgotten, so that a version can begin anew.
     forgetful: bool,
 }
@@ -73,7 +73,7 @@ impl Life {
         let place = if seed.is_multiple_of(3) { place.with("index.refresh_interval", "-1") } else { place };
         let folder = tempfile::tempdir().unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
-        let model = Model { states: BTreeMap::new(), log: Vec::new(), leases: BTreeMap::new(), term: 1, forgetful };
+        let model = Model { states: BTreeMap::new(), log: Vec::new(), leases: BTreeMap::new(), primary_term: 1, forgetful };
         let mut life = Life { place, folder, disk, shard: None, model, dice: Dice(seed << 32), count: Count::default() };
         let shard = IndexShard::create(life.open_shard(), HistoryId("history".into())).await.unwrap();
         shard.activate_primary(PrimaryTerm(1), &alone()).await.unwrap();
@@ -103,8 +103,8 @@ impl Life {
             }
             _ => {
                 let wrong = i64::from(self.dice.below(3) == 0);
-                let (seq_no, term) = known.map_or((0, 1), |state| (state.seq_no + wrong, state.op_term));
-                (WriteKind::Index { source: text }, Condition::IfSeqNo { seq_no: SeqNo(seq_no), term: PrimaryTerm(term) })
+                let (seq_no, primary_term) = known.map_or((0, 1), |state| (state.seq_no + wrong, state.op_term));
+                (WriteKind::Index { source: text }, Condition::IfSeqNo { seq_no: SeqNo(seq_no), primary_term: PrimaryTerm(primary_term) })
             }
         };
         operation(&id, kind, condition)
@@ -165,7 +165,7 @@ impl Life {
     }
 
     async fn open(&mut self) {
-        self.model.term += 1 + self.dice.below(2);
+        self.model.primary_term += 1 + self.dice.below(2);
         let deadline = soon();
         let shard = loop {
             match IndexShard::open(self.open_shard()).await {
@@ -173,7 +173,7 @@ impl Life {
                 other => break other.unwrap(),
             }
         };
-        shard.activate_primary(PrimaryTerm(self.model.term), &alone()).await.unwrap();
+        shard.activate_primary(PrimaryTerm(self.model.primary_term), &alone()).await.unwrap();
         self.shard = Some(shard);
         self.check().await;
     }
@@ -228,8 +228,8 @@ impl Life {
                 92 | 93 => self.lease().await,
                 94 => self.shard().trim_history().await.unwrap(),
                 95 => {
-                    self.model.term += 1;
-                    self.shard().activate_primary(PrimaryTerm(self.model.term), &alone()).await.unwrap();
+                    self.model.primary_term += 1;
+                    self.shard().activate_primary(PrimaryTerm(self.model.primary_term), &alone()).await.unwrap();
                 }
                 96 | 97 => self.crash().await,
                 98 => self.restart(false).await,
@@ -252,7 +252,9 @@ impl Model {
         let unsure = self.forgetful && known.is_some() && live.is_none();
         let refused = match (&operation.kind, operation.condition) {
             (WriteKind::Create { .. }, _) => live.is_some(),
-            (_, Condition::IfSeqNo { seq_no, term }) => live.is_none_or(|live| (live.seq_no, live.op_term) != (seq_no.0, term.0)),
+            (_, Condition::IfSeqNo { seq_no, primary_term }) => {
+                live.is_none_or(|live| (live.seq_no, live.op_term) != (seq_no.0, primary_term.0))
+            }
             (_, Condition::External(version)) => known.is_some_and(|known| known.version >= version),
             _ => false,
         };
@@ -271,7 +273,7 @@ impl Model {
             _ => before + 1,
         };
         assert!(result.version == version || (unsure && result.version == 1), "{operation:?} gives {result:?}, known is {known:?}");
-        assert_eq!((result.seq_no.0, result.op_term.0), (self.log.len() as i64, self.term));
+        assert_eq!((result.seq_no.0, result.op_term.0), (self.log.len() as i64, self.primary_term));
         let outcome = match (&operation.kind, live) {
             (WriteKind::Delete, Some(_)) => WriteOutcome::Deleted,
             (WriteKind::Delete, None) => WriteOutcome::NotFound,

@@ -91,7 +91,7 @@ pub(in crate::shard) struct Rig {
     pub(super) disk: TestDisk,
     pub(super) shard: Option<Arc<IndexShard>>,
     pub(super) journal: Journal,
-    pub(super) term: u64,
+    pub(super) primary_term: u64,
     /// How long a write may take before its outcome counts as unknown.
     patience: Duration,
     mapping: Arc<Mapping>,
@@ -115,7 +115,7 @@ impl Rig {
             asynchronous,
             ..Journal::default()
         };
-        Rig { place, disk, shard: None, journal, term: 0, patience: Duration::from_secs(30), mapping: Arc::new(Mapping::default()) }
+        Rig { place, disk, shard: None, journal, primary_term: 0, patience: Duration::from_secs(30), mapping: Arc::new(Mapping::default()) }
     }
 
     fn open_at(&self, folder: &Path) -> OpenShard {
@@ -137,22 +137,22 @@ impl Rig {
     }
 
     pub(super) async fn primary(&mut self) -> Result<()> {
-        self.term += 1;
-        let term = self.term;
-        self.staged_term(term, async |shard| shard.activate_primary(PrimaryTerm(term), &alone()).await).await
+        self.primary_term += 1;
+        let primary_term = self.primary_term;
+        self.staged_term(primary_term, async |shard| shard.activate_primary(PrimaryTerm(primary_term), &alone()).await).await
     }
 
     pub(super) async fn follow(&mut self) -> Result<()> {
-        self.term += 1;
-        let term = self.term;
-        self.staged_term(term, async |shard| shard.activate_follower(PrimaryTerm(term), &alone()).await).await
+        self.primary_term += 1;
+        let primary_term = self.primary_term;
+        self.staged_term(primary_term, async |shard| shard.activate_follower(PrimaryTerm(primary_term), &alone()).await).await
     }
 
-    pub(super) async fn open_for_writes(&mut self, history: &str, term: u64) -> Result<()> {
-        self.term = term;
+    pub(super) async fn open_for_writes(&mut self, history: &str, primary_term: u64) -> Result<()> {
+        self.primary_term = primary_term;
         self.journal.histories.push(Stage { value: history.to_owned(), began: self.disk.position(), acknowledged: None });
         let name = HistoryId(history.to_owned());
-        self.staged_term(term, async |shard| shard.open_for_writes(name, PrimaryTerm(term), &alone()).await).await?;
+        self.staged_term(primary_term, async |shard| shard.open_for_writes(name, PrimaryTerm(primary_term), &alone()).await).await?;
         let position = self.disk.position();
         self.journal.histories.last_mut().unwrap().acknowledged = Some(position);
         Ok(())
@@ -376,7 +376,7 @@ impl Journal {
         must!(histories.contains(&history.history.0), "it belongs to history [{}], not one of {histories:?}", history.history.0);
         let highest = shard.inner.log.highest_term().0;
         let terms = Stage::possible(&self.terms, position);
-        must!(terms.iter().any(|term| highest >= *term), "it has seen term [{highest}], not one of {terms:?}");
+        must!(terms.iter().any(|primary_term| highest >= *primary_term), "it has seen term [{highest}], not one of {terms:?}");
         let leases: BTreeMap<String, i64> = shard.leases().into_iter().map(|lease| (lease.id, lease.retaining_seq_no.0)).collect();
         let possible = Stage::possible(&self.leases, position);
         must!(possible.contains(&leases), "its leases are {leases:?}, not one of {possible:?}");
