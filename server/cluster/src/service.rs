@@ -7,7 +7,7 @@ mod pending;
 use crate::command::{Command, NodeJoined};
 use crate::coordination::contacts::Contacts;
 use crate::coordination::lease::Lease;
-use crate::coordination::{discovery, duties, lease, presence, quorum};
+use crate::coordination::{discovery, duties, fault_detection, lease, quorum};
 use crate::raft::{Agreement, not_discovered};
 use crate::settings::{check_cluster, decided_by_manager};
 use crate::state::{ClusterState, DiscoveryNode};
@@ -103,7 +103,7 @@ impl ClusterService {
         service.peers.set_cluster_uuid(&service.state().cluster_uuid);
         tasks.spawn("cluster-state-changes", run_batches(service.clone(), waiting, tasks.clone()));
         discovery::start(&service, config.discovery, tasks);
-        presence::start(&service, tasks);
+        fault_detection::start(&service, tasks);
         quorum::start(&service, tasks);
         duties::start(&service, tasks);
         lease::start(&service, tasks);
@@ -447,7 +447,7 @@ impl ClusterService {
     }
 
     /// How often a process that is watched beats.
-    pub const BEAT_INTERVAL: Duration = presence::BEAT_INTERVAL;
+    pub const HEARTBEAT_INTERVAL: Duration = fault_detection::HEARTBEAT_INTERVAL;
 }
 
 pub(crate) fn read_node(bytes: &[u8]) -> Result<DiscoveryNode> {

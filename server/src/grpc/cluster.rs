@@ -49,7 +49,7 @@ impl Cluster for ClusterDoor {
             tokio::select! {
                 biased;
                 () = stopping.cancelled() => None,
-                () = clock::sleep(ClusterService::BEAT_INTERVAL) => Some((Ok(wire::Beat {}), stopping)),
+                () = clock::sleep(ClusterService::HEARTBEAT_INTERVAL) => Some((Ok(wire::Beat {}), stopping)),
             }
         });
         Ok(Response::new(Box::pin(beats)))

@@ -17,7 +17,7 @@ use tandem_node::action::monitor::request_stats::RequestStats;
 use tandem_node::action::monitor::stats::{IndexStats, ShardCopy, ShardStats, sum_on};
 use tandem_node::action::monitor::stores;
 use tandem_node::action::monitor::volume::DeviceStats;
-use tandem_node::action::read::choice::Seen;
+use tandem_node::action::read::replica_selection::ResponseStats;
 
 const STATS: &[&[&str]] =
     &[&["level", "groups", "types", "fields", "fielddata_fields", "completion_fields", "include_segment_file_sizes", "timeout"]];
@@ -326,7 +326,7 @@ fn resource_usage_json(figures: &NodeFigures) -> Value {
     })
 }
 
-fn response_times_json(seen: &Seen) -> Value {
+fn response_times_json(seen: &ResponseStats) -> Value {
     // The rank is for people, in milliseconds.
     let rank = format!("{:.1}", seen.rank() / 1e6);
     json!({"outgoing_searches": seen.under_way, "avg_response_time_ns": seen.response_nanos as u64, "rank": rank})

@@ -1,7 +1,7 @@
 //! Finding the cluster: asking seed hosts and known members, beginning a cluster when that is this node's part, joining.
 
 use super::formation::{Found, voters_to_begin_with};
-use super::recall;
+use super::rollback_check;
 use crate::service::{ClusterService, read_node};
 use crate::state::{ClusterState, DiscoveryNode};
 use futures::stream::{FuturesUnordered, Stream, StreamExt as _};
@@ -129,7 +129,7 @@ pub(crate) fn is_member(state: &ClusterState, node: &DiscoveryNode) -> bool {
 /// One look around: who is there, is it this node's turn to begin, who is the cluster manager, may this node join?
 async fn look_around(service: &ClusterService, config: &DiscoveryConfig, was_member: bool) -> Result<()> {
     if !service.agreement.takes_part() {
-        recall::take_part(service, config).await?;
+        rollback_check::take_part(service, config).await?;
     }
     let me = Found {
         name: service.node.name.clone(),

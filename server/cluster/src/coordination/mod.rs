@@ -9,9 +9,9 @@
 pub(crate) mod contacts;
 pub(crate) mod discovery;
 pub(crate) mod duties;
+pub(crate) mod fault_detection;
 pub(crate) mod formation;
 pub(crate) mod lease;
-pub(crate) mod presence;
 pub(crate) mod quorum;
-mod recall;
+mod rollback_check;
 pub(crate) mod voters;

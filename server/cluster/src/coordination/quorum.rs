@@ -3,7 +3,7 @@
 //! Followers that still hear it would never elect another one. But it may hold the longest log, so that nobody else can be elected:
 //! therefore it probes the voters, with a call that resets no election timer.
 
-use super::presence;
+use super::fault_detection;
 use crate::service::ClusterService;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use std::collections::BTreeSet;
@@ -35,7 +35,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 async fn is_reachable(service: &ClusterService) -> bool {
     let (configurations, (voters, _)) = (service.agreement.voting_configurations(), service.agreement.members());
     let mut heard = BTreeSet::from([service.node.id.raft_id()]);
-    let probe = |id| async move { presence::ask(service, &service.address_of(id)?, PROBE_LIMIT).await };
+    let probe = |id| async move { fault_detection::ask(service, &service.address_of(id)?, PROBE_LIMIT).await };
     let mut probes: FuturesUnordered<_> = voters.difference(&heard).copied().map(probe).collect();
     while !configurations.iter().all(|voters| is_majority(&heard, voters)) {
         let Some(answer) = probes.next().await else { return false };

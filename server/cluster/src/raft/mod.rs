@@ -7,7 +7,7 @@
 
 mod log_store;
 mod network;
-mod part;
+mod participation;
 mod runtime;
 mod snapshot_file;
 mod state_machine;
@@ -19,7 +19,7 @@ use log_store::LogStore;
 use openraft::error::Fatal;
 use openraft::raft::{InstallSnapshotRequest, VoteRequest};
 use openraft::{BasicNode, ChangeMembers, Config, Raft, ServerState, SnapshotPolicy};
-use part::Part;
+use participation::Participation;
 use serde::{Deserialize, Serialize};
 use state_machine::StateMachine;
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,7 +32,7 @@ use tandem_common::{Error, NodeId, Result, blocking};
 use tandem_proto::cluster::RaftKind;
 use tokio::sync::watch;
 
-pub(crate) use part::LogPosition;
+pub(crate) use participation::LogPosition;
 
 /// A change that somebody asks for. The id makes it safe to ask again.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -105,7 +105,7 @@ pub(crate) struct Agreement {
     raft: Raft<TypeConfig>,
     state: watch::Receiver<Arc<ClusterState>>,
     confirmed: watch::Receiver<Confirmed>,
-    part: Arc<Part>,
+    part: Arc<Participation>,
     /// Where the log of this node ended when it started.
     remembered: Option<LogPosition>,
     /// Whether this node was the raft leader when it ended.
@@ -148,7 +148,7 @@ impl Agreement {
         let config = Arc::new(config.validate().map_err(|error| Error::internal(format!("raft configuration: {error}")))?);
         let me = node.raft_id();
         let (led, remembered) = (log.step_down(me), log.end().max(machine.end()));
-        let part = Arc::new(Part::silent());
+        let part = Arc::new(Participation::silent());
         let network = network::Network { peers, part: Arc::clone(&part), state: state.clone() };
         let raft = Raft::new(me, config, network, log, machine).await.map_err(fatal)?;
         let agreement = Self { raft, state, confirmed, part, remembered, led, me };

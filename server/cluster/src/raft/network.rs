@@ -3,7 +3,7 @@
 //! openraft has one call to a follower in flight and sends no heartbeat meanwhile. So that a slow link or disk causes no election,
 //! entries that take long stay in flight across openraft's calls, which are answered by heartbeats until they have arrived.
 
-use super::part::Part;
+use super::participation::Participation;
 use super::{CALL_LIMIT, HEARTBEAT, SNAPSHOT_CHUNK_LIMIT, TypeConfig, not_discovered};
 use crate::state::ClusterState;
 use crate::transport::Peers;
@@ -36,7 +36,7 @@ const UNREACHABLE_PAUSE: Duration = Duration::from_millis(100);
 #[derive(Clone)]
 pub(super) struct Network {
     pub(super) peers: Peers,
-    pub(super) part: Arc<Part>,
+    pub(super) part: Arc<Participation>,
     pub(super) state: watch::Receiver<Arc<ClusterState>>,
 }
 

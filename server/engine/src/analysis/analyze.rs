@@ -3,13 +3,13 @@
 use super::analyzer::Analyzer;
 use super::chain::{Chain, Filter, utf16_length};
 use super::char_filters;
+use super::components::{AnalyzerComponents, NamedFilter};
+use super::factory::{AnalyzerFactory, Bare, Before, POSITION_INCREMENT_GAP, assemble, keyword};
 use super::filters::{self, Part};
-use super::parts::{NamedFilter, Parts};
 use super::registry::AnalyzerRegistry;
 use super::section::{Limits, Section};
 use super::token::{Token, Word};
 use super::tokenizers;
-use super::workshop::{Bare, Before, POSITION_INCREMENT_GAP, Workshop, assemble, keyword};
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use tandem_common::mapping::ANALYSIS_LANGUAGES;
@@ -195,7 +195,7 @@ fn tokens(analyzer: &Analyzer, request: &AnalyzeRequest, gap: usize) -> Result<V
     Ok(tokens)
 }
 
-fn explained(parts: &Arc<Parts>, request: &AnalyzeRequest, gap: usize) -> Result<AnalyzeDetail> {
+fn explained(parts: &Arc<AnalyzerComponents>, request: &AnalyzeRequest, gap: usize) -> Result<AnalyzeDetail> {
     let mut texts = request.texts.clone();
     let mut char_filters = Vec::new();
     for (name, filter) in &parts.char_filters {
@@ -263,12 +263,12 @@ impl<'a> Temporary<'a> {
         Section::new(settings, String::new(), &anonymous(type_name), Limits::of(self.settings))
     }
 
-    fn char_filters(&self, parts: &mut Parts) -> Result<()> {
-        let workshop = Workshop::new(self.settings);
+    fn char_filters(&self, parts: &mut AnalyzerComponents) -> Result<()> {
+        let factory = AnalyzerFactory::new(self.settings);
         for reference in &self.request.char_filters {
             let (name, filter) = match reference {
                 ComponentRef::Name(name) => {
-                    let filter = workshop.char_filter(name)?;
+                    let filter = factory.char_filter(name)?;
                     if filter.is_none() {
                         self.refuse_unconfigured(matches!(name.as_str(), "mapping" | "pattern_replace"))?;
                     }
@@ -290,9 +290,9 @@ impl<'a> Temporary<'a> {
     }
 
     fn analyzer(&self, tokenizer: &ComponentRef) -> Result<Analyzer> {
-        let workshop = Workshop::new(self.settings);
+        let factory = AnalyzerFactory::new(self.settings);
         let (name, made) = match tokenizer {
-            ComponentRef::Name(name) => (name.clone(), workshop.tokenizer(name)?),
+            ComponentRef::Name(name) => (name.clone(), factory.tokenizer(name)?),
             ComponentRef::Definition(fields) => {
                 let (type_name, settings) = self.definition("tokenizer", fields)?;
                 let made = tokenizers::build(&type_name, &self.section(&settings, &type_name))?;
@@ -303,21 +303,21 @@ impl<'a> Temporary<'a> {
             }
         };
         let (tokenizer, own_filter) = made.ok_or_else(|| self.missing("tokenizer", &name))?;
-        let mut parts = Parts { char_filters: Vec::new(), tokenizer: (name, tokenizer, own_filter), filters: Vec::new() };
+        let mut parts = AnalyzerComponents { char_filters: Vec::new(), tokenizer: (name, tokenizer, own_filter), filters: Vec::new() };
         self.char_filters(&mut parts)?;
         for reference in &self.request.filters {
             let (_, tokenizer, own_filter) = &parts.tokenizer;
             let before = Before { tokenizer, own_filter: own_filter.as_ref(), filters: &parts.filters };
-            let filter = self.filter(&workshop, reference, before)?;
+            let filter = self.filter(&factory, reference, before)?;
             parts.filters.push(filter);
         }
         Ok(assemble(parts))
     }
 
-    fn filter(&self, workshop: &Workshop<'_>, reference: &ComponentRef, before: Before<'_>) -> Result<NamedFilter> {
+    fn filter(&self, factory: &AnalyzerFactory<'_>, reference: &ComponentRef, before: Before<'_>) -> Result<NamedFilter> {
         match reference {
             ComponentRef::Name(name) => {
-                let filter = workshop.filter(name, self.bare, before, 0)?;
+                let filter = factory.filter(name, self.bare, before, 0)?;
                 if filter.is_none() {
                     self.refuse_unconfigured(filters::needs_settings(name))?;
                 }
@@ -330,19 +330,19 @@ impl<'a> Temporary<'a> {
                 let Some(part) = part else {
                     return Err(Error::illegal_argument(format!("failed to find global filter under [{type_name}]")));
                 };
-                let filter = workshop.finish(&name, part, before, 0)?;
+                let filter = factory.finish(&name, part, before, 0)?;
                 Ok(NamedFilter { name, type_name, filter })
             }
         }
     }
 
     fn normalizer(&self) -> Result<Analyzer> {
-        let workshop = Workshop::new(self.settings);
-        let mut parts = Parts { char_filters: Vec::new(), tokenizer: keyword(), filters: Vec::new() };
+        let factory = AnalyzerFactory::new(self.settings);
+        let mut parts = AnalyzerComponents { char_filters: Vec::new(), tokenizer: keyword(), filters: Vec::new() };
         self.char_filters(&mut parts)?;
         for reference in &self.request.filters {
             let (_, tokenizer, _) = &parts.tokenizer;
-            let filter = self.filter(&workshop, reference, Before { tokenizer, own_filter: None, filters: &[] })?;
+            let filter = self.filter(&factory, reference, Before { tokenizer, own_filter: None, filters: &[] })?;
             if !filters::is_for_normalizers(&filter.type_name) {
                 return Err(Error::illegal_argument(format!("Custom normalizer may not use filter [{}]", filter.name)));
             }

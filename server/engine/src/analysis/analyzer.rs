@@ -17,7 +17,7 @@ pub struct Analyzer {
     /// The empty units between the values of one field.
     pub(super) offset_gap: usize,
     /// The names of its parts, when it was put together in settings.
-    pub(super) parts: Option<Arc<super::parts::Parts>>,
+    pub(super) parts: Option<Arc<super::components::AnalyzerComponents>>,
 }
 
 impl Analyzer {

@@ -2,6 +2,7 @@
 
 use super::analyzer::{Analyzer, IndexTokenizer};
 use super::chain::Filter;
+use super::factory::{AnalyzerFactory, Bare, POSITION_INCREMENT_GAP, lowercase_normalizer};
 use super::filters::letters::Lowercase;
 use super::filters::typed::TypedRuns;
 use super::filters::words::{Stop, WordSet};
@@ -14,7 +15,6 @@ use super::token::Token;
 use super::tokenizers::pattern::Pattern;
 use super::tokenizers::runs::{Keyword, Runs, Sort};
 use super::tokenizers::standard::{Standard, TOKEN_LENGTH_MAX};
-use super::workshop::{Bare, POSITION_INCREMENT_GAP, Workshop, lowercase_normalizer};
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 use tandem_common::mapping::field_types::split_typed_analyzer;
@@ -114,18 +114,18 @@ impl AnalyzerRegistry {
     /// An analyzer or a similarity that does not exist or is not well made.
     pub fn new(settings: &Settings) -> Result<Self> {
         let mut registry = AnalyzerRegistry::default();
-        let workshop = Workshop::new(settings);
+        let factory = AnalyzerFactory::new(settings);
         // Every part is checked, whether or not an analyzer uses it.
-        for name in workshop.names("char_filter") {
-            workshop.char_filter(&name)?;
+        for name in factory.names("char_filter") {
+            factory.char_filter(&name)?;
         }
-        for name in workshop.names("tokenizer") {
-            workshop.tokenizer(&name)?;
+        for name in factory.names("tokenizer") {
+            factory.tokenizer(&name)?;
         }
-        for name in workshop.names("filter") {
-            workshop.part(&name, Bare::PreConfigured)?;
+        for name in factory.names("filter") {
+            factory.part(&name, Bare::PreConfigured)?;
         }
-        for name in workshop.names("analyzer") {
+        for name in factory.names("analyzer") {
             if name.starts_with('_') {
                 return Err(Error::illegal_argument(format!("analyzer name must not start with '_'. got \"{name}\"")));
             }
@@ -134,11 +134,11 @@ impl AnalyzerRegistry {
                     "setting [index.analysis.analyzer.default_index] is not supported anymore, use [index.analysis.analyzer.default] instead",
                 ));
             }
-            let analyzer = workshop.analyzer(&name)?;
+            let analyzer = factory.analyzer(&name)?;
             registry.analyzers.insert(name, Arc::new(analyzer));
         }
-        for name in workshop.names("normalizer") {
-            let normalizer = workshop.normalizer(&name)?;
+        for name in factory.names("normalizer") {
+            let normalizer = factory.normalizer(&name)?;
             registry.normalizers.insert(name, Arc::new(normalizer));
         }
         let mut kept = settings.under(INDEX_ANALYSIS.prefix());

@@ -6,8 +6,8 @@
 
 use super::engine::{CommitPayload, Engine};
 use super::planted::{self, Bug};
+use super::read_barrier::PROMOTED_WAIT;
 use super::schedule::{Situation, Step, next_step};
-use super::settled::PROMOTED_WAIT;
 use super::{IndexShard, Inner, Role, SELF};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -48,7 +48,7 @@ pub struct Services {
     /// What the requests in flight take.
     pub memory: memory::RequestMemory,
     /// Which nodes answer searches soonest.
-    pub response_times: Arc<read::choice::ResponseTimes>,
+    pub response_times: Arc<read::replica_selection::ResponseTimes>,
     /// Which searches take next to no time.
     pub light_searches: Arc<read::light::LightSearches>,
     /// What the machine is doing.

@@ -1,10 +1,10 @@
 //! The verbs: start, stop, pause, resume, status.
 
-use super::again;
 use super::follower::metadata;
 use super::leader;
 use super::names;
 use super::overrides;
+use super::resync;
 pub use super::status::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails, status};
 use super::status::{lease_of, shard_ref};
 use crate::action::Services;
@@ -79,9 +79,9 @@ pub async fn start(services: &Services, context: &Context, request: StartRequest
     context.warnings.extend(warnings(&request.settings));
     let starting = Context::with_timeout(context.subject.clone(), context.action, START_LIMIT);
     let restored = if state.indices.contains_key(&request.follower_index) {
-        let leader = again::Leader { alias: &alias, cluster: &answer.cluster_uuid, index: &described };
-        again::start(services, context, &request, &leader).await?;
-        !request.wait_for_restore || again::wait_for_deltas(services, &starting, &request.follower_index).await
+        let leader = resync::Leader { alias: &alias, cluster: &answer.cluster_uuid, index: &described };
+        resync::start(services, context, &request, &leader).await?;
+        !request.wait_for_restore || resync::wait_for_deltas(services, &starting, &request.follower_index).await
     } else {
         overrides::check(&request.settings)?;
         let command = new_follower(&state, &request, alias, leader, answer, &described);
@@ -378,7 +378,7 @@ pub(super) async fn way_on(
         return if force { Ok(None) } else { Err(history_gone(index)) };
     }
     let gone = take_leases(services, context, state, entry, index).await?;
-    again::plan(services, context, (state, entry, &described), &gone, force).await
+    resync::plan(services, context, (state, entry, &described), &gone, force).await
 }
 
 /// Moves the lease of every shard to where the shard is; the shards for which the history that they lack is gone.
@@ -394,7 +394,7 @@ async fn take_leases(
     let figures = figures(services, context, vec![follower.uuid.clone()]).await;
     let mut gone = Vec::new();
     // A shard that waits for a delta is not yet where the leader could go on.
-    for number in (0..follower.number_of_shards()).filter(|number| !again::waits(entry, *number)) {
+    for number in (0..follower.number_of_shards()).filter(|number| !resync::waits(entry, *number)) {
         let primary = state.primary(&follower.uuid, number);
         let node = primary.and_then(|copy| copy.node.clone());
         let copy = node.and_then(|node| figures.get(&(node, (follower.uuid.clone(), number))));

@@ -1,6 +1,6 @@
 //! What a node is asked about its part in following other clusters: a small catalogue, the same for this node and for others.
 
-use super::again::{self, Compared, ShardPair};
+use super::resync::{self, Compared, ShardPair};
 use super::stats::{self, ReplicationFigures};
 use super::status::{self, ShardStatus};
 use super::verify::{self, VerifiedShard};
@@ -75,7 +75,7 @@ async fn answer(services: &Services, question: &Question) -> Result<Answer> {
         Question::Status(index, shard) => Answer::Status(status::shard_status(services, index, *shard).await),
         Question::Figures => Answer::Figures(Box::new(stats::local(services))),
         Question::Verify(index, shard) => Answer::Verified(verify::verify_shard(services, index, *shard).await?),
-        Question::CompareHistory(pair) => Answer::Compared(again::compare_here(services, pair).await?),
+        Question::CompareHistory(pair) => Answer::Compared(resync::compare_here(services, pair).await?),
         Question::BulkStatus(id) => Answer::BulkStatus(services.replication.bulk.status(*id)),
         Question::BulkCancel(id) => Answer::Cancelled(services.replication.bulk.cancel(*id)),
     })

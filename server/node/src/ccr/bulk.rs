@@ -3,9 +3,9 @@
 //! A task is known to the node that it runs on, which is in its name, so that any node can be asked for it. It does not outlive
 //! the process; what it has done for an index does. One runs at a time in a cluster.
 
-use super::again::{self, Obstacle};
 use super::api::{self, StartRequest};
 use super::ask::{Answer, FIGURES_LIMIT, Question, ask};
+use super::resync::{self, Obstacle};
 use super::{names, stats, status};
 use crate::action::Services;
 use crate::action::monitor::tasks::TaskId;
@@ -207,7 +207,7 @@ async fn no_way_on(services: &Services, state: &ClusterState, index: &str, until
 async fn no_resync(services: &Services, alias: &str, index: &str, until: Instant) -> Option<String> {
     let left = until.saturating_duration_since(clock::now());
     let context = Context::with_timeout(Subject::Node, Verb::Start.action(), left);
-    match clock::timeout(left, Box::pin(again::examine(services, &context, alias, index, index))).await? {
+    match clock::timeout(left, Box::pin(resync::examine(services, &context, alias, index, index))).await? {
         Ok(Some(Obstacle::NameTaken)) => Some(name_taken(index)),
         Ok(obstacle) => Some(obstacle?.error(index).to_string()),
         Err(error) => (!error.is_retryable()).then(|| error.to_string()),

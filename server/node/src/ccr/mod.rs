@@ -6,7 +6,6 @@
 //! fails*: transient errors are tried again with back-off, others pause the index with a reason. · *How it is tested*: pure
 //! parts beside the code, the whole by two clusters in `cluster-tests`.
 
-mod again;
 pub mod api;
 pub mod ask;
 pub mod bulk;
@@ -16,6 +15,7 @@ pub mod leader;
 mod names;
 mod overrides;
 pub mod promote;
+mod resync;
 pub mod rules;
 pub mod stats;
 pub mod status;

@@ -2,7 +2,7 @@
 
 use super::ask::{Answer, Question, ask};
 use crate::action::Services;
-use crate::indices::recovery::target;
+use crate::indices::recovery::bootstrap;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -330,5 +330,5 @@ pub(super) fn shard_ref(entry: &ReplicationEntry, number: u32) -> wire::ShardRef
 
 /// The id of the lease of a follower shard.
 pub(super) fn lease_of(state: &ClusterState, follower: &IndexMetadata, number: u32) -> (String, String) {
-    (target::lease_id(state, follower, number), target::lease_source(state))
+    (bootstrap::lease_id(state, follower, number), bootstrap::lease_source(state))
 }

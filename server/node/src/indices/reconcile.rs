@@ -535,8 +535,8 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
         IndexOrigin::Empty => IndexShard::create(open()?, shard.history.clone()).await,
         IndexOrigin::Leader { alias, index: leader, uuid } => {
             let progress = indices.recovery_progress(key).unwrap_or_default();
-            let source = recovery::target::Source { alias, index: leader, uuid, follower: index, shard: key.1 };
-            recovery::target::copy(&indices.cluster, &indices.remotes, &source, &open, (&progress, &indices.pace)).await
+            let source = recovery::bootstrap::Source { alias, index: leader, uuid, follower: index, shard: key.1 };
+            recovery::bootstrap::copy(&indices.cluster, &indices.remotes, &source, &open, (&progress, &indices.pace)).await
         }
     }
 }

@@ -29,7 +29,6 @@ mod query_syntax;
 mod range;
 mod range_field;
 mod rewrite;
-mod shown;
 mod similarity;
 mod simple_query_string;
 mod simple_syntax;
@@ -38,6 +37,7 @@ mod term;
 mod terms;
 mod terms_set;
 mod text;
+mod to_json;
 mod transparent;
 
 pub(super) use field::{ColumnType, column_type, normalized_by};
@@ -486,7 +486,7 @@ impl Common {
         if self.boost >= 0.0 {
             return Ok(Query { kind, boost: self.boost, name: self.name, json: None });
         }
-        let shown = shown::shown(&kind);
+        let shown = to_json::to_json(&kind);
         let cause =
             Error::illegal_argument(format!("negative [boost] are not allowed in [{shown}], use a value between 0 and 1 to deboost"));
         Err(match self.strict {

@@ -6,7 +6,7 @@ use super::stats::{self, IndexStats};
 use super::volume::{self, Volume};
 use crate::action::ask::{self, Answer, Question};
 use crate::action::memory::MemoryUse;
-use crate::action::read::choice::Seen;
+use crate::action::read::replica_selection::ResponseStats;
 use crate::action::{IndexNames, IndicesOptions, Services};
 use crate::indices::history::reads::Readers;
 use serde::{Deserialize, Serialize};
@@ -52,7 +52,7 @@ pub struct NodeFigures {
     pub index_buffer: u64,
     /// What it knows of the nodes that it searches on, by their ids.
     #[serde(default)]
-    pub response_times: BTreeMap<String, Seen>,
+    pub response_times: BTreeMap<String, ResponseStats>,
     /// How busy those are who read history for other clusters.
     #[serde(default)]
     pub leader_readers: Readers,

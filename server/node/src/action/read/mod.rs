@@ -1,7 +1,6 @@
 //! Reading documents.
 
 pub mod analyze;
-pub mod choice;
 pub(in crate::action) mod contexts;
 pub(in crate::action) mod copies;
 pub mod count;
@@ -10,6 +9,7 @@ pub mod light;
 mod local_query;
 pub mod mget;
 pub mod phases;
+pub mod replica_selection;
 pub mod search;
 pub mod search_shards;
 mod shards;

@@ -4,8 +4,8 @@
 //! asked in vain. What is to be started is worked out anew each time from both clusters' states, so a task that begins on
 //! another node needs nothing from the one before.
 
-use super::super::again;
 use super::super::api::{self, StartRequest};
+use super::super::resync;
 use super::templates;
 use crate::action::Services;
 use crate::indices::rule_progress::Attempt;
@@ -246,11 +246,11 @@ impl RuleTask {
     }
 
     async fn report_one(&self, context: &Context, leader_index: &str, follower_index: &str) {
-        let examined = Box::pin(again::examine(&self.services, context, &self.rule.leader_alias, leader_index, follower_index));
+        let examined = Box::pin(resync::examine(&self.services, context, &self.rule.leader_alias, leader_index, follower_index));
         let error = match clock::timeout(context.remaining(), examined).await {
             Some(Ok(Some(obstacle))) => obstacle.error(follower_index),
             // Also when the histories could not be compared: this advice loses nothing.
-            _ => again::left_to_operator(leader_index, follower_index),
+            _ => resync::left_to_operator(leader_index, follower_index),
         };
         tracing::warn!(rule = self.key, leader_index, follower_index, %error, "the name of a follower is taken");
         let attempt =

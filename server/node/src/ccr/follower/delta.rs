@@ -3,7 +3,7 @@
 //! What was prepared is thrown away when anything is wrong, and begun again: until the switch the shard is as it was, and answers
 //! searches.
 
-use super::super::again::{self, ShardPair};
+use super::super::resync::{self, ShardPair};
 use super::super::status::{lease_of, shard_ref};
 use super::shard_task::{ACTION, ShardTask};
 use crate::indices::generations::Delta;
@@ -49,11 +49,11 @@ pub(super) async fn come(task: &ShardTask, entry: &ReplicationEntry, shard: Arc<
 /// # Errors
 /// The leader does not answer; the replication was changed meanwhile.
 pub(super) async fn follow_fork(task: &ShardTask, entry: &ReplicationEntry) -> Result<bool> {
-    if again::waits(entry, task.number) || !again::compare_here(&task.services, &ShardPair::of(entry, task.number)).await?.forked {
+    if resync::waits(entry, task.number) || !resync::compare_here(&task.services, &ShardPair::of(entry, task.number)).await?.forked {
         return Ok(false);
     }
     tracing::info!(index = task.index, shard = task.number, "the leader has gone over to another history, and is followed there");
-    let deltas = again::wanted(vec![task.number], &task.describe_leader(entry).await?);
+    let deltas = resync::wanted(vec![task.number], &task.describe_leader(entry).await?);
     let command = FollowFork { follower_index: task.index.clone(), epoch: entry.epoch, deltas };
     task.services.cluster.submit(&Context::background(ACTION), Command::FollowFork(Box::new(command))).await?;
     Ok(true)

@@ -1,7 +1,7 @@
-//! Noticing that a process is gone: its connection closes, or it falls silent.
+//! Fault detection: a node has failed when its connection closes or its heartbeats stop, and it answers no probe.
 //!
-//! Every process beats on each connection that watches it. The cluster manager watches every member and takes the gone ones
-//! out; every voter watches the cluster manager and stands for election when it is gone.
+//! The cluster manager checks every member and removes those that failed. Every voter checks the cluster manager and starts an election
+//! when it has failed.
 
 use crate::command::{Command, NodeLeft};
 use crate::raft::Leader;
@@ -18,8 +18,8 @@ use tandem_common::{Action, Context, NodeId, SessionId, Tasks};
 use tandem_proto::cluster as wire;
 use tokio_stream::StreamExt as _;
 
-/// How often a process beats.
-pub(crate) const BEAT_INTERVAL: Duration = Duration::from_millis(400);
+/// How often a node sends a heartbeat.
+pub(crate) const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 const ASK_PAUSE: Duration = Duration::from_millis(30);
 /// A voter that has lost sight of the cluster manager waits at least this long before it stands for election, milliseconds, …
 const ELECT_PAUSE: u64 = 30;
@@ -53,7 +53,7 @@ impl Check {
             Check::Follower => (FOLLOWER_CHECK_INTERVAL, FOLLOWER_CHECK_TIMEOUT, FOLLOWER_CHECK_RETRIES),
         };
         let state = service.state();
-        let [interval, timeout] = [interval, timeout].map(|setting| setting.get(&state).unwrap_or(BEAT_INTERVAL).max(ASK_PAUSE));
+        let [interval, timeout] = [interval, timeout].map(|setting| setting.get(&state).unwrap_or(HEARTBEAT_INTERVAL).max(ASK_PAUSE));
         CheckSettings { interval, timeout, retries: retries.get(&state) }
     }
 }
@@ -67,7 +67,7 @@ async fn gone(service: &ClusterService, address: &str, check: Check, is_it: impl
         let reason = match watching {
             None => "followers check retry count exceeded",
             Some(Ok(mut beats)) => {
-                // A node that has lost its disk comes back as another one, at the same address, and beats as well.
+                // A node that has lost its disk comes back as another one, at the same address, and sends heartbeats too.
                 if ask(service, address, limit).await.is_some_and(|node| !is_it(&node)) {
                     return "another process has its address";
                 }
@@ -81,7 +81,7 @@ async fn gone(service: &ClusterService, address: &str, check: Check, is_it: impl
             }
             Some(Err(_)) => "disconnected",
         };
-        // The connection may have been unlucky: the process itself is asked.
+        // Only the connection may have failed, so the node is probed.
         let mut answered = false;
         for attempt in 0..times {
             if attempt > 0 {
@@ -108,7 +108,7 @@ pub(super) async fn ask(service: &ClusterService, address: &str, limit: Duration
     serde_json::from_slice(&answer.node).ok()
 }
 
-/// Watches whom this node has to watch, for as long as it runs.
+/// Starts both directions of fault detection.
 pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     let (members, manager) = (service.clone(), service.clone());
     let of_members = tasks.clone();

@@ -1,4 +1,4 @@
-//! The side that pulls: a lease and a pinned commit on the leader, its files, and a shard opened on them.
+//! Bootstraps a follower shard: takes a retention lease on the leader, copies the files of a pinned commit, and opens the shard.
 
 use super::copy::Copying;
 use super::pace::Pace;

@@ -1,4 +1,4 @@
-//! What a reader waits for: what was acknowledged must be known, and committed, before it can be shown.
+//! Read barriers: a read that must see every acknowledged write waits for the global checkpoint.
 //!
 //! A new primary keeps its whole log, but does not know how much of it was acknowledged by the one before. Once its global
 //! checkpoint has reached the end that the log had at the promotion, everything acknowledged is below it. Until then a read
@@ -48,7 +48,7 @@ impl Inner {
         self.wait(deadline, "the global checkpoint", reached).await
     }
 
-    /// Has what is written made durable, when nobody else may be waiting for that.
+    /// Requests a translog sync; under `async` durability no writer does.
     pub(super) fn want_sync(self: &Arc<Self>) {
         self.work.sync_wanted.store(true, Ordering::Release);
         self.wake_log();

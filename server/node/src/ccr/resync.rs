@@ -1,5 +1,5 @@
-//! An index that is here already comes to follow by what differs: failback onto the old leader, and a follower whose history
-//! was gone.
+//! Plans and starts the delta resync of an existing index: for failback onto the old leader, and for a follower whose leader no longer
+//! retains the operations that it needs.
 
 use super::api::{StartRequest, ask_leader, history_gone};
 use super::ask::{Answer, Question, ask};
@@ -20,10 +20,10 @@ use tandem_proto::history as wire;
 /// How long comparing the history of one shard may take.
 const COMPARE_LIMIT: Duration = Duration::from_secs(10);
 
-/// A shard here, and the one elsewhere that it is compared with.
+/// A local shard, and the leader shard that it is compared with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardPair {
-    /// The index here.
+    /// The local index.
     pub uuid: IndexUuid,
     /// The shard.
     pub shard: u32,
@@ -40,9 +40,9 @@ pub struct ShardPair {
 pub struct Compared {
     /// Whether they share a history at all.
     pub shares: bool,
-    /// Whether the one here can go on by operations.
+    /// Whether the local shard can catch up by operations.
     pub by_operations: bool,
-    /// Whether it cannot because the other has gone over to a history that forks from the one here.
+    /// Whether it cannot because the leader's history has forked from the local one.
     pub forked: bool,
 }
 
@@ -148,7 +148,7 @@ async fn obstacle(
     Ok(None)
 }
 
-/// Makes an index that is here the follower of one whose history it shares. It answers searches throughout, and takes no writes
+/// Makes an existing index the follower of one whose history it shares. It answers searches throughout, and takes no writes
 /// from here on.
 ///
 /// # Errors

@@ -1,4 +1,4 @@
-//! What an analyzer was put together from, by the names in the settings: what `explain` shows.
+//! The named components of an analyzer, which `_analyze` shows with `explain`.
 
 use super::chain::{Filter, Tokenizer};
 use super::char_filters::CharFilter;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 /// The parts, in the order in which a text goes through them.
 #[derive(Clone, Debug)]
-pub(super) struct Parts {
+pub(super) struct AnalyzerComponents {
     pub(super) char_filters: Vec<(String, Arc<dyn CharFilter>)>,
     pub(super) tokenizer: (String, Arc<dyn Tokenizer>, Option<Filter>),
     pub(super) filters: Vec<NamedFilter>,

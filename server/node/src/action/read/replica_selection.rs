@@ -1,4 +1,4 @@
-//! Which nodes answer searches soonest, as this node has seen it (OpenSearch's adaptive replica selection).
+//! Adaptive replica selection: ranks nodes by the search response times that this node has measured.
 //!
 //! The rank of a node is `mean response × (1 + searches under way)³`, the lowest first: a part of the formula of C3 (Suresh et al.,
 //! "C3: Cutting Tail Latency in Cloud Data Stores via Adaptive Replica Selection", NSDI 2015), without what a node would have to tell of
@@ -12,36 +12,36 @@ use std::time::Duration;
 use tandem_common::NodeId;
 use tandem_common::env::clock::{self, Instant};
 
-/// How much of the mean the last answer makes.
+/// The weight of the latest response in the moving average.
 const LAST_SHARE: f64 = 0.3;
-/// By so much of the difference a node that was not chosen comes nearer to the one that was: it may be faster by now.
+/// The average of a node that is not chosen moves this far towards the chosen node's, so that it is tried again in time.
 const FORGIVEN_SHARE: f64 = 0.05;
-/// What a node that gave no answer counts as having taken.
+/// The response time that a failure counts as.
 const NO_ANSWER: Duration = Duration::from_secs(1);
 
-/// What each node was like to search on.
+/// The response statistics of all nodes.
 #[derive(Debug, Default)]
 pub struct ResponseTimes {
-    nodes: Mutex<HashMap<NodeId, Seen>>,
+    nodes: Mutex<HashMap<NodeId, ResponseStats>>,
 }
 
-/// What one node was like.
+/// The response statistics of one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Seen {
+pub struct ResponseStats {
     /// The moving mean of its response times, nanoseconds.
     pub response_nanos: f64,
     /// Searches that it has not answered yet.
     pub under_way: u32,
 }
 
-impl Seen {
+impl ResponseStats {
     /// The lower, the sooner it is asked.
     pub fn rank(&self) -> f64 {
         self.response_nanos * (1.0 + f64::from(self.under_way)).powi(3)
     }
 }
 
-/// A search that a node has been asked for; over when this goes.
+/// A search in flight on a node; it ends when this is dropped.
 pub(super) struct Asked<'a> {
     times: &'a ResponseTimes,
     node: &'a NodeId,
@@ -55,10 +55,10 @@ impl ResponseTimes {
         Asked { times: self, node, since: clock::now() }
     }
 
-    /// Brings those that answer soonest to the front. Of those that are alike the order stays.
+    /// Sorts copies by the rank of their nodes. The sort is stable.
     pub(super) fn arrange(&self, copies: &mut [Copy]) {
         let mut nodes = self.nodes.lock();
-        let rank = |copy: &Copy| nodes.get(&copy.node).map_or(0.0, Seen::rank);
+        let rank = |copy: &Copy| nodes.get(&copy.node).map_or(0.0, ResponseStats::rank);
         copies.sort_by(|one, other| rank(one).total_cmp(&rank(other)));
         let Some((first, others)) = copies.split_first() else { return };
         let chosen = nodes.get(&first.node).map_or(0.0, |seen| seen.response_nanos);
@@ -70,18 +70,18 @@ impl ResponseTimes {
     }
 
     /// What is known of each node, by its id.
-    pub fn all(&self) -> BTreeMap<String, Seen> {
+    pub fn all(&self) -> BTreeMap<String, ResponseStats> {
         self.nodes.lock().iter().map(|(node, seen)| (node.to_string(), *seen)).collect()
     }
 }
 
 impl Asked<'_> {
-    /// Notes that the node has answered, if only that the question was a mistake.
+    /// Records a response, which may be a client error.
     pub(super) fn answered(self) {
         self.note(clock::now().saturating_duration_since(self.since));
     }
 
-    /// Notes that it could not.
+    /// Records a failure of the node.
     pub(super) fn failed(self) {
         self.note(NO_ANSWER.max(clock::now().saturating_duration_since(self.since)));
     }

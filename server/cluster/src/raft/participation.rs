@@ -1,8 +1,8 @@
-//! What a node that has started again may do in Raft.
+//! Limits what a restarted node may do in Raft.
 //!
-//! It has given its word: what a majority confirmed is agreed on for good. A disk that was put back from a copy does not know all of it.
-//! So the node is silent until others have said how far it had confirmed the log. If that is further than its own log goes, and it is
-//! let in all the same, it votes for nobody whose log ends earlier, and does not stand for election, until it has caught up.
+//! Raft is safe only if no node forgets an entry that it acknowledged, and a restored disk does forget. So the node sends and answers
+//! nothing until the rollback check has passed. If an operator admits it with a shorter log, then until it has caught up it does not
+//! stand for election, and votes for no candidate whose log ends before the position that it had acknowledged.
 
 use super::not_discovered;
 use openraft::LogId;
@@ -17,7 +17,7 @@ use tokio::sync::watch;
 /// How long a message waits until this node takes part: it may have started just now.
 const WAIT: Duration = Duration::from_millis(300);
 
-/// A place in the log, in the order in which Raft compares logs.
+/// A position in the log, in the order in which Raft compares logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct LogPosition {
     term: u64,
@@ -37,16 +37,16 @@ impl Display for LogPosition {
     }
 }
 
-/// Whether this node takes part, and what it owes.
-pub(super) struct Part {
+/// Whether this node takes part, and under which limits.
+pub(super) struct Participation {
     takes: watch::Sender<bool>,
-    /// What it has confirmed and does not have.
+    /// The position that it once acknowledged, while its log ends before it.
     owed: Mutex<Option<LogPosition>>,
     /// The term in which it leads without a quorum, and sends nothing.
     muted: Mutex<Option<u64>>,
 }
 
-impl Part {
+impl Participation {
     pub(super) fn silent() -> Self {
         Self { takes: watch::channel(false).0, owed: Mutex::new(None), muted: Mutex::new(None) }
     }
@@ -82,12 +82,12 @@ impl Part {
         self.owed.lock().is_some()
     }
 
-    /// Whether this node may vote for one whose log ends there.
+    /// Whether this node may vote for a candidate whose log ends at `end`.
     pub(super) fn may_vote_for(&self, end: Option<LogPosition>) -> bool {
         self.owed.lock().is_none_or(|owed| end >= Some(owed))
     }
 
-    /// This node has everything up to here; whether that settles what it owed.
+    /// Records that the log now reaches `end`. Returns whether the node has just caught up.
     pub(super) fn settle(&self, end: Option<LogPosition>) -> bool {
         self.owed.lock().take_if(|owed| end >= Some(*owed)).is_some()
     }
@@ -100,7 +100,7 @@ mod tests {
     #[test]
     fn whoever_has_forgotten_votes_for_nobody_who_knows_less_than_it_had_confirmed() {
         let place = |term, index| Some(LogPosition { term, leader: 1, index });
-        let part = Part::silent();
+        let part = Participation::silent();
         part.take(place(3, 20));
         assert!(!part.may_vote_for(None) && !part.may_vote_for(place(3, 19)) && !part.may_vote_for(place(2, 90)));
         assert!(part.may_vote_for(place(3, 20)) && part.may_vote_for(place(4, 10)));

@@ -6,7 +6,7 @@ use super::{Kind, Query, text_of};
 use serde_json::{Map, Value, json};
 
 /// The text of a query whose boost is not set yet.
-pub(super) fn shown(kind: &Kind) -> String {
+pub(super) fn to_json(kind: &Kind) -> String {
     let mut out = String::new();
     write(&json_of(kind, 1.0), 0, &mut out);
     out

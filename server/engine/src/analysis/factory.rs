@@ -1,10 +1,10 @@
-//! Puts analyzers together from names and settings.
+//! Builds analyzers and normalizers from the settings of an index.
 
 use super::analyzer::Analyzer;
 use super::chain::{Chain, Filter, Tokenizer};
 use super::char_filters::{self, CharFilter};
+use super::components::{AnalyzerComponents, NamedFilter};
 use super::filters::{self, Condition, Multiplexer, Part};
-use super::parts::{NamedFilter, Parts};
 use super::registry::built_in;
 use super::section::{Limits, Section};
 use super::token::Word;
@@ -19,7 +19,7 @@ pub(super) const POSITION_INCREMENT_GAP: usize = 100;
 const NESTING_MAX: usize = 8;
 
 /// The settings of an index, and how its parts are found by name.
-pub(super) struct Workshop<'s> {
+pub(super) struct AnalyzerFactory<'s> {
     pub(super) settings: &'s Settings,
     limits: Limits,
 }
@@ -41,9 +41,9 @@ pub(super) enum Bare {
     Type,
 }
 
-impl<'s> Workshop<'s> {
-    pub(super) fn new(settings: &'s Settings) -> Workshop<'s> {
-        Workshop { settings, limits: Limits::of(settings) }
+impl<'s> AnalyzerFactory<'s> {
+    pub(super) fn new(settings: &'s Settings) -> AnalyzerFactory<'s> {
+        AnalyzerFactory { settings, limits: Limits::of(settings) }
     }
 
     /// The names below `index.analysis.<kind>.`.
@@ -211,7 +211,7 @@ impl<'s> Workshop<'s> {
             let filter = self.filter(&part, Bare::PreConfigured, before, 0)?.ok_or_else(|| missing("filter", &part))?;
             named.push(filter);
         }
-        let parts = Parts { char_filters, tokenizer: (tokenizer_name.to_owned(), tokenizer, own_filter), filters: named };
+        let parts = AnalyzerComponents { char_filters, tokenizer: (tokenizer_name.to_owned(), tokenizer, own_filter), filters: named };
         let mut analyzer = assemble(parts);
         analyzer.position_increment_gap = section.count("position_increment_gap", POSITION_INCREMENT_GAP)?;
         Ok(analyzer)
@@ -234,7 +234,7 @@ impl<'s> Workshop<'s> {
         let char_filters = section.list("char_filter").unwrap_or_default();
         let names = section.list("filter").unwrap_or_default();
         let shown = format!("Custom normalizer [{name}]");
-        let mut parts = Parts { char_filters: Vec::new(), tokenizer: keyword(), filters: Vec::new() };
+        let mut parts = AnalyzerComponents { char_filters: Vec::new(), tokenizer: keyword(), filters: Vec::new() };
         for part in char_filters {
             let filter = self.char_filter(&part)?;
             let filter =
@@ -274,11 +274,11 @@ pub(super) fn keyword() -> (String, Arc<dyn Tokenizer>, Option<Filter>) {
 pub(super) fn lowercase_normalizer() -> Analyzer {
     let lowercase = Filter::word(filters::letters::Lowercase::Plain);
     let named = NamedFilter { name: "lowercase".to_owned(), type_name: "lowercase".to_owned(), filter: lowercase };
-    assemble(Parts { char_filters: Vec::new(), tokenizer: keyword(), filters: vec![named] })
+    assemble(AnalyzerComponents { char_filters: Vec::new(), tokenizer: keyword(), filters: vec![named] })
 }
 
 /// An analyzer of parts.
-pub(super) fn assemble(parts: Parts) -> Analyzer {
+pub(super) fn assemble(parts: AnalyzerComponents) -> Analyzer {
     let (_, tokenizer, own_filter) = &parts.tokenizer;
     let mut all: Vec<Filter> = own_filter.clone().into_iter().collect();
     all.extend(parts.filters.iter().map(|filter| filter.filter.clone()));

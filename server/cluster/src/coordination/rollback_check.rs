@@ -1,5 +1,6 @@
-//! A node that starts again asks the others what it has confirmed before it takes part in what they agree on: its disk may have been put
-//! back from a copy, or have lost writes. Every entry of the log says how far each node had confirmed those before.
+//! Detects a Raft log that was rolled back, by a restored disk or by lost writes, before the node takes part in Raft.
+//!
+//! Every log entry records how far each node had acknowledged the log, so a restarting node asks its peers for its own position.
 
 use super::discovery::{DiscoveryConfig, ask_everybody, is_another};
 use super::quorum::is_majority;
@@ -15,21 +16,21 @@ use tandem_common::{Error, Result};
 /// How long further answers are waited for once enough have come.
 const LAST_WAIT: Duration = Duration::from_millis(300);
 
-/// Lets this node take part in Raft, once nobody who had to be asked knows that it has confirmed more than it remembers.
+/// Lets this node take part in Raft, unless a peer reports that it acknowledged more than its log holds.
 ///
 /// # Errors
-/// Not enough others answer yet; `illegal_state_exception` when somebody knows it, unless that is accepted.
+/// No quorum answers yet; `illegal_state_exception` for a rollback, unless `discovery.accept_old_metadata` is set.
 pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig) -> Result<()> {
     let (voters, _) = service.agreement.members();
     let (remembered, cluster_uuid) = (service.agreement.remembered(), service.state().cluster_uuid.clone());
     let mut heard = BTreeSet::from([service.node.id.raft_id()]);
     let mut confirmed = None;
-    // The voters may be others by now: who has a cluster manager knows as much as they do.
+    // The voters may have changed, so a peer that has a cluster manager counts as a quorum.
     let mut managed = false;
     let mut answers = pin!(ask_everybody(service, config));
     loop {
         let enough = managed || is_majority(&heard, &voters);
-        // Whoever is slow may be the one who knows.
+        // A slow peer may be the only one that knows the position.
         let next = if enough { clock::timeout(LAST_WAIT, answers.next()).await.flatten() } else { answers.next().await };
         let Some((node, answer)) = next else {
             if enough {
@@ -42,7 +43,7 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
         }
         managed |= !answer.manager_address.is_empty();
         heard.insert(node.raft_id);
-        // Another version may say it in another way.
+        // Another release may encode it differently.
         confirmed = confirmed.max(serde_json::from_slice::<LogPosition>(&answer.confirmed).ok());
     }
     let owed = confirmed.filter(|confirmed| Some(*confirmed) > remembered);
