@@ -7,7 +7,7 @@ use super::render::iso_time;
 use super::respond::Answer;
 use super::routes::Route;
 use super::settings::shown;
-use super::{App, Call, ccr_state};
+use super::{App, Call, replication};
 use http::Method;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
@@ -165,8 +165,8 @@ fn metadata_json(view: &ClusterStateView, flat: bool) -> Value {
             body["transient_settings"] = shown(&state.transient, flat);
         }
         if !state.replications.is_empty() || !state.follow_rules.is_empty() {
-            body["replication_metadata"] = ccr_state::replications_json(state);
-            body["persistent_tasks"] = ccr_state::tasks_json(state, view.manager.as_ref());
+            body["replication_metadata"] = replication::state::replications_json(state);
+            body["persistent_tasks"] = replication::state::tasks_json(state, view.manager.as_ref());
         }
         if !state.templates.components.is_empty() {
             let one = |(name, template): (&String, &std::sync::Arc<_>)| (name.clone(), super::templates::component_json(template));

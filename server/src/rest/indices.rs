@@ -1,9 +1,9 @@
 //! Indices: create, look at, delete; mappings; refresh, flush, force merge.
 
 use super::call::{CLUSTER_MANAGER, INDICES, OPEN_AND_CLOSED, OPEN_AND_CLOSED_TO_CHANGE};
-use super::ccr_metrics;
 use super::document::CopiesJson;
 use super::params::split_list;
+use super::replication;
 use super::respond::Answer;
 use super::routes::Route;
 use super::{App, Call};
@@ -116,8 +116,8 @@ async fn exists(app: App, call: Call) -> Result<Answer> {
 }
 
 async fn get(app: App, call: Call) -> Result<Answer> {
-    if ccr_metrics::are_meant(&app, &call) {
-        return ccr_metrics::metrics(app, call).await;
+    if replication::metrics::are_meant(&app, &call) {
+        return replication::metrics::metrics(app, call).await;
     }
     let indices = refuse_underscore(call.indices(IndicesOptions::default())?)?;
     let found = get_index::execute(&app.services, &call.context, indices).await?;

@@ -15,14 +15,6 @@ mod body;
 mod bulk;
 mod call;
 mod cat;
-mod ccr;
-mod ccr_bulk;
-mod ccr_failover;
-mod ccr_followers;
-mod ccr_metrics;
-mod ccr_rules;
-mod ccr_state;
-mod ccr_stats;
 mod cluster;
 mod cluster_state;
 mod cluster_stats;
@@ -42,6 +34,7 @@ mod nodes;
 mod params;
 mod recovery;
 mod render;
+mod replication;
 mod request_target;
 mod reroute_body;
 mod respond;
@@ -96,19 +89,7 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
             ]
             .concat(),
         ),
-        (
-            "Replication",
-            [
-                ccr::routes(),
-                ccr_bulk::routes(),
-                ccr_failover::routes(),
-                ccr_followers::routes(),
-                ccr_metrics::routes(),
-                ccr_rules::routes(),
-                ccr_stats::routes(),
-            ]
-            .concat(),
-        ),
+        ("Replication", replication::routes()),
         ("Cat", cat::routes()),
     ]
 }

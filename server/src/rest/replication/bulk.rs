@@ -1,10 +1,10 @@
 //! The verbs of replication for many indices: `_bulk_start` and its kin, and their tasks.
 
-use super::ccr::{half_roles, required_fields_for, status_json, unread};
-use super::ccr_rules::excludes;
-use super::respond::Answer;
-use super::routes::Route;
-use super::{App, Call};
+use super::autofollow::excludes;
+use super::lifecycle::{half_roles, required_fields_for, status_json, unread};
+use crate::rest::respond::Answer;
+use crate::rest::routes::Route;
+use crate::rest::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_common::{Action, Result};

@@ -6,7 +6,7 @@ use tandem_cluster::state::{PersistentTask, ReplicationEntry, ReplicationState};
 use tandem_common::NodeId;
 
 /// What follows what (`replication_metadata`).
-pub(super) fn replications_json(state: &ClusterState) -> Value {
+pub(in crate::rest) fn replications_json(state: &ClusterState) -> Value {
     let shown = state.replications.iter().map(|(index, entry)| {
         let details = json!({"REPLICATION_LAST_KNOWN_OVERALL_STATE": entry.state.as_str(), "connection_name": entry.leader_alias});
         (index.clone(), details)
@@ -16,7 +16,7 @@ pub(super) fn replications_json(state: &ClusterState) -> Value {
 
 /// What runs for it (`persistent_tasks`): one task for each index that follows, for each of its shards, and for each rule, which is
 /// carried out by the cluster manager.
-pub(super) fn tasks_json(state: &ClusterState, manager: Option<&NodeId>) -> Value {
+pub(in crate::rest) fn tasks_json(state: &ClusterState, manager: Option<&NodeId>) -> Value {
     let running = state.replications.iter().filter(|(_, entry)| entry.state == ReplicationState::Running);
     let mut tasks: Vec<(PersistentTask<'_>, Value)> = running.flat_map(|(index, entry)| of_index(state, index, entry)).collect();
     tasks.extend(state.follow_rules.iter().filter(|(_, rule)| !rule.paused).map(|(key, rule)| {

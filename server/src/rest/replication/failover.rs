@@ -1,9 +1,9 @@
 //! Failover: `_promote` makes followers writable, `_verify` compares a follower with its leader.
 
-use super::ccr::{required_fields_for, unread};
-use super::respond::Answer;
-use super::routes::Route;
-use super::{App, Call, errors};
+use super::lifecycle::{required_fields_for, unread};
+use crate::rest::respond::Answer;
+use crate::rest::routes::Route;
+use crate::rest::{App, Call, errors};
 use http::Method;
 use serde_json::{Map, Value, json};
 use std::time::Duration;

@@ -1,9 +1,9 @@
 //! Rules that follow new indices: `/_plugins/_replication/_autofollow`.
 
-use super::ccr::{half_roles, required_fields_for, unread};
-use super::respond::Answer;
-use super::routes::Route;
-use super::{App, Call};
+use super::lifecycle::{half_roles, required_fields_for, unread};
+use crate::rest::respond::Answer;
+use crate::rest::routes::Route;
+use crate::rest::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_cluster::state::FollowRule;

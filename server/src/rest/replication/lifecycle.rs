@@ -1,10 +1,10 @@
 //! Cross-cluster replication: `/_plugins/_replication/…`.
 
-use super::errors;
-use super::fields::{self, Field};
-use super::respond::Answer;
-use super::routes::Route;
-use super::{App, Call};
+use crate::rest::errors;
+use crate::rest::fields::{self, Field};
+use crate::rest::respond::Answer;
+use crate::rest::routes::Route;
+use crate::rest::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! Statistics of replication: `leader_stats`, `follower_stats`, `autofollow_stats`.
 
-use super::respond::Answer;
-use super::routes::Route;
-use super::{App, Call};
+use crate::rest::respond::Answer;
+use crate::rest::routes::Route;
+use crate::rest::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;

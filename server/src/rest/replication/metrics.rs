@@ -1,9 +1,9 @@
 //! The series of replication for Prometheus: `/_prometheus/metrics`, the path that exporters for OpenSearch use, and `/metrics`, where
 //! Prometheus looks by itself. An index may have that name, too: it is shown to whoever does not ask for metrics.
 
-use super::respond::Answer;
-use super::routes::Route;
-use super::{App, Call};
+use crate::rest::respond::Answer;
+use crate::rest::routes::Route;
+use crate::rest::{App, Call};
 use http::Method;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -31,7 +31,7 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 /// Whether a request for an index is one for metrics: of that name, by a scraper or without such an index.
-pub(super) fn are_meant(app: &App, call: &Call) -> bool {
+pub(in crate::rest) fn are_meant(app: &App, call: &Call) -> bool {
     let scrapes = call.accept.as_ref().is_some_and(|accept| accept.contains("openmetrics") || accept.contains("version=0.0.4"));
     let is_free = || {
         let state = app.services.cluster.state();
@@ -41,7 +41,7 @@ pub(super) fn are_meant(app: &App, call: &Call) -> bool {
 }
 
 /// Every series.
-pub(super) async fn metrics(app: App, call: Call) -> Result<Answer> {
+pub(in crate::rest) async fn metrics(app: App, call: Call) -> Result<Answer> {
     let (services, context) = (&app.services, &call.context);
     let (leaders, followers, rules, kept, remotes) = tokio::join!(
         stats::leader_stats(services, context),

@@ -1,10 +1,10 @@
 //! Who follows the indices of this cluster: `_followers` lists them with what is kept for each, `_forget_follower` gives that up.
 
-use super::call::INDICES;
-use super::ccr::{required_fields_for, unread};
-use super::respond::Answer;
-use super::routes::Route;
-use super::{App, Call};
+use super::lifecycle::{required_fields_for, unread};
+use crate::rest::call::INDICES;
+use crate::rest::respond::Answer;
+use crate::rest::routes::Route;
+use crate::rest::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use std::time::Duration;

@@ -1,0 +1,18 @@
+//! The REST API of cross-cluster replication.
+
+mod autofollow;
+mod bulk;
+mod failover;
+mod followers;
+mod lifecycle;
+pub(super) mod metrics;
+pub(super) mod state;
+mod stats;
+
+use super::routes::Route;
+
+/// The routes of this family.
+pub(super) fn routes() -> Vec<Route> {
+    [lifecycle::routes(), bulk::routes(), failover::routes(), followers::routes(), metrics::routes(), autofollow::routes(), stats::routes()]
+        .concat()
+}
