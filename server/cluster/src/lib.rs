@@ -6,6 +6,7 @@
 pub mod allocation;
 pub mod command;
 mod coordination;
+mod facts;
 pub mod index_names;
 mod nesting;
 mod raft;

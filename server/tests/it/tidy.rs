@@ -7,13 +7,15 @@ use tandem_common::env::fs;
 const FLOORS: [(&str, &[&str]); 5] = [
     ("common", &["mapping"]),
     ("engine", &["script", "analysis", "shard", "search"]),
-    ("cluster", &["transport"]),
+    ("cluster", &["state", "transport", "allocation", "command", "raft", "coordination"]),
     ("node", &["ingest", "snapshots", "indices", "action", "ccr"]),
     ("", &["cli", "console", "rest", "grpc"]),
 ];
 
 /// Where the rule is broken, and why. An entry that is no longer needed has to go.
-const EXCEPTIONS: [(&str, &str, &str); 3] = [
+const EXCEPTIONS: [(&str, &str, &str); 5] = [
+    ("allocation/tests.rs", "command", "the states to allocate in are built by commands"),
+    ("deciders/tests.rs", "command", "the states to decide on are built by commands"),
     ("indices/history", "action", "the history of shards is served from `Services`, which the actions work with too"),
     ("shard/tests/nested.rs", "search", "whether a document is whole shows in what a search finds of it"),
     ("shard/tests/words.rs", "search", "what is made of words shows in what a search finds by them"),

@@ -5,7 +5,7 @@
 
 use super::deciders::{Verdict, cluster_may_rebalance, may_allocate, may_mind, may_rebalance, may_remain};
 use super::landscape::{Landscape, NodeView, Subject};
-use crate::command::Facts;
+use crate::facts::Facts;
 use crate::state::{ClusterState, IndexMetadata, IndexRouting, IndexState, ShardRouting};
 use std::collections::BTreeMap;
 use std::sync::Arc;

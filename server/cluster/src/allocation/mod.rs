@@ -16,7 +16,7 @@ pub(crate) mod rules;
 #[cfg(test)]
 mod tests;
 
-use crate::command::Facts;
+use crate::facts::Facts;
 use crate::state::{AllocationAttempt, ClusterState, CopyState, IndexMetadata, ShardRouting, Unassigned, UnassignedReason};
 use deciders::{Verdict, may_allocate};
 use landscape::{Landscape, NodeView, Subject};

@@ -7,7 +7,7 @@ use crate::allocation::deciders::{self, Decision, Verdict};
 use crate::allocation::describe;
 use crate::allocation::landscape::{Landscape, Subject};
 use crate::allocation::{Scope, allocate};
-use crate::coordination::lease::LEASE;
+use crate::state::NODE_LEASE;
 use crate::state::{ClusterState, DiscoveryNode, IndexMetadata, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -17,7 +17,7 @@ use std::time::Duration;
 use tandem_common::{Error, Result};
 
 /// When a node that was taken out of the state has surely lost its lease, also by a clock that runs slower.
-const FENCED_AFTER: Duration = LEASE.saturating_add(Duration::from_millis(500));
+const FENCED_AFTER: Duration = NODE_LEASE.saturating_add(Duration::from_millis(500));
 
 /// Copies without a node are looked at again.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -5,14 +5,13 @@
 //! on before the answer: so whatever fences this node is either known to it, or younger than the lease.
 
 use crate::service::ClusterService;
+use crate::state::NODE_LEASE;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Action, Context, Result, Tasks};
 use tandem_proto::cluster as wire;
 use tokio::sync::watch;
 
-/// How long a lease runs.
-pub(crate) const LEASE: Duration = Duration::from_secs(10);
 /// How often it is renewed; sooner after a failure.
 const RENEW_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_millis(30);
@@ -48,7 +47,7 @@ impl Lease {
     }
 
     fn extend(&self, sent: Instant) {
-        self.until.send_modify(|until| *until = Some(until.map_or(sent + LEASE, |before| before.max(sent + LEASE))));
+        self.until.send_modify(|until| *until = Some(until.map_or(sent + NODE_LEASE, |before| before.max(sent + NODE_LEASE))));
     }
 }
 

@@ -86,6 +86,9 @@ pub struct VotingExclusion {
 /// The feature level of this build; `docs/upgrades.md` says what each one brought.
 pub const FEATURE_LEVEL: u32 = 2;
 
+/// How long a node may serve writes after the cluster manager last confirmed it.
+pub(crate) const NODE_LEASE: std::time::Duration = std::time::Duration::from_secs(10);
+
 /// One member.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DiscoveryNode {
