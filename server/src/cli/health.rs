@@ -19,24 +19,24 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 3600);
 
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
-    /// Wait until the cluster is at least this well
+    /// Wait until the health is at least this status
     #[arg(long, value_enum)]
     wait: Option<Status>,
-    /// How long to wait for it, with a unit
+    /// How long to wait, such as 30s
     #[arg(long, default_value = "30s")]
     timeout: String,
-    /// Where the cluster is
+    /// The URL of a node
     #[arg(long)]
     url: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 enum Status {
-    /// A primary is missing
+    /// A primary is unassigned
     Red,
-    /// A replica is missing
+    /// A replica is unassigned
     Yellow,
-    /// Nothing is missing
+    /// All shard copies are active
     Green,
 }
 

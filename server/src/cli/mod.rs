@@ -1,9 +1,10 @@
-//! The command line: running a node, and the verbs of a client.
+//! The command line.
 //!
-//! *What it is*: what a person or a script types. · *Types to know*: [`Arguments`], [`Verb`]. · **Invariants**: a client
-//! verb speaks REST and knows nothing of a node in this process; standard output carries answers, standard error
-//! everything else. · *How it fails*: a sentence on standard error and exit code 1. · *How it is tested*: beside the code,
-//! and by the process tests.
+//! - *What it is*: the options of a node, and the client commands.
+//! - *Types to know*: [`Arguments`], [`Verb`].
+//! - **Invariants**: a client command uses only the REST API. Results go to standard output, everything else to standard error.
+//! - *How it fails*: a message on standard error and exit code 1.
+//! - *How it is tested*: unit tests and process tests.
 
 mod client;
 mod config;
@@ -20,7 +21,7 @@ use tandem_common::config::{Config, ConfigSources};
 
 /// What was typed.
 #[derive(Debug, Parser)]
-#[command(name = "tandem", version, about = "A search cluster with cross-cluster replication. Without a verb it runs a node.")]
+#[command(name = "tandem", version, about = "A search cluster with cross-cluster replication. Without a command it runs a node.")]
 pub struct Arguments {
     #[command(flatten)]
     node: NodeArguments,
@@ -31,7 +32,7 @@ pub struct Arguments {
 
 #[derive(Debug, Args)]
 struct NodeArguments {
-    /// The configuration file; without it opensearch.yml in this directory, if there is one
+    /// The configuration file; default: opensearch.yml in the working directory, if it exists
     #[arg(long, value_name = "FILE", global = true)]
     config: Option<PathBuf>,
     /// Sets one setting; may be given many times
@@ -47,9 +48,9 @@ struct NodeArguments {
 pub enum Verb {
     /// Shows every setting, its value and where it comes from
     Config,
-    /// Asks a cluster how it is; exit code 0 means as good as asked for
+    /// Shows the cluster health; exit code 0 when it is at least the requested status
     Health(health::Arguments),
-    /// Sends one request and prints the answer
+    /// Sends one request and prints the response
     Req(req::Arguments),
 }
 

@@ -26,7 +26,7 @@ pub struct Arguments {
     /// `-` reads the body from standard input, whatever it is and however long it takes; piped JSON is read without it
     #[arg(value_parser = ["-"], conflicts_with_all = ["body", "body_file", "gzip_file"])]
     stdin: Option<String>,
-    /// Where the cluster is
+    /// The URL of a node
     #[arg(long)]
     url: Option<String>,
     /// The body
@@ -38,19 +38,19 @@ pub struct Arguments {
     /// A gzip file; it is decompressed and sent
     #[arg(long, value_name = "FILE")]
     gzip_file: Option<PathBuf>,
-    /// The type of the body; without it JSON, or lines of JSON for _bulk and _msearch
+    /// The content type; default: JSON, or NDJSON for _bulk and _msearch
     #[arg(long, value_name = "TYPE")]
     content_type: Option<String>,
     /// Print nothing but failures
     #[arg(long)]
     quiet: bool,
-    /// Print the status on a line of its own before the answer
+    /// Print the status on a line of its own before the response
     #[arg(long)]
     with_status: bool,
-    /// Print the value of this header of the answer instead of its body
+    /// Print the value of this response header instead of the body
     #[arg(long, value_name = "NAME", conflicts_with = "quiet")]
     print_header: Option<String>,
-    /// The one status that counts as success; without it every status below 400
+    /// The one status that counts as success; default: every status below 400
     #[arg(long, value_name = "STATUS")]
     expect: Option<u16>,
 }

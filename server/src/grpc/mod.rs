@@ -1,8 +1,10 @@
-//! The face for other nodes and for other clusters: unwrap, call, wrap.
+//! The gRPC services for other nodes and for follower clusters.
 //!
-//! *What it is*: one listener with one file per service. · *Types to know*: [`serve`]. · **Invariants**: every RPC names its
-//! OpenSearch action; nothing is decided here; an error keeps its type. · *How it fails*: a status with the error inside. ·
-//! *How it is tested*: two clusters in `cluster-tests`.
+//! - *What it is*: one listener, and one file per service.
+//! - *Types to know*: [`serve`].
+//! - **Invariants**: a handler unwraps the request, makes one call and wraps the result. Errors keep their types.
+//! - *How it fails*: with a status that carries the error.
+//! - *How it is tested*: with two clusters in `cluster-tests`.
 
 mod cluster;
 mod history;

@@ -1,12 +1,12 @@
-//! The REST door: OpenSearch's HTTP face.
+//! The REST API.
 //!
-//! *What it is*: one list of routes over the node's actions, the axum router that it becomes, and the listener that serves
-//! it. · *Types to know*: [`Door`] (around the router: limits, body, parameters, panics, the response), [`App`], `Route`,
-//! `Call` (the extractor of every handler), `Answer`. · **Invariants**: a handler parses, calls one action and renders,
-//! nothing else; every route names its action and the parameters that it takes, and what would change the answer is done
-//! or refused; no cluster state, no retries, no shard is known here; a body is never buffered beyond its limit. · *How it
-//! fails*: every failure is an answer in OpenSearch's shape (`errors`), a panic one of status 500 for that request only. ·
-//! *How it is tested*: parsing and rendering beside the code, the door called in process.
+//! - *What it is*: the list of routes, the axum router built from it, and the listener.
+//! - *Types to know*: [`Door`] (wraps the router: limits, body, parameters, panics, response), [`App`], [`Route`], `Call` (the extractor
+//!   of every handler), `Answer`.
+//! - **Invariants**: a handler parses, calls one action and renders. Every route declares its action and its parameters. Nothing here
+//!   retries or knows where a shard is. No body is buffered beyond its limit.
+//! - *How it fails*: with an error in OpenSearch's format (`errors`); a panic is a 500 for that request alone.
+//! - *How it is tested*: parsing and rendering by unit tests, the router in process.
 
 mod aliases;
 mod allocation;

@@ -1,10 +1,11 @@
-//! Where shards go: copies without a node get one, and copies move. Pure, and part of applying a command.
+//! Shard allocation and rebalancing.
 //!
-//! *What it is*: [`allocate`]. · *Types to know*: the state's [`ShardRouting`], `landscape::Landscape`, the rules in
-//! [`deciders`]. · **Invariants**: no clock, no randomness, no I/O; weights are whole numbers; a copy of a shard never lands on a
-//! node that holds another; a primary is made only of a copy that is in sync, or, for a shard that never had one, of nothing; a
-//! copy that moves serves until the new one does. · *How it fails*: a copy that fits nowhere stays unassigned. · *How it is
-//! tested*: state in, state out.
+//! - *What it is*: [`allocate`], a pure function that runs while a command is applied.
+//! - *Types to know*: [`ShardRouting`], `landscape::Landscape`, the [`deciders`].
+//! - **Invariants**: no clock, randomness or I/O, and integer weights. Two copies of a shard never share a node. Only an in-sync copy
+//!   becomes the primary, unless the shard is new. A relocating copy serves until its target has started.
+//! - *How it fails*: a copy that no node accepts stays unassigned.
+//! - *How it is tested*: by comparing the state before and after.
 
 pub(crate) mod balance;
 pub mod deciders;

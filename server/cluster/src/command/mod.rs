@@ -1,9 +1,11 @@
-//! Every change of the cluster state: one file per command.
+//! The commands that change the cluster state, one per file.
 //!
-//! *What it is*: the catalogue of what can go through Raft. · *Types to know*: [`Command`]. · **Invariants**: `apply` is
-//! deterministic: no clock, no randomness, no I/O, no iteration over a hash map; what is random or timed travels inside the
-//! command. A command that cannot be applied leaves the state untouched. · *How it fails*: an error for the submitter, the
-//! same on every node. · *How it is tested*: state in, state out.
+//! - *What it is*: everything that goes through Raft.
+//! - *Types to know*: [`Command`].
+//! - **Invariants**: `apply` is deterministic: no clock, randomness, I/O or iteration over a hash map. Times and random values travel in
+//!   the log entry. A command that fails leaves the state untouched.
+//! - *How it fails*: with an error for the submitter, the same on every node.
+//! - *How it is tested*: by comparing the state before and after.
 
 mod aliases;
 pub(crate) mod chunk;

@@ -1,10 +1,11 @@
-//! How processes become one cluster and stay it: finding each other, beginning, joining, noticing who is gone, leases.
+//! Cluster coordination: discovery, bootstrap, joining, fault detection and node leases.
 //!
-//! *What it is*: the background duties of [`crate::ClusterService`]. · *Types to know*: [`formation`] and [`voters`], which
-//! decide and are pure; [`lease::Lease`]. · **Invariants**: a cluster begins once, by the one node that the configuration
-//! names first, and only while no other knows of a cluster; a node never joins a cluster that its data does not belong to;
-//! who votes changes one agreed step at a time. · *How it fails*: it is tried again; whoever waits for a cluster manager is
-//! told that there is none. · *How it is tested*: the decisions as tables, the rest with several processes.
+//! - *What it is*: the background tasks of [`crate::ClusterService`].
+//! - *Types to know*: [`formation`] and [`voters`], which are pure decisions; [`lease::Lease`].
+//! - **Invariants**: only the first configured node bootstraps a cluster, and only while no peer knows of one. A node never joins a
+//!   cluster that its data does not belong to. The voters change one committed step at a time.
+//! - *How it fails*: tasks retry; a request that needs a cluster manager is told that there is none.
+//! - *How it is tested*: decisions by tables, the rest with several processes.
 
 pub(crate) mod contacts;
 pub(crate) mod discovery;

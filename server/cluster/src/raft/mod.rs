@@ -1,9 +1,11 @@
-//! How the cluster agrees: openraft behind a front of a few methods.
+//! Consensus on the cluster state: openraft behind a small interface.
 //!
-//! *What it is*: [`Agreement`]. · *Types to know*: [`log_store::LogStore`], [`state_machine::StateMachine`]. · **Invariants**:
-//! nothing outside this folder names an openraft type; the log and the vote are on disk before anybody is told; commands are
-//! batched, one log entry for all that wait. · *How it fails*: without a raft leader, `cluster_manager_not_discovered`. ·
-//! *How it is tested*: restarts on the same folder, torn and damaged logs.
+//! - *What it is*: [`Agreement`].
+//! - *Types to know*: [`log_store::LogStore`], [`state_machine::StateMachine`].
+//! - **Invariants**: no openraft type leaves this module. Log entries and the vote are synced before they are acknowledged. Waiting
+//!   commands are batched into one entry.
+//! - *How it fails*: `cluster_manager_not_discovered` while there is no Raft leader.
+//! - *How it is tested*: restarts on the same folder, torn and corrupt logs.
 
 mod log_store;
 mod network;

@@ -1,9 +1,11 @@
-//! The one value that the cluster agrees on.
+//! The cluster state.
 //!
-//! *What it is*: [`ClusterState`], immutable, shared by `Arc`. · *Types to know*: [`IndexMetadata`], [`ShardRouting`],
-//! [`ReplicationEntry`]. · **Invariants**: it changes only by a [`crate::Command`] that went through Raft; ordered maps only,
-//! so that every node computes the same; no documents in it. · *How it fails*: it does not. · *How it is tested*: with the
-//! commands.
+//! - *What it is*: [`ClusterState`], immutable and shared by `Arc`.
+//! - *Types to know*: [`IndexMetadata`], [`ShardRouting`], [`ReplicationEntry`].
+//! - **Invariants**: only a committed [`crate::Command`] changes it. Its maps are ordered, so that every node computes the same. It holds
+//!   no documents.
+//! - *How it fails*: it is plain data and does not fail.
+//! - *How it is tested*: with the commands.
 
 mod disk;
 pub mod health;

@@ -1,9 +1,10 @@
-//! Wires to other nodes and to other clusters: connections, deadlines, error encoding.
+//! gRPC clients for other nodes and for remote clusters.
 //!
-//! *What it is*: [`Peers`], the nodes of this cluster; [`RemoteClusters`], one connection per alias. · *Types to know*:
-//! [`HistoryCalls`], [`ShardCalls`], [`RemoteCluster`]. · **Invariants**: every call has a deadline; the caller's identity
-//! travels in the metadata; the real error travels inside the status. · *How it fails*: `connect_transport_exception` at once
-//! when a port is closed; the next call makes the connection anew. · *How it is tested*: clusters in `cluster-tests`.
+//! - *What it is*: [`Peers`] for the nodes of this cluster; [`RemoteClusters`] with one connection per alias.
+//! - *Types to know*: [`HistoryCalls`], [`ShardCalls`], [`RemoteCluster`].
+//! - **Invariants**: every call has a deadline. The caller's identity travels in the metadata, and the typed error inside the status.
+//! - *How it fails*: `connect_transport_exception` at once when a port is closed; the next call reconnects.
+//! - *How it is tested*: with real clusters in `cluster-tests`.
 
 mod channels;
 mod history_calls;

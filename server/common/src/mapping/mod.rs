@@ -1,10 +1,12 @@
-//! What a document means, as plain data: field types, parsing, dynamic mapping, merging.
+//! Mappings: field types, document parsing, dynamic mapping and merging.
 //!
-//! *What it is*: the mapping of one index. · *Types to know*: [`Mapping`], [`LeafField`], [`ParsedDocument`], [`MappingRules`]. ·
-//! **Invariants**: plain data, no index library, no I/O; a field never changes its type, and every field keeps the mapping
-//! version that added it; leaves are numbered in the order in which they were added and a number is never used again. ·
-//! *How it fails*: [`crate::Error::MapperParsing`] for a bad mapping or document, [`crate::Error::IllegalArgument`] for a
-//! mapping that contradicts the one before. · *How it is tested*: tables beside the code.
+//! - *What it is*: the mapping of one index, as plain data without tantivy or I/O.
+//! - *Types to know*: [`Mapping`], [`LeafField`], [`ParsedDocument`], [`MappingRules`].
+//! - **Invariants**: a field never changes its type, and keeps the mapping version that added it. Leaf fields are numbered in the order
+//!   in which they were added, and no number is reused.
+//! - *How it fails*: [`crate::Error::MapperParsing`] for a bad mapping or document, [`crate::Error::IllegalArgument`] for a mapping that
+//!   conflicts with the existing one.
+//! - *How it is tested*: table tests.
 
 pub mod compose;
 mod definition;

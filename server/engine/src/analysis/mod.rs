@@ -1,11 +1,11 @@
-//! Text to tokens: analyzers, tokenizers, filters, and what `_analyze` shows of them.
+//! Text analysis: analyzers, tokenizers, filters and `_analyze`.
 //!
-//! *What it is*: the analyzers of one index; a text goes through char filters, a tokenizer and token filters, word by word. ·
-//! *Types to know*: [`AnalyzerRegistry`], [`Analyzer`], [`Token`], [`AnalyzeRequest`]. · **Invariants**: built from settings
-//! and the files that they name; the same text gives the same tokens when it is indexed and when it is searched for; a token that is left out leaves
-//! its place empty; a text never makes an analyzer fail, and takes time linear in it and in the tokens it gives. · *How it
-//! fails*: an unknown or badly made analyzer is an error when the settings are read. · *How it is tested*: tables beside the
-//! code, compared with what OpenSearch's `_analyze` answers.
+//! - *What it is*: the analyzers of one index. Text streams through char filters, a tokenizer and token filters.
+//! - *Types to know*: [`AnalyzerRegistry`], [`Analyzer`], [`Token`], [`AnalyzeRequest`].
+//! - **Invariants**: analyzers depend only on settings and the files that these name, and give the same tokens at index and search time.
+//!   A removed token leaves a position gap. No text makes an analyzer fail, and time is linear in the text and its tokens.
+//! - *How it fails*: an unknown or invalid analyzer is an error when the settings are read.
+//! - *How it is tested*: tables of what OpenSearch's `_analyze` returns.
 
 mod analyze;
 mod analyzer;

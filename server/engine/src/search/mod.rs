@@ -1,12 +1,14 @@
-//! The query language and the phases of a search on one shard, and how partial results merge.
+//! The query DSL, the search phases on one shard, and the reduction of shard results.
 //!
-//! *What it is*: [`SearchSource`] is what was asked; [`query_phase`] finds the best documents of a shard, [`reduce`] merges
-//! those of several, [`fetch_phase`] loads what is shown of them. · *Types to know*: [`SearchSource`], [`Query`],
-//! [`QueryResult`], [`TopDoc`], [`Hit`], [`SourceFilter`]. · **Invariants**: everything here is synchronous and belongs on the
-//! blocking pool, but for [`reduce`], which is pure, and for searches that end sooner than threads change, within [`Wanted`]; a [`TopDoc`] means something only to the searcher that found it, so both
-//! phases must be given the same one; equal documents come in the order of shards, then of the index sort, then of their sequence numbers. · *How it
-//! fails*: bad bodies as OpenSearch's parsers say it; what does not fit a shard's mapping as [`tandem_common::Error::QueryShard`]. ·
-//! *How it is tested*: `search_tests.rs` holds the hits and scores of OpenSearch 3.1 for the same documents.
+//! - *What it is*: [`query_phase`] finds the top documents of a shard, [`reduce`] merges those of several shards, [`fetch_phase`] loads
+//!   the hits.
+//! - *Types to know*: [`SearchSource`], [`Query`], [`QueryResult`], [`TopDoc`], [`Hit`], [`SourceFilter`].
+//! - **Invariants**: the phases are synchronous and run on the blocking pool; only [`reduce`] and searches that [`Wanted`] keeps short
+//!   run inline. A [`TopDoc`] is valid only for the searcher that found it, so both phases use the same one. Ties are broken by shard,
+//!   then by index sort, then by sequence number.
+//! - *How it fails*: a bad body with OpenSearch's parsing errors; a query that does not fit the mapping with
+//!   [`tandem_common::Error::QueryShard`].
+//! - *How it is tested*: `search_tests.rs` holds the hits and scores of OpenSearch 3.1 for the same documents.
 
 mod aggregate;
 mod aggregations;

@@ -1,16 +1,16 @@
-//! One shard copy on disk: its log, its index, its sequence numbers, its history.
+//! One shard copy on disk: translog, index, sequence numbers and history.
 //!
-//! *What it is*: [`IndexShard`], the front that everybody else uses, and the parts behind it. A write goes into the log
-//! (`translog`); everything else is a cursor on the log: the disk, the index (`engine`), other copies (`copies`, `replica`),
-//! followers (`history`). ·
-//! *Types to know*: [`IndexShard`], [`WriteOperation`] and [`LoggedOperation`], [`ShardSearcher`], [`HistoryState`],
-//! [`CommitLease`], [`CopiedLog`], [`IndexBuffer`], the room [`delta`]. · **Invariants**: the log has no gaps; a write is answered when the global checkpoint has reached it;
-//! nothing above the global checkpoint enters the index, or leaves the shard but to its own copies; the global checkpoint never moves back; history
-//! at or above the lowest lease is kept; nothing here knows other nodes or the cluster state. · *How it fails*: a failed
-//! sync, damage, or an error of the index library fails the shard: later calls return that error, current searchers go on.
-//! A full disk refuses operations, and only them, until there is space. ·
-//! *How it is tested*: `tests/` beside the code: crashes and damage in a temporary folder, a model of documents under random
-//! operations, a leader and a follower, and three copies under everything that can happen between them, in one process.
+//! - *What it is*: [`IndexShard`] and its parts. A write is appended to the `translog`. The disk sync, the index (`engine`), replicas
+//!   (`copies`, `replica`) and followers (`history`) are cursors on that log.
+//! - *Types to know*: [`IndexShard`], [`WriteOperation`], [`LoggedOperation`], [`ShardSearcher`], [`HistoryState`], [`CommitLease`],
+//!   [`CopiedLog`], [`IndexBuffer`], and the module [`delta`].
+//! - **Invariants**: the translog has no gaps. A write is acknowledged when the global checkpoint reaches it, and that checkpoint never
+//!   moves back. Operations above it go to replicas only, never to the index or to a follower. History is retained from the lowest
+//!   retention lease on. Nothing here knows other nodes or the cluster state.
+//! - *How it fails*: a failed sync, corruption or a tantivy error fails the shard: later calls return that error, and open searchers keep
+//!   working. A full disk refuses only writes, until there is space.
+//! - *How it is tested*: `tests/` holds crashes, corruption, a model under random operations, a leader with a follower, and three copies
+//!   under faults, all in one process.
 
 mod background;
 mod backlog;

@@ -1,9 +1,11 @@
-//! The use cases, one per file: resolve, fan out, collect.
+//! Actions, one per file: resolve names, fan out to shards or nodes, collect the results.
 //!
-//! *What it is*: everything a door can ask for. · *Types to know*: [`Services`]; each file's request and response. ·
-//! **Invariants**: an action reads the cluster state once, at the start; failures of parts are values in the answer;
-//! nothing here renders JSON for people. · *How it fails*: `common::Error`. · *How it is tested*: through the doors and by
-//! scenarios.
+//! - *What it is*: what the REST and gRPC handlers call.
+//! - *Types to know*: [`Services`], and the request and response of each file.
+//! - **Invariants**: an action reads the cluster state once, at its start. Partial failures are values in the response. Nothing here
+//!   renders a REST response.
+//! - *How it fails*: with `common::Error`.
+//! - *How it is tested*: through the REST API, by scenarios.
 
 pub mod admin;
 pub mod ask;

@@ -1,9 +1,11 @@
-//! The shard copies of this node follow the cluster state; their history is served to whoever may have it.
+//! The shard copies of this node: reconciled with the cluster state, recovered and replicated.
 //!
-//! *What it is*: [`IndicesService`], the owner of every open shard. · *Types to know*: [`reconcile`], [`recovery`],
-//! [`history`]. · **Invariants**: nobody else opens or closes a shard; a shard is handed out only while it is active; a copy is
-//! active only under a term that was committed after its store was opened. · *How it fails*: a copy that cannot be opened is
-//! reported failed and the others go on. · *How it is tested*: the decision as a table, the rest through the doors.
+//! - *What it is*: [`IndicesService`], the owner of every open shard.
+//! - *Types to know*: [`reconcile`], [`recovery`], [`history`].
+//! - **Invariants**: nothing else opens or closes a shard. Only active shards are handed out. A copy is active only under a primary term
+//!   that was committed after its store was opened.
+//! - *How it fails*: a copy that cannot be opened is reported as failed; other copies are not affected.
+//! - *How it is tested*: the reconcile decision by a table, the rest through the REST API.
 
 pub mod bulk_tasks;
 pub mod copies;

@@ -1,8 +1,10 @@
-//! `_cat`: tables for people and for shell scripts.
+//! The `_cat` API.
 //!
-//! *What it is*: one file per table, and how tables are shown. · *Types to know*: `Table`, `Column`, `Cell`. ·
-//! **Invariants**: the columns, their names, aliases and order are OpenSearch's; a table asks one action. · *How it
-//! fails*: an unknown sort key is an error, an unknown column is left out. · *How it is tested*: beside the code.
+//! - *What it is*: one file per table, and the rendering of tables.
+//! - *Types to know*: `Table`, `Column`, `Cell`.
+//! - **Invariants**: columns have OpenSearch's names, aliases and order. A table calls one action.
+//! - *How it fails*: an unknown sort key is an error; an unknown column is left out.
+//! - *How it is tested*: unit tests.
 
 mod aliases;
 mod allocation;

@@ -1,9 +1,11 @@
-//! Making a copy of a shard from a copy elsewhere.
+//! Recovery: building a shard copy from another one.
 //!
-//! *What it is*: [`bootstrap`], the side that pulls from another cluster; [`peer`], the one that pulls from the primary of this
-//! cluster and says how; [`by_delta`], one of its ways; [`source`], the primary's side. · *Types to know*:
-//! [`progress::RecoveryProgress`]. · **Invariants**: a copy is open to nobody before it is whole; files are known by length and
-//! checksum, never by name alone. · *How it fails*: what may pass is tried again; the folder is emptied first. · *How it is tested*: two clusters in `cluster-tests`.
+//! - *What it is*: [`bootstrap`] copies from a leader cluster. [`peer`] recovers a replica from its primary, by operations, [`by_delta`]
+//!   or by files. [`source`] is the primary's side.
+//! - *Types to know*: [`progress::RecoveryProgress`].
+//! - **Invariants**: a copy serves nothing before it is complete. Files are identified by length and checksum, never by name alone.
+//! - *How it fails*: transient errors are retried, starting from an empty folder.
+//! - *How it is tested*: with real clusters in `cluster-tests`.
 
 pub mod bootstrap;
 mod by_delta;
