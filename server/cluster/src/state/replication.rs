@@ -108,7 +108,7 @@ pub struct LeaderVersions {
 pub enum ReplicationState {
     /// It follows, or is about to.
     Running,
-    /// It holds still; the write block stays.
+    /// It is paused; the write block stays.
     Paused,
     /// It could not begin.
     Failed,

@@ -111,7 +111,17 @@ pub struct IndexShard {
     inner: Arc<Inner>,
 }
 
-/// Who may write.
+/// The role of a copy, which decides whose operations it takes. An active copy changes its role only under a higher primary term.
+///
+/// ```text
+///              ┌────────────► Primary ◄──── follower promotion ─┐
+///              │                 ▲  └─────── failback ───────┐  │
+///              │             failover                        ▼  │
+/// Inactive ────┼────────────► Replica ────── failover ────► Follower
+///              └───────────────────────────────────────────────▲
+///
+/// any role ── close ──► Closed
+/// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Role {
     /// Opened; nobody has said yet what this copy is.

@@ -1,5 +1,11 @@
 //! A replica comes up: its own store if the primary can go on from it or little differs, else a copy of the primary's files and
 //! log.
+//!
+//! ```text
+//!                   ┌─ its translog can continue ───────────────────┐
+//! open the store ─► plan ─ shares most documents ─► delta resync ───┼─► take operations ─► in sync
+//!                   └─ otherwise ─► copy the files of a commit ─────┘
+//! ```
 
 use super::by_delta;
 use super::copy::Copying;
