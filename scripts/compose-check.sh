@@ -35,7 +35,8 @@ fi
 skip() { echo "compose: $1, so the containers were not tried"; exit 0; }
 docker network create tandem-compose-check > /dev/null 2>&1 || skip "the container engine here has no networks"
 docker network rm tandem-compose-check > /dev/null
-scripts/image.sh
+# The optimised build takes a quarter of an hour, so only a full check pays for it.
+if [[ $part == all ]]; then scripts/image.sh; else TANDEM_PROFILE=dev scripts/image.sh; fi
 # The binary itself must work; an engine that cannot run it is not ours to mend.
 dist/tandem --version
 docker run --rm tandem:latest --version || skip "the container engine here cannot run containers"

@@ -3,13 +3,13 @@
 #
 # The binary is linked statically against the C library of this machine, for the machine's own architecture, so that no
 # compiler has to be installed beside Rust and a C compiler. The image is made by a container engine's `docker build`.
-# $STATIC_TANDEM names a static binary to use instead of building one.
+# $STATIC_TANDEM names a static binary to use instead of building one; $TANDEM_PROFILE another Cargo profile than dist.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 
 name=${1:-tandem:latest}
-binary=${STATIC_TANDEM:-$(cargo_binary rustc --profile dist -- -C target-feature=+crt-static)}
+binary=${STATIC_TANDEM:-$(cargo_binary rustc --profile "${TANDEM_PROFILE:-dist}" -- -C target-feature=+crt-static -C strip=symbols)}
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 mkdir -p dist
