@@ -13,7 +13,7 @@ pub mod survey;
 
 pub use report::Report;
 
-use crate::checkers::{self, Violation};
+use crate::checkers::{self, Kind, Violation};
 use crate::client::Client;
 use crate::cluster::{Plan, TestCluster};
 use crate::history::RunClock;
@@ -57,8 +57,10 @@ pub struct Options {
     pub replicas: u32,
     /// Variables in the environment of the nodes.
     pub variables: Vec<(String, String)>,
-    /// Whether the first violation ends the run.
+    /// Whether the first violation that is sought ends the run.
     pub stop_when_found: bool,
+    /// The kinds that are sought; empty for all. A bug has several symptoms, and timing decides which shows first.
+    pub sought: Vec<Kind>,
 }
 
 /// When a run ends.
@@ -85,6 +87,7 @@ impl Options {
             replicas: 1,
             variables: Vec::new(),
             stop_when_found: false,
+            sought: Vec::new(),
         }
     }
 }
@@ -113,7 +116,8 @@ pub fn run(program: &str, options: &Options) -> Report {
             Until::Rounds(rounds) => report.rounds >= rounds,
             Until::Elapsed(limit) => began.elapsed() >= limit,
         };
-        if over || (options.stop_when_found && !report.violations.is_empty()) || report.is_stuck() {
+        let found = report.violations.iter().any(|(.., violation)| options.sought.is_empty() || options.sought.contains(&violation.kind));
+        if over || (options.stop_when_found && found) || report.is_stuck() {
             break;
         }
         if bag.is_empty() {

@@ -34,11 +34,12 @@ const LEASE_OVER: Duration = Duration::from_secs(12);
 /// What shows that an acknowledged write was forgotten: it is not there, or its place in the log went to another.
 const FORGOTTEN: [Kind; 2] = [Kind::Lost, Kind::OrderForked];
 
-fn hunt(bug: &str, faults: &[Fault], adjust: impl FnOnce(&mut Options)) -> Report {
+fn hunt(bug: &str, faults: &[Fault], sought: &[Kind], adjust: impl FnOnce(&mut Options)) -> Report {
     let mut options = Options::new(&format!("planted-{}", bug.to_lowercase()), 7, Until::Rounds(ROUNDS_MAX));
     options.faults = faults.to_vec();
     options.variables = vec![("PLANTED_BUG".into(), bug.into())];
     options.stop_when_found = true;
+    options.sought = sought.to_vec();
     options.load.bulk = 40;
     options.load.pause = Duration::from_millis(4);
     options.fault = (Duration::from_millis(1_500), Duration::from_millis(3_000));
@@ -51,7 +52,7 @@ fn finds(bug: &str, faults: &[Fault], expected: &[Kind]) {
 }
 
 fn finds_with(bug: &str, faults: &[Fault], expected: &[Kind], adjust: impl FnOnce(&mut Options)) {
-    let report = hunt(bug, faults, adjust);
+    let report = hunt(bug, faults, expected, adjust);
     let found = report.violations.iter().find(|(.., violation)| expected.contains(&violation.kind));
     assert!(found.is_some(), "[{bug}] breaks none of {expected:?}: {report}");
     eprintln!("[{bug}] found after {} rounds: {}", report.rounds, found.map(|(.., violation)| violation.to_string()).unwrap_or_default());
@@ -97,7 +98,8 @@ fn applying_what_is_not_committed_is_found() {
 
 #[test]
 fn keeping_what_the_primary_does_not_have_is_found() {
-    finds("CutSkipped", &[Fault::IsolatePrimary, Fault::KillPrimary], &[Kind::Diverged, Kind::OrderForked]);
+    // Once the replica is promoted, the writes that belonged in place of its stale tail are lost.
+    finds("CutSkipped", &[Fault::IsolatePrimary, Fault::KillPrimary], &[Kind::Diverged, Kind::OrderForked, Kind::Lost]);
 }
 
 #[test]
@@ -107,7 +109,9 @@ fn losing_a_deletion_is_found() {
 
 #[test]
 fn applying_a_request_twice_is_found() {
-    finds("OperationIdsIgnored", &[Fault::IsolatePrimary, Fault::PausePrimary], &[Kind::AppliedTwice, Kind::FalseConflict]);
+    // A register shows it as one write with two sequence numbers.
+    let expected = [Kind::AppliedTwice, Kind::FalseConflict, Kind::OrderForked];
+    finds("OperationIdsIgnored", &[Fault::IsolatePrimary, Fault::PausePrimary], &expected);
 }
 
 #[test]
