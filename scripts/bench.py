@@ -43,7 +43,7 @@ class Connection:
     def __init__(self, url):
         self.url = url.rstrip("/")
         parts = urllib.parse.urlsplit(self.url)
-        self.http = http.client.HTTPConnection(parts.hostname, parts.port, timeout=300)
+        self.http = http.client.HTTPConnection(parts.hostname, parts.port, timeout=1800)
         self.http.connect()
         self.http.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
