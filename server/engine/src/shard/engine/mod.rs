@@ -448,7 +448,8 @@ impl Engine {
         let max_segments = max_segments.max(1);
         if segments.len() > max_segments {
             let merged = segments.len() - max_segments + 1;
-            return Ok(segments.iter().take(merged).map(SegmentMeta::id).collect());
+            // The largest first, which are mostly the oldest: a search prunes tied scores only once it has passed the oldest documents.
+            return Ok(segments.iter().take(merged).rev().map(SegmentMeta::id).collect());
         }
         let deletes = segments.iter().filter(|segment| segment.has_deletes()).map(SegmentMeta::id);
         Ok(if max_segments == 1 { deletes.collect() } else { Vec::new() })
