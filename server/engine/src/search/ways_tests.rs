@@ -217,3 +217,13 @@ fn a_sort_finds_its_page_in_any_group_of_blocks() {
     }
     assert_eq!(first(json!({"sort": {"n": {"missing": "_first"}}})), 1_800);
 }
+
+#[test]
+fn a_range_finds_its_matches_at_the_borders_of_groups_of_blocks() {
+    let mapping = Mapping::parse(&json!({"properties": {"n": {"type": "long"}}}), &MappingRules::default()).unwrap();
+    let shard = open(mapping, |schema, writer| (0..3_500).for_each(|number| index_document(schema, writer, number, &json!({"n": number}))));
+    for (low, high) in [(0, 0), (1_023, 1_024), (1_024, 2_047), (1_600, 3_072), (3_499, 3_499)] {
+        let found = search(&shard, &json!({"query": {"range": {"n": {"gte": low, "lte": high}}}, "size": 2_000}));
+        assert!(found.winners.iter().map(|top| top.seq_no).eq(low..=high), "{low} to {high}");
+    }
+}

@@ -1,7 +1,7 @@
 //! The documents whose value in a column lies between two numbers.
 
 use super::matcher::{Matcher, NO_BLOCK, count};
-use crate::shard::columns::{BLOCK, BlockBits, NumberColumn, Steps, places};
+use crate::shard::columns::{BLOCK, BlockBits, GROUP, NumberColumn, Steps, places};
 use std::sync::Arc;
 use tandem_common::Result;
 use tantivy::columnar::Cardinality;
@@ -37,10 +37,18 @@ impl InColumn {
             read_numbers: Box::new([0; BLOCK]),
         };
         if matcher.is_full {
-            let blocks = (0..matcher.blocks).filter(|block| matcher.known(*block) != Some(false)).count();
+            let blocks = matcher.candidates(0).count();
             matcher.most = documents.min(u32::try_from(blocks * BLOCK).unwrap_or(u32::MAX));
         }
         matcher
+    }
+
+    /// The blocks from `first` on that may have a match. Groups of blocks outside the range are skipped whole.
+    fn candidates(&self, first: usize) -> impl Iterator<Item = usize> {
+        let overlaps = |group: &usize| self.column.group_bounds(*group).0.is_some_and(|(low, high)| high >= self.low && low <= self.high);
+        let groups = (first / GROUP..self.blocks.div_ceil(GROUP)).filter(overlaps);
+        let blocks = groups.flat_map(move |group| first.max(group * GROUP)..self.blocks.min((group + 1) * GROUP));
+        blocks.filter(|block| self.known(*block) != Some(false))
     }
 
     fn has(&self, number: u64) -> bool {
@@ -124,7 +132,7 @@ impl Matcher for InColumn {
         if !self.is_full {
             return if block < self.blocks { block } else { NO_BLOCK };
         }
-        (block..self.blocks).find(|block| self.known(*block) != Some(false)).unwrap_or(NO_BLOCK)
+        self.candidates(block).next().unwrap_or(NO_BLOCK)
     }
 
     fn most(&self) -> u32 {
