@@ -448,7 +448,7 @@ impl Engine {
         let max_segments = max_segments.max(1);
         if segments.len() > max_segments {
             let merged = segments.len() - max_segments + 1;
-            // The largest first, which are mostly the oldest: a search prunes tied scores only once it has passed the oldest documents.
+            // The largest first: they are mostly the oldest, so the merged segment stays close to the order of indexing.
             return Ok(segments.iter().take(merged).rev().map(SegmentMeta::id).collect());
         }
         let deletes = segments.iter().filter(|segment| segment.has_deletes()).map(SegmentMeta::id);
