@@ -336,8 +336,8 @@ impl IndexShard {
         self.inner.counters.noop_updates.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Somebody begins to search here. Unless `refresh_interval` is set, what nobody searches is refreshed seldom; the first search
-    /// after a while waits until everything acknowledged is, though not for long.
+    /// Marks the start of a search. Unless `refresh_interval` is set, a search-idle shard refreshes less often, so its first search
+    /// waits for a refresh, for a limited time.
     #[tandem_common::boxed]
     pub async fn begin_search(&self) {
         let inner = &self.inner;
