@@ -39,6 +39,7 @@ mod source_filter;
 mod stored_fields;
 mod suggest;
 mod threads;
+mod ties;
 mod words;
 
 pub use aggregations::{

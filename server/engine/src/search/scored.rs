@@ -5,16 +5,18 @@
 
 use super::collect::Best;
 use super::filter::{Filter, Matches, NO_BLOCK, Order, Segment, SegmentContext};
+use super::key_reader::key_of_score;
 use super::patience::Patience;
-use super::query::Constant;
+use super::query::{Constant, matching};
 use super::sort_keys::index_error;
+use super::ties::Ties;
 use super::words::Words;
 use crate::shard::columns::{BLOCK, BlockBits, NumberColumn, Run, places, seq_no_of};
 use crate::shard::searcher::ShardSearcher;
 use std::sync::Arc;
 use tandem_common::Result;
 use tantivy::fastfield::AliveBitSet;
-use tantivy::query::{AllQuery, BooleanQuery, EnableScoring, Occur, Query as IndexQuery, Weight};
+use tantivy::query::{AllQuery, BooleanQuery, EnableScoring, Occur, Query as IndexQuery, TermQuery, Weight};
 use tantivy::{DocId, DocSet, Score, TERMINATED};
 
 /// Filters that let through fewer than one in so many documents lead.
@@ -129,14 +131,18 @@ impl<'p> Scored<'p> {
             return lists.find(place, &mut self.best, &mut sequence, &mut admitted, self.patience);
         }
         let (best, patience) = (&mut self.best, self.patience);
+        let defers_ties = sequence.runs.is_some() && matching(&*self.parts.scored).is::<TermQuery>();
         let at_first = best.score_wanted(sequence.lowest());
-        let (mut wanted, mut failed) = (at_first, None);
+        let (mut wanted, mut failed, mut ties) = (at_first, None, Ties::default());
         let mut callback = |doc: DocId, score: Score| {
             match admitted.has(doc) {
                 Ok(true) => {
                     let seq_no = sequence.seq_no(doc);
                     best.offer_scored(seq_no, (place.ord, doc, score));
-                    wanted = best.score_wanted(sequence.lowest_behind(doc, seq_no));
+                    if defers_ties {
+                        ties.record(doc, score, best.score_wanted(i64::MAX));
+                    }
+                    wanted = ties.deferred().map_or_else(|| best.score_wanted(sequence.lowest_behind(doc, seq_no)), |(_, tied)| tied);
                 }
                 Ok(false) => {}
                 Err(error) => failed = Some(error),
@@ -145,7 +151,36 @@ impl<'p> Scored<'p> {
             if failed.is_some() || (doc.is_multiple_of(64) && patience.ends()) { Score::INFINITY } else { wanted }
         };
         self.weight.for_each_pruning(at_first, place.segment, &mut callback).map_err(index_error)?;
-        failed.map_or(Ok(()), Err)
+        failed.map_or_else(|| self.collect_ties(place, &ties, &sequence, &mut admitted), Err)
+    }
+
+    /// Collects the ties that pruning has skipped, oldest first.
+    fn collect_ties(&mut self, place: SegmentContext<'_>, ties: &Ties, sequence: &Sequence<'_>, admitted: &mut Admitted<'_>) -> Result<()> {
+        let Some((after, tied)) = ties.deferred() else { return Ok(()) };
+        let key = !key_of_score(tied);
+        let mut runs: Vec<&Run> = sequence.runs.unwrap_or_default().iter().filter(|run| run.end > after).collect();
+        runs.sort_by_key(|run| run.seq_no);
+        for run in runs {
+            if self.best.refuses_from(key, run.seq_no) {
+                break;
+            }
+            let mut scorer = self.weight.scorer(place.segment, 1.0).map_err(index_error)?;
+            let mut doc = scorer.seek(run.start.max(after + 1).max(scorer.doc()));
+            while doc < run.end && !(doc.is_multiple_of(64) && self.patience.ends()) {
+                let score = scorer.score();
+                if score == tied {
+                    let seq_no = sequence.seq_no(doc);
+                    if self.best.refuses_from(key, seq_no) {
+                        break;
+                    }
+                    if admitted.has(doc)? {
+                        self.best.offer_scored(seq_no, (place.ord, doc, score));
+                    }
+                }
+                doc = scorer.advance();
+            }
+        }
+        Ok(())
     }
 }
 

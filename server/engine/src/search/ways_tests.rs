@@ -227,3 +227,25 @@ fn a_range_finds_its_matches_at_the_borders_of_groups_of_blocks() {
         assert!(found.winners.iter().map(|top| top.seq_no).eq(low..=high), "{low} to {high}");
     }
 }
+
+#[test]
+fn the_oldest_ties_win_in_a_segment_that_is_not_in_sequence_order() {
+    for seed in 0..6 {
+        let random = &mut Random(seed);
+        let mapping = json!({"properties": {"text": {"type": "text"}, "n": {"type": "long"}}});
+        let shard = open(Mapping::parse(&mapping, &MappingRules::default()).unwrap(), |schema, writer| {
+            for number in [4, 2, 5, 0, 3, 1].into_iter().flat_map(|run| run * 200..(run + 1) * 200) {
+                let text = if random.below(200) == 0 { "fox fox fox" } else { random.of(&["fox fox", "fox owl", "owl"]) };
+                index_document(schema, writer, number, &json!({"text": text, "n": random.below(4)}));
+            }
+        });
+        let word = json!({"match": {"text": "fox"}});
+        for query in [json!({"bool": {"must": word, "filter": {"range": {"n": {"gt": 0}}}}}), word] {
+            for size in [1, 4, 10, 100, 250, 500] {
+                let body = json!({"query": query, "size": size});
+                let seq_nos = |body: &Value| search(&shard, body).winners.iter().map(|top| top.seq_no).collect::<Vec<_>>();
+                assert_eq!(seq_nos(&body), seq_nos(&with(&body, json!({"terminate_after": 1_000_000}))), "seed {seed}: {body}");
+            }
+        }
+    }
+}
