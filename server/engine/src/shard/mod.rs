@@ -1,7 +1,7 @@
 //! One shard copy on disk: translog, index, sequence numbers and history.
 //!
-//! - *What it is*: [`IndexShard`] and its parts. A write is appended to the `translog`. The disk sync, the index (`engine`), replicas
-//!   (`copies`, `replica`) and followers (`history`) are cursors on that log.
+//! - *What it is*: [`IndexShard`] and its parts. `write` appends to the `translog`. The disk sync, the index (`refresh`),
+//!   replicas and followers (`replicate`) are cursors on that log. `store` owns the files.
 //! - *Types to know*: [`IndexShard`], [`WriteOperation`], [`LoggedOperation`], [`ShardSearcher`], [`HistoryState`], [`CommitLease`],
 //!   [`CopiedLog`], [`IndexBuffer`], and the module [`delta`].
 //! - **Invariants**: the translog has no gaps. A write is acknowledged when the global checkpoint reaches it, and that checkpoint never
@@ -12,34 +12,17 @@
 //! - *How it is tested*: `tests/` holds crashes, corruption, a model under random operations, a leader with a follower, and three copies
 //!   under faults, all in one process.
 
-mod background;
-mod backlog;
-mod checksum;
 pub(crate) mod columns;
-mod commit_stats;
-mod copied_log;
-mod copies;
 pub mod delta;
-mod directory;
 mod engine;
 pub mod field_data;
-mod files;
-mod generation;
 mod get;
-mod history;
-mod idle;
 pub mod index_document;
-mod norms;
 mod operation;
-mod operation_ids;
 mod planted;
-mod promotion;
-mod read_barrier;
-mod replica;
-mod replicated;
+mod refresh;
+mod replicate;
 mod request_cache;
-mod retention;
-mod schedule;
 pub mod schema;
 pub mod searcher;
 pub mod seqno;
@@ -50,23 +33,22 @@ pub mod stored_document;
 #[cfg(test)]
 mod tests;
 mod translog;
-mod truncation;
-mod writes;
+mod write;
 
-pub use backlog::IndexBuffer;
-pub use commit_stats::CommitStats;
-pub use copied_log::CopiedLog;
-pub use files::{CommitFile, CommitLease, CopiedCommit};
-pub use history::HistoryState;
 pub use operation::{
     Condition, GetResult, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult,
 };
-pub use replica::CopyProgress;
+pub use refresh::backlog::IndexBuffer;
+pub use replicate::copied_log::CopiedLog;
+pub use replicate::history::HistoryState;
+pub use replicate::replica::CopyProgress;
 pub use request_cache::{RequestCache, RequestCacheStats};
 pub use searcher::ShardSearcher;
 pub use seqno::{Fork, Lineage, RetentionLease, TermStart};
 pub use stats::{SearchTotals, SegmentStats, ShardStats, Total};
-pub use store::stored_segments;
+pub use store::commit_stats::CommitStats;
+pub use store::files::{CommitFile, CommitLease, CopiedCommit};
+pub use store::open::stored_segments;
 
 use crate::analysis::AnalyzerRegistry;
 use arc_swap::ArcSwap;
@@ -86,7 +68,7 @@ use tandem_common::sync_queue::SyncQueue;
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, Settings, ShardId, Tasks};
 use tokio::sync::{Notify, watch};
 use translog::Translog;
-use writes::Sequencer;
+use write::sequencer::Sequencer;
 
 /// What a shard needs to be opened.
 pub struct OpenShard {
@@ -151,6 +133,9 @@ const FIRST_SEARCH_WAIT: Duration = Duration::from_secs(1);
 
 /// The name of this copy in its own tracker.
 const SELF: &str = "_self";
+
+/// How long to wait before background work that could not be done is tried again.
+const RETRY_PAUSE: Duration = if cfg!(test) { Duration::from_millis(5) } else { Duration::from_secs(1) };
 
 struct Inner {
     shard: ShardId,
@@ -240,6 +225,11 @@ impl Work {
 }
 
 impl IndexShard {
+    /// Whether it was closed: nothing can be waited for on it any more.
+    pub fn is_closed(&self) -> bool {
+        self.inner.sequencer.lock().role == Role::Closed
+    }
+
     /// The shard.
     pub fn shard_id(&self) -> &ShardId {
         &self.inner.shard
@@ -295,7 +285,7 @@ impl IndexShard {
         let durable = SeqNo(inner.durable.load(Ordering::Relaxed));
         let max_seq_no = inner.log.max_seq_no();
         let readers = searcher.searcher.segment_readers();
-        let index_bytes = searcher.bytes_in(&store::index_folder(&inner.path));
+        let index_bytes = searcher.bytes_in(&store::open::index_folder(&inner.path));
         let merges = inner.counters.force_merge.total();
         ShardStats {
             docs: searcher.searcher.num_docs(),
@@ -369,7 +359,7 @@ impl IndexShard {
         self.inner
             .with_engine(move |inner, engine| {
                 let durable = engine.durable_segments()?;
-                let folder = store::index_folder(&inner.path);
+                let folder = store::open::index_folder(&inner.path);
                 let mut numbers = inner.segment_numbers.lock();
                 let readers = searcher.searcher.segment_readers();
                 let mut found: Vec<SegmentStats> = readers
@@ -400,6 +390,10 @@ impl Drop for IndexShard {
 }
 
 impl Inner {
+    fn stopped(&self) -> bool {
+        self.work.stopped.load(Ordering::Acquire)
+    }
+
     /// Ends the background loops.
     fn stop(&self) {
         self.work.stopped.store(true, Ordering::Release);

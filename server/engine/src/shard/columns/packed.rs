@@ -5,7 +5,7 @@
 //!
 //! A number is `least + divisor * steps`. Steps mostly fit in 32 bits, and are compared and added up as they are.
 
-use super::super::norms::take_number;
+use super::super::store::norms::take_number;
 use bitpacking::{BitPacker as _, BitPacker1x};
 use tantivy::directory::OwnedBytes;
 

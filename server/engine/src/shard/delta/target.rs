@@ -8,12 +8,14 @@
 use super::messages::{DeltaBegin, DeltaDocument, DeltaPeer, Tombstone};
 use super::saved::{Reason, SavedFile};
 use super::{FETCH_DOCUMENTS, SeqNoSet};
-use crate::shard::directory::FilesLease;
 use crate::shard::engine::{CommitPayload, Engine};
+use crate::shard::replicate::copied_log;
 use crate::shard::searcher::ShardSearcher;
-use crate::shard::store::{Parts, index_folder, log_folder, tombstones_file};
+use crate::shard::store::directory::FilesLease;
+use crate::shard::store::generation;
+use crate::shard::store::open::{Parts, index_folder, log_folder, tombstones_file};
 use crate::shard::translog::Translog;
-use crate::shard::{IndexShard, Inner, LoggedKind, OpenShard, Role, copied_log, generation};
+use crate::shard::{IndexShard, Inner, LoggedKind, OpenShard, Role};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher as _;

@@ -22,11 +22,11 @@ pub(super) use commit::CommitPayload;
 pub(super) use version_map::{Version, VersionMap};
 
 use super::columns::SegmentViews;
-use super::directory::{FilesLease, NrtDirectory, SegmentEntry, segments_of};
 use super::field_data::FieldDataCache;
 use super::index_document::IndexDocument;
 use super::schema::ShardSchema;
 use super::searcher::ShardSearcher;
+use super::store::directory::{FilesLease, NrtDirectory, SegmentEntry, segments_of};
 use crate::analysis::AnalyzerRegistry;
 use merge::CountingMergePolicy;
 use open_segment::OpenSegment;

@@ -1,6 +1,6 @@
 //! The directory and the library together, with schemas built by hand.
 
-use crate::shard::directory::NrtDirectory;
+use crate::shard::store::directory::NrtDirectory;
 use std::path::Path;
 use tandem_common::env::disk::{Failure, Fault, Kind, TestDisk};
 use tandem_common::env::fs;

@@ -1,11 +1,11 @@
 //! Operations that another shard has sequenced: they keep its sequence numbers and its terms.
 
-use super::engine::Version;
-use super::operation::LoggedOperation;
-use super::operation_ids::Sequenced;
-use super::stats::Progress;
-use super::writes::{Sequencer, check_size};
-use super::{IndexShard, Inner, Role};
+use crate::shard::engine::Version;
+use crate::shard::operation::LoggedOperation;
+use crate::shard::stats::Progress;
+use crate::shard::write::operation_ids::Sequenced;
+use crate::shard::write::sequencer::{Sequencer, check_size};
+use crate::shard::{IndexShard, Inner, Role};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tandem_common::env::clock::{self, Instant};
@@ -31,7 +31,11 @@ impl Inner {
     }
 
     /// Checks and queues operations that were sequenced elsewhere, all or none. Returns the last of them.
-    pub(super) fn take_logged(&self, sequencer: &mut Sequencer, operations: Vec<LoggedOperation>) -> Result<Option<(SeqNo, PrimaryTerm)>> {
+    pub(in crate::shard) fn take_logged(
+        &self,
+        sequencer: &mut Sequencer,
+        operations: Vec<LoggedOperation>,
+    ) -> Result<Option<(SeqNo, PrimaryTerm)>> {
         let mut last = None;
         let mut end = sequencer.last;
         let mut end_term = self.log.op_term_at(end);

@@ -3,8 +3,8 @@
 //! Nothing above the global checkpoint was ever applied or shown, so there is nothing to undo but the log and what was noted
 //! of it: versions, checkpoints, and the answers that still wait.
 
-use super::engine::Version;
-use super::{IndexShard, Inner, Role, SELF};
+use crate::shard::engine::Version;
+use crate::shard::{IndexShard, Inner, Role, SELF};
 use std::collections::HashMap;
 use std::sync::Arc;
 use tandem_common::env::clock;
@@ -33,7 +33,7 @@ impl IndexShard {
 
 impl Inner {
     /// See [`IndexShard::truncate_above`]. Neither the end of the log nor the global checkpoint moves meanwhile.
-    pub(super) async fn cut_log(self: &Arc<Self>, last: SeqNo) -> Result<()> {
+    pub(in crate::shard) async fn cut_log(self: &Arc<Self>, last: SeqNo) -> Result<()> {
         let end = self.log.max_seq_no();
         if last >= end {
             return Ok(());

@@ -12,7 +12,7 @@ use tantivy::HasLen;
 use tantivy::directory::{FileHandle, OwnedBytes};
 
 /// The norm file of a segment, padded with zeros for those of the `normed` fields that it lacks.
-pub(super) fn padded(path: &Path, bytes: OwnedBytes, normed: &[u32], meta: &[u8]) -> io::Result<Arc<dyn FileHandle>> {
+pub(in crate::shard) fn padded(path: &Path, bytes: OwnedBytes, normed: &[u32], meta: &[u8]) -> io::Result<Arc<dyn FileHandle>> {
     let damaged = || io::Error::new(io::ErrorKind::InvalidData, format!("field norms [{}] are damaged", path.display()));
     let parts = Parts::read(&bytes).ok_or_else(damaged)?;
     let missing: Vec<u32> = normed.iter().copied().filter(|field| !parts.fields.iter().any(|(present, _)| present == field)).collect();
@@ -80,7 +80,7 @@ impl Parts {
 }
 
 /// Seven bits per byte, lowest first; the last byte has the top bit set.
-pub(super) fn take_number(bytes: &mut &[u8]) -> Option<u64> {
+pub(in crate::shard) fn take_number(bytes: &mut &[u8]) -> Option<u64> {
     let mut value = 0u64;
     for shift in (0..64).step_by(7) {
         let (byte, rest) = bytes.split_first()?;

@@ -7,7 +7,7 @@
 //! The highest id that was forgotten is remembered: whatever is not above it may be a retry that the window no longer knows.
 //! Senders whose ids rise with time never notice. Pure: time comes in as an argument.
 
-use super::operation::WriteOutcome;
+use crate::shard::operation::WriteOutcome;
 use smallvec::SmallVec;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -16,7 +16,7 @@ use tandem_common::planted::{self, Bug};
 use tandem_common::{PrimaryTerm, SeqNo};
 
 /// A retry comes within the deadline of its request; this is longer than the default of every one.
-pub(super) const RETRY_WINDOW: Duration = Duration::from_secs(90);
+pub(in crate::shard) const RETRY_WINDOW: Duration = Duration::from_secs(90);
 
 /// What committed operations may take in the window.
 const BYTES_MAX: usize = 4 << 20;
@@ -44,15 +44,15 @@ impl Run {
 
 /// An operation that the window knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Sequenced {
-    pub(super) seq_no: SeqNo,
-    pub(super) op_term: PrimaryTerm,
-    pub(super) outcome: WriteOutcome,
+pub(in crate::shard) struct Sequenced {
+    pub(in crate::shard) seq_no: SeqNo,
+    pub(in crate::shard) op_term: PrimaryTerm,
+    pub(in crate::shard) outcome: WriteOutcome,
 }
 
 /// See the module.
 #[derive(Debug, Default)]
-pub(super) struct OperationIds {
+pub(in crate::shard) struct OperationIds {
     /// By the first id.
     runs: BTreeMap<u64, Run>,
     /// (since when, first id, first operation), oldest first.
@@ -63,12 +63,12 @@ pub(super) struct OperationIds {
 
 impl OperationIds {
     /// Nothing is known of ids up to `forgotten`.
-    pub(super) fn new(forgotten: u64) -> Self {
+    pub(in crate::shard) fn new(forgotten: u64) -> Self {
         Self { forgotten, ..Self::default() }
     }
 
     /// Notes the operation that was sequenced last. An id of 0 is none.
-    pub(super) fn put(&mut self, operation_id: u64, sequenced: Sequenced, now: Instant) {
+    pub(in crate::shard) fn put(&mut self, operation_id: u64, sequenced: Sequenced, now: Instant) {
         if operation_id == 0 {
             return;
         }
@@ -92,7 +92,7 @@ impl OperationIds {
     }
 
     /// What was sequenced under an id. Whether it is the same document is for the caller to check: ids can collide.
-    pub(super) fn get(&self, operation_id: u64) -> Option<Sequenced> {
+    pub(in crate::shard) fn get(&self, operation_id: u64) -> Option<Sequenced> {
         if operation_id == 0 || planted::is(Bug::OperationIdsIgnored) {
             return None;
         }
@@ -103,12 +103,12 @@ impl OperationIds {
     }
 
     /// Whether an operation under this id may have been sequenced and forgotten.
-    pub(super) fn may_be_forgotten(&self, operation_id: u64) -> bool {
+    pub(in crate::shard) fn may_be_forgotten(&self, operation_id: u64) -> bool {
         operation_id != 0 && operation_id <= self.forgotten
     }
 
     /// Forgets committed operations that are older than the retry window, and older ones when there are too many.
-    pub(super) fn expire(&mut self, committed: SeqNo, now: Instant) {
+    pub(in crate::shard) fn expire(&mut self, committed: SeqNo, now: Instant) {
         while let Some((since, first_id, first_seq_no)) = self.order.front().copied() {
             let run = self.runs.get(&first_id).filter(|run| run.first_seq_no == first_seq_no);
             let goes = run.is_none_or(|run| {
@@ -131,7 +131,7 @@ impl OperationIds {
     }
 
     /// The log was cut above `last`: what lies above may be sequenced again.
-    pub(super) fn undo(&mut self, last: SeqNo) {
+    pub(in crate::shard) fn undo(&mut self, last: SeqNo) {
         while let Some((since, first_id, first_seq_no)) = self.order.pop_back() {
             let Some(run) = self.runs.get_mut(&first_id).filter(|run| run.first_seq_no == first_seq_no) else { continue };
             if run.last_seq_no() <= last {
@@ -152,18 +152,18 @@ impl OperationIds {
     }
 
     /// The highest id that is or was in the window.
-    pub(super) fn highest(&self) -> u64 {
+    pub(in crate::shard) fn highest(&self) -> u64 {
         let last = |(first_id, run): (&u64, &Run)| first_id.saturating_add(run.outcomes.len() as u64 - 1);
         self.runs.last_key_value().map_or(0, last).max(self.forgotten)
     }
 
     /// When the newest operation is old enough to be forgotten.
-    pub(super) fn expires_at(&self) -> Option<Instant> {
+    pub(in crate::shard) fn expires_at(&self) -> Option<Instant> {
         self.order.back().map(|(since, _, _)| *since + RETRY_WINDOW)
     }
 
     /// The lowest operation that a retry may ask for.
-    pub(super) fn lowest(&self) -> Option<SeqNo> {
+    pub(in crate::shard) fn lowest(&self) -> Option<SeqNo> {
         self.order.front().map(|(_, _, first)| *first)
     }
 }

@@ -2,10 +2,10 @@
 
 use super::checksum;
 use super::directory::FilesLease;
-use super::engine::CommitPayload;
-use super::seqno::Lineage;
-use super::store::{Parts, index_folder};
-use super::{IndexShard, OpenShard};
+use super::open::{Parts, index_folder};
+use crate::shard::engine::CommitPayload;
+use crate::shard::seqno::Lineage;
+use crate::shard::{IndexShard, OpenShard};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use tandem_common::env::fs::{self, File};
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking};
 
 /// The file that names all others of a commit.
-pub(super) const META: &str = "meta.json";
+pub(in crate::shard) const META: &str = "meta.json";
 
 /// One file of a commit.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -160,7 +160,7 @@ impl IndexShard {
     }
 
     /// A store from files that were written into `open.path.join("index")`. Its log is the one that was copied into
-    /// `open.path` ([`super::CopiedLog`]), if one was finished; what that holds above the commit waits for the primary's word, as
+    /// `open.path` ([`crate::shard::CopiedLog`]), if one was finished; what that holds above the commit waits for the primary's word, as
     /// after a restart. Otherwise the log starts behind the files.
     ///
     /// # Errors

@@ -1,9 +1,9 @@
 //! The last durable commit of a store, as statistics show it.
 
-use super::engine::CommitPayload;
 use super::files::META;
 use super::generation;
-use super::store::index_folder;
+use super::open::index_folder;
+use crate::shard::engine::CommitPayload;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use tandem_common::env::fs;

@@ -1,8 +1,8 @@
 //! What a copy is: nothing yet, a primary, the primary of a follower, a replica, and the change from follower to primary.
 
-use super::planted::{self, Bug};
-use super::seqno::ReplicationTracker;
-use super::{IndexShard, Inner, Role, SELF};
+use crate::shard::planted::{self, Bug};
+use crate::shard::seqno::ReplicationTracker;
+use crate::shard::{IndexShard, Inner, Role, SELF};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,11 +10,11 @@ use tandem_common::env::clock;
 use tandem_common::{AllocationId, Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking};
 
 /// How long a change of role waits for the log to become durable.
-pub(super) const DRAIN_WAIT: Duration = Duration::from_secs(60);
+pub(in crate::shard) const DRAIN_WAIT: Duration = Duration::from_secs(60);
 
 impl Inner {
     /// Refuses a term below one that this copy has seen, or another role under the same term.
-    pub(super) fn check_term(&self, role: Role, primary_term: PrimaryTerm) -> Result<()> {
+    pub(in crate::shard) fn check_term(&self, role: Role, primary_term: PrimaryTerm) -> Result<()> {
         self.check()?;
         let present = self.sequencer.lock().role;
         let highest = self.log.highest_term();
@@ -27,13 +27,13 @@ impl Inner {
     }
 
     /// The error for whoever acts under a term that is over.
-    pub(super) fn deposed(&self, primary_term: PrimaryTerm) -> Error {
+    pub(in crate::shard) fn deposed(&self, primary_term: PrimaryTerm) -> Error {
         let highest = self.log.highest_term();
         Error::IllegalState { reason: format!("{} has seen primary term [{highest}], it cannot act under [{primary_term}]", self.shard) }
     }
 
     /// Stores the present identity of the log and the highest term.
-    pub(super) async fn store_identity(self: &Arc<Self>) -> Result<()> {
+    pub(in crate::shard) async fn store_identity(self: &Arc<Self>) -> Result<()> {
         let owned = self.clone();
         blocking::run(move || owned.log.store_checkpoint()).await.inspect_err(|error| self.judge(error))
     }
@@ -75,7 +75,7 @@ impl Inner {
 
     /// This copy no longer decides on the global checkpoint, and takes no writes. Writes that wait stay: what they wrote may
     /// still turn out to be committed, or undone.
-    pub(super) fn step_down(self: &Arc<Self>, role: Role) -> Result<()> {
+    pub(in crate::shard) fn step_down(self: &Arc<Self>, role: Role) -> Result<()> {
         {
             let mut sequencer = self.sequencer.lock();
             if sequencer.role == Role::Closed {
@@ -91,7 +91,7 @@ impl Inner {
     }
 
     /// Changes what is known of the copies, and lets everybody know what follows from it.
-    pub(super) fn with_tracker<T>(self: &Arc<Self>, change: impl FnOnce(&mut ReplicationTracker) -> T) -> T {
+    pub(in crate::shard) fn with_tracker<T>(self: &Arc<Self>, change: impl FnOnce(&mut ReplicationTracker) -> T) -> T {
         let (outcome, moved) = {
             let mut tracker = self.tracker.lock();
             let outcome = change(&mut tracker);

@@ -1,20 +1,21 @@
 //! Opening and closing a copy: the folder, its lock, and what a crash has left.
 
-use super::copied_log;
-use super::delta::Tombstone;
 use super::directory::segments_of;
-use super::engine::{CommitPayload, Engine, Version, VersionMap};
 use super::files::META;
-use super::operation::{LoggedKind, LoggedOperation};
-use super::operation_ids::{OperationIds, Sequenced};
-use super::planted::{self, Bug};
-use super::request_cache::RequestCache;
-use super::seqno::{Lineage, ReplicationTracker, RetentionLease, RetentionLeases};
-use super::settings::ShardSettings;
-use super::stats::{Counters, Progress};
-use super::translog::Translog;
-use super::writes::Sequencer;
-use super::{IndexShard, Inner, OpenShard, Role, SELF, Work, generation};
+use super::generation;
+use crate::shard::delta::Tombstone;
+use crate::shard::engine::{CommitPayload, Engine, Version, VersionMap};
+use crate::shard::operation::{LoggedKind, LoggedOperation};
+use crate::shard::planted::{self, Bug};
+use crate::shard::replicate::copied_log;
+use crate::shard::request_cache::RequestCache;
+use crate::shard::seqno::{Lineage, ReplicationTracker, RetentionLease, RetentionLeases};
+use crate::shard::settings::ShardSettings;
+use crate::shard::stats::{Counters, Progress};
+use crate::shard::translog::Translog;
+use crate::shard::write::operation_ids::{OperationIds, Sequenced};
+use crate::shard::write::sequencer::Sequencer;
+use crate::shard::{IndexShard, Inner, OpenShard, Role, SELF, Work};
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
@@ -31,20 +32,20 @@ use tokio::sync::watch;
 /// How long closing waits for work in flight before it gives up on a clean end.
 const CLOSE_WAIT: Duration = Duration::from_secs(30);
 
-pub(super) fn index_folder(path: &Path) -> PathBuf {
+pub(in crate::shard) fn index_folder(path: &Path) -> PathBuf {
     path.join("index")
 }
 
-pub(super) fn log_folder(path: &Path) -> PathBuf {
+pub(in crate::shard) fn log_folder(path: &Path) -> PathBuf {
     path.join("translog")
 }
 
-pub(super) fn leases_file(path: &Path) -> PathBuf {
+pub(in crate::shard) fn leases_file(path: &Path) -> PathBuf {
     path.join("retention_leases.json")
 }
 
 /// The deletions that came with a delta: (checkpoint of the delta, tombstones).
-pub(super) fn tombstones_file(path: &Path) -> PathBuf {
+pub(in crate::shard) fn tombstones_file(path: &Path) -> PathBuf {
     path.join("tombstones.json")
 }
 
@@ -60,7 +61,7 @@ pub fn stored_segments(path: &Path) -> Result<u64> {
 }
 
 /// What opening has put together.
-pub(super) struct Parts {
+pub(in crate::shard) struct Parts {
     store: PathBuf,
     log: Translog,
     engine: Engine,
@@ -104,7 +105,12 @@ impl Parts {
     }
 
     /// The index was copied from another store. So was the log, or it starts behind the index.
-    pub(super) fn adopt(open: &OpenShard, checkpoint: SeqNo, lineage: &Lineage, verify: impl FnOnce() -> Result<()>) -> Result<Parts> {
+    pub(in crate::shard) fn adopt(
+        open: &OpenShard,
+        checkpoint: SeqNo,
+        lineage: &Lineage,
+        verify: impl FnOnce() -> Result<()>,
+    ) -> Result<Parts> {
         let lock = lock_folder(&open.path, &open.shard)?;
         if Translog::exists(&log_folder(&open.path)) {
             return Err(Error::IllegalState { reason: format!("{} has a store in [{}]", open.shard, open.path.display()) });
@@ -144,7 +150,7 @@ impl Parts {
     }
 
     /// Opens the present generation; the lock on the folder is held already.
-    pub(super) fn open_locked(open: &OpenShard, lock: File) -> Result<Parts> {
+    pub(in crate::shard) fn open_locked(open: &OpenShard, lock: File) -> Result<Parts> {
         let store = generation::store(&open.path, generation::present(&open.path)?);
         if !Translog::exists(&log_folder(&store)) {
             return Err(Error::Corrupt { reason: format!("{} has no store in [{}]", open.shard, store.display()) });
@@ -180,7 +186,7 @@ impl Parts {
         Ok(Parts { store, log, engine, sequencer, leases, lock })
     }
 
-    pub(super) fn assemble(self, open: OpenShard) -> Arc<IndexShard> {
+    pub(in crate::shard) fn assemble(self, open: OpenShard) -> Arc<IndexShard> {
         let Parts { store, log, engine, sequencer, leases, lock } = self;
         let applied = engine.applied();
         let leases = RetentionLeases::restore(leases, log.lowest(), clock::now());
@@ -236,7 +242,7 @@ impl Parts {
 
 impl Version {
     /// The version after an operation.
-    pub(super) fn of(operation: &LoggedOperation) -> Version {
+    pub(in crate::shard) fn of(operation: &LoggedOperation) -> Version {
         Version {
             seq_no: operation.seq_no,
             op_term: operation.op_term,

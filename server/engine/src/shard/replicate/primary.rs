@@ -4,8 +4,8 @@
 //! what the copy answers. What comes back must belong to a stream of the present term: what a copy answered under another
 //! term says nothing about the log that it has now.
 
-use super::operation::LoggedOperation;
-use super::{IndexShard, Inner, SELF};
+use crate::shard::operation::LoggedOperation;
+use crate::shard::{IndexShard, Inner, SELF};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;

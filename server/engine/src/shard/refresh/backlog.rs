@@ -85,7 +85,7 @@ impl IndexBuffer {
     }
 
     /// How many shards have something to refresh.
-    pub(super) fn shards(&self) -> usize {
+    pub(in crate::shard) fn shards(&self) -> usize {
         self.shared.shards.load(Ordering::Relaxed)
     }
 
@@ -111,19 +111,19 @@ impl IndexBuffer {
     }
 
     /// Shards that were written together are due together. They take turns, so that one's buffers serve the next.
-    pub(super) async fn deferred_refresh_turn(&self) -> tokio::sync::MutexGuard<'_, ()> {
+    pub(in crate::shard) async fn deferred_refresh_turn(&self) -> tokio::sync::MutexGuard<'_, ()> {
         self.shared.deferred_refresh.lock().await
     }
 
     /// Ends when it becomes time to refresh, or when writes need no longer wait. Cancel-safe.
-    pub(super) fn changed(&self) -> Notified<'_> {
+    pub(in crate::shard) fn changed(&self) -> Notified<'_> {
         self.shared.changed.notified()
     }
 }
 
 /// What one shard has above its refreshed checkpoint.
 #[derive(Debug)]
-pub(super) struct Backlog {
+pub(in crate::shard) struct Backlog {
     buffer: IndexBuffer,
     /// (last operation, bytes) of each batch that is not refreshed.
     batches: VecDeque<(SeqNo, usize)>,
@@ -134,7 +134,7 @@ pub(super) struct Backlog {
 }
 
 impl Backlog {
-    pub(super) fn new(buffer: IndexBuffer) -> Self {
+    pub(in crate::shard) fn new(buffer: IndexBuffer) -> Self {
         Self { buffer, batches: VecDeque::new(), bytes: 0, applied_batches: 0, applied_bytes: 0 }
     }
 
@@ -144,7 +144,7 @@ impl Backlog {
     }
 
     /// A batch was sequenced.
-    pub(super) fn add(&mut self, last: SeqNo, bytes: usize) {
+    pub(in crate::shard) fn add(&mut self, last: SeqNo, bytes: usize) {
         if self.batches.is_empty() {
             self.buffer.shared.shards.fetch_add(1, Ordering::Relaxed);
         }
@@ -154,7 +154,7 @@ impl Backlog {
     }
 
     /// Operations up to `refreshed` no longer count.
-    pub(super) fn release(&mut self, refreshed: SeqNo) {
+    pub(in crate::shard) fn release(&mut self, refreshed: SeqNo) {
         let (before, had) = (self.bytes, !self.batches.is_empty());
         while let Some((last, bytes)) = self.batches.front().copied()
             && last <= refreshed
@@ -176,7 +176,7 @@ impl Backlog {
     }
 
     /// The index has reached `applied`.
-    pub(super) fn note_applied(&mut self, applied: SeqNo) {
+    pub(in crate::shard) fn note_applied(&mut self, applied: SeqNo) {
         while let Some((last, bytes)) = self.batches.get(self.applied_batches).copied()
             && last <= applied
         {
@@ -186,30 +186,30 @@ impl Backlog {
     }
 
     /// The log was cut above `last`. What was counted together stays so until the last of it that is left is refreshed.
-    pub(super) fn cut(&mut self, last: SeqNo) {
+    pub(in crate::shard) fn cut(&mut self, last: SeqNo) {
         for (counted, _) in &mut self.batches {
             *counted = (*counted).min(last);
         }
     }
 
     /// Whether a refresh should not wait. What is not applied yet would not be freed by it.
-    pub(super) fn needs_refresh_now(&self) -> bool {
+    pub(in crate::shard) fn needs_refresh_now(&self) -> bool {
         self.applied_bytes > self.bytes_max() / 4 || (self.applied_bytes > 0 && self.buffer.above(2))
     }
 
     /// Whether refreshing what is applied takes long enough to be noticed by whoever waits for it.
-    pub(super) fn exceeds_refresh_threshold(&self) -> bool {
+    pub(in crate::shard) fn exceeds_refresh_threshold(&self) -> bool {
         self.applied_bytes > REFRESH_THRESHOLD_BYTES
     }
 
     /// Whether there is something, but so little that it may wait unapplied.
-    pub(super) fn is_small(&self) -> bool {
+    pub(in crate::shard) fn is_small(&self) -> bool {
         (1..=SMALL_BYTES).contains(&self.bytes) && !self.buffer.above(1)
     }
 
     /// Whether a write should wait for the index, so that a client that sends as fast as it is answered is slowed down long
     /// before it is refused.
-    pub(super) fn slowed(&self) -> bool {
+    pub(in crate::shard) fn slowed(&self) -> bool {
         self.bytes > self.bytes_max() / 2 || self.buffer.above(3)
     }
 
@@ -217,7 +217,7 @@ impl Backlog {
     ///
     /// # Errors
     /// [`Error::Rejected`].
-    pub(super) fn admit(&self, shard: &ShardId) -> Result<()> {
+    pub(in crate::shard) fn admit(&self, shard: &ShardId) -> Result<()> {
         let max = self.bytes_max();
         if self.bytes <= max && !self.buffer.above(4) {
             return Ok(());

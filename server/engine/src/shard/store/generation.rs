@@ -24,7 +24,7 @@ fn prepared(base: &Path, generation: u64) -> PathBuf {
 }
 
 /// The folder of a generation's store.
-pub(super) fn store(base: &Path, generation: u64) -> PathBuf {
+pub(in crate::shard) fn store(base: &Path, generation: u64) -> PathBuf {
     if generation == 0 { base.to_owned() } else { base.join(format!("{PREFIX}{generation}")) }
 }
 
@@ -32,27 +32,27 @@ pub(super) fn store(base: &Path, generation: u64) -> PathBuf {
 ///
 /// # Errors
 /// [`tandem_common::Error::Corrupt`] when the file that says so is damaged.
-pub(super) fn present(base: &Path) -> Result<u64> {
+pub(in crate::shard) fn present(base: &Path) -> Result<u64> {
     Ok(checked_file::read(&pointer(base))?.unwrap_or(0))
 }
 
 /// Switches to a prepared generation, durably. Blocking.
-pub(super) fn switch(base: &Path, generation: u64) -> Result<()> {
+pub(in crate::shard) fn switch(base: &Path, generation: u64) -> Result<()> {
     checked_file::write(&pointer(base), &generation)
 }
 
 /// Says that a generation is complete, durably, with what is worth knowing of it. Blocking.
-pub(super) fn complete<T: Serialize>(base: &Path, generation: u64, about: &T) -> Result<()> {
+pub(in crate::shard) fn complete<T: Serialize>(base: &Path, generation: u64, about: &T) -> Result<()> {
     checked_file::write(&prepared(base, generation), about)
 }
 
 /// What was said of a complete generation that waits for the switch. Blocking.
-pub(super) fn waiting<T: DeserializeOwned>(base: &Path) -> Result<Option<T>> {
+pub(in crate::shard) fn waiting<T: DeserializeOwned>(base: &Path) -> Result<Option<T>> {
     checked_file::read(&prepared(base, present(base)? + 1))
 }
 
 /// What was said of the present generation when it was complete; `None` for the first one. Blocking.
-pub(super) fn about_present<T: DeserializeOwned>(base: &Path) -> Result<Option<T>> {
+pub(in crate::shard) fn about_present<T: DeserializeOwned>(base: &Path) -> Result<Option<T>> {
     match present(base)? {
         0 => Ok(None),
         generation => checked_file::read(&prepared(base, generation)),
@@ -60,12 +60,12 @@ pub(super) fn about_present<T: DeserializeOwned>(base: &Path) -> Result<Option<T
 }
 
 /// Removes the generation after the present one, complete or not. Blocking.
-pub(super) fn discard_next(base: &Path) -> Result<()> {
+pub(in crate::shard) fn discard_next(base: &Path) -> Result<()> {
     Ok(fs::remove_folder(&store(base, present(base)? + 1))?)
 }
 
 /// Removes every generation before the present one, and later ones that are not complete. Blocking.
-pub(super) fn clean(base: &Path) -> Result<()> {
+pub(in crate::shard) fn clean(base: &Path) -> Result<()> {
     let present = present(base)?;
     for name in fs::list(base)? {
         let Some(generation) = name.strip_prefix(PREFIX).and_then(|number| number.parse::<u64>().ok()) else { continue };

@@ -1,8 +1,8 @@
 //! How long history is kept: as long as the index, a lease, a retry or a tombstone needs it, but what leases alone keep has a
 //! bound. A follower that is gone must not fill the disk of its leader.
 
-use super::Inner;
-use super::planted::{self, Bug};
+use crate::shard::Inner;
+use crate::shard::planted::{self, Bug};
 use tandem_common::env::clock;
 use tandem_common::env::fs::{self, DiskSpace};
 use tandem_common::settings::catalogue::RETENTION_MAX_BYTES;
@@ -31,7 +31,7 @@ impl Inner {
     /// Drops log files that neither the durable index, nor a lease, nor a retry, nor the tombstone window, nor a copy that is
     /// about to join needs; whoever tracks such a copy lets it go when it is silent. Ends the
     /// lowest leases when they keep too much, on the copy that grants them.
-    pub(super) fn trim_log(&self, durable: SeqNo) -> Result<()> {
+    pub(in crate::shard) fn trim_log(&self, durable: SeqNo) -> Result<()> {
         let settings = self.settings.load();
         let now = clock::now();
         let (grants, period) = (self.grants_leases(), self.lease_period());

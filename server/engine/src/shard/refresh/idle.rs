@@ -1,7 +1,7 @@
 //! What a shard gives back once nobody writes to it: its index writer, its memory and, as soon as nobody needs it, its translog.
 
-use super::Inner;
-use super::engine::Engine;
+use crate::shard::Inner;
+use crate::shard::engine::Engine;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -16,19 +16,19 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 impl Inner {
     /// Sees to it that the translog a copy was opened with is trimmed, even if nothing is ever written to it.
-    pub(super) fn schedule_trim(self: &Arc<Self>) {
+    pub(in crate::shard) fn schedule_trim(self: &Arc<Self>) {
         if self.log.oldest_closed_at().is_some() {
             self.wake_index();
         }
     }
 
     /// Releases the index writer unless a merge needs it.
-    pub(super) fn release_writer(&self, engine: &mut Engine) -> Result<()> {
+    pub(in crate::shard) fn release_writer(&self, engine: &mut Engine) -> Result<()> {
         if self.work.merging.load(Ordering::Acquire) == 0 { engine.release_idle_writer() } else { Ok(()) }
     }
 
     /// Releases everything that an idle shard does not need. Returns when there may be more; `None` when nothing is left.
-    pub(super) async fn retire(self: &Arc<Self>) -> Result<Option<Instant>> {
+    pub(in crate::shard) async fn retire(self: &Arc<Self>) -> Result<Option<Instant>> {
         if self.engine.lock().await.needs_flush() {
             self.flush_all().await?;
         }

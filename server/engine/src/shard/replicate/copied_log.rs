@@ -6,11 +6,11 @@
 //! makes them a log last. A crash anywhere in between leaves either no store or all of it, and what is left over is removed by
 //! whoever comes next.
 
-use super::operation::LoggedOperation;
-use super::seqno::{Lineage, RetentionLease};
-use super::store::{leases_file, log_folder};
-use super::translog::Translog;
-use super::writes::check_size;
+use crate::shard::operation::LoggedOperation;
+use crate::shard::seqno::{Lineage, RetentionLease};
+use crate::shard::store::open::{leases_file, log_folder};
+use crate::shard::translog::Translog;
+use crate::shard::write::sequencer::check_size;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -39,7 +39,7 @@ pub struct CopiedLog {
 
 /// What a complete copy says about itself.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Finished {
+pub(in crate::shard) struct Finished {
     first: SeqNo,
     last: SeqNo,
     lineage: Lineage,
@@ -113,7 +113,7 @@ impl CopiedLog {
         self.log.max_seq_no()
     }
 
-    /// Makes the log durable and complete: [`super::IndexShard::create_from_files`] will use it.
+    /// Makes the log durable and complete: [`crate::shard::IndexShard::create_from_files`] will use it.
     ///
     /// # Errors
     /// A disk that fails or is full: the log is not complete then.
@@ -126,12 +126,12 @@ impl CopiedLog {
 }
 
 /// What a complete copied log in the folder of a copy says, if there is one. Blocking.
-pub(super) fn finished(path: &Path) -> Result<Option<Finished>> {
+pub(in crate::shard) fn finished(path: &Path) -> Result<Option<Finished>> {
     checked_file::read(&finished_file(path))
 }
 
 /// Makes the copied log in the folder of a copy the log of a new store, whose index goes up to `checkpoint`. Durable. Blocking.
-pub(super) fn adopt(path: &Path, store: &Path, checkpoint: SeqNo, lineage: &Lineage) -> Result<()> {
+pub(in crate::shard) fn adopt(path: &Path, store: &Path, checkpoint: SeqNo, lineage: &Lineage) -> Result<()> {
     let copied = finished(path)?;
     let copied = copied.ok_or_else(|| Error::IllegalState { reason: format!("no whole log was copied to [{}]", path.display()) })?;
     copied.adopt(path, store, checkpoint, lineage)?;
@@ -140,7 +140,7 @@ pub(super) fn adopt(path: &Path, store: &Path, checkpoint: SeqNo, lineage: &Line
 }
 
 /// Removes a copied log, complete or not. Blocking.
-pub(super) fn discard(path: &Path) -> Result<()> {
+pub(in crate::shard) fn discard(path: &Path) -> Result<()> {
     let folder = staging(path);
     if !fs::exists(&folder) {
         return Ok(());
@@ -154,7 +154,7 @@ pub(super) fn discard(path: &Path) -> Result<()> {
 impl Finished {
     /// Makes the log that was copied to the folder of a copy the log of a store, whose index is of another one and goes up to
     /// `checkpoint`. Durable. Blocking.
-    pub(super) fn adopt(&self, path: &Path, store: &Path, checkpoint: SeqNo, lineage: &Lineage) -> Result<()> {
+    pub(in crate::shard) fn adopt(&self, path: &Path, store: &Path, checkpoint: SeqNo, lineage: &Lineage) -> Result<()> {
         let Finished { first, last, .. } = self;
         if *first > checkpoint.next() || *last < checkpoint {
             let reason = format!("the copied log from [{first}] to [{last}] does not go with an index up to [{checkpoint}]");

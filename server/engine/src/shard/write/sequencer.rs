@@ -3,13 +3,15 @@
 //! Conditions are checked against the version map, pending operations included, or for ids that are not in it against the
 //! current searcher. That look-up is made before the lock; whether it still holds is checked under it.
 
-use super::backlog::{Backlog, IndexBuffer};
-use super::engine::{Version, VersionMap};
-use super::operation::{Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult};
 use super::operation_ids::{OperationIds, Sequenced};
-use super::stats::Progress;
-use super::translog::RECORD_BYTES_MAX;
-use super::{IndexShard, Inner, Role};
+use crate::shard::engine::{Version, VersionMap};
+use crate::shard::operation::{
+    Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult,
+};
+use crate::shard::refresh::backlog::{Backlog, IndexBuffer};
+use crate::shard::stats::Progress;
+use crate::shard::translog::RECORD_BYTES_MAX;
+use crate::shard::{IndexShard, Inner, Role};
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -26,27 +28,27 @@ const SLOWED_WAIT_MAX: Duration = Duration::from_secs(10);
 const LOOKUP_ATTEMPTS: usize = 3;
 
 /// What the primary keeps of an operation until it is applied.
-pub(super) struct Prepared {
-    pub(super) seq_no: SeqNo,
-    pub(super) document: Option<ParsedDocument>,
+pub(in crate::shard) struct Prepared {
+    pub(in crate::shard) seq_no: SeqNo,
+    pub(in crate::shard) document: Option<ParsedDocument>,
 }
 
 /// What the one short lock of the write path protects.
-pub(super) struct Sequencer {
-    pub(super) role: Role,
+pub(in crate::shard) struct Sequencer {
+    pub(in crate::shard) role: Role,
     /// Whether a replica's log is known to be the beginning of its primary's.
-    pub(super) matched: bool,
+    pub(in crate::shard) matched: bool,
     /// Where the log of a primary ended when it came from its disk and no other primary had written to it since.
-    pub(super) began_with: Option<SeqNo>,
-    pub(super) versions: VersionMap,
-    pub(super) operation_ids: OperationIds,
+    pub(in crate::shard) began_with: Option<SeqNo>,
+    pub(in crate::shard) versions: VersionMap,
+    pub(in crate::shard) operation_ids: OperationIds,
     prepared: VecDeque<Prepared>,
-    pub(super) backlog: Backlog,
-    pub(super) last: SeqNo,
+    pub(in crate::shard) backlog: Backlog,
+    pub(in crate::shard) last: SeqNo,
 }
 
 impl Sequencer {
-    pub(super) fn new(last: SeqNo, buffer: IndexBuffer) -> Self {
+    pub(in crate::shard) fn new(last: SeqNo, buffer: IndexBuffer) -> Self {
         Self {
             role: Role::Inactive,
             matched: false,
@@ -66,18 +68,18 @@ impl Sequencer {
     }
 
     /// Takes what was kept of the operations up to `last`. The rest stays where it is: there may be much of it.
-    pub(super) fn take_prepared(&mut self, last: SeqNo) -> VecDeque<Prepared> {
+    pub(in crate::shard) fn take_prepared(&mut self, last: SeqNo) -> VecDeque<Prepared> {
         let count = self.prepared.partition_point(|prepared| prepared.seq_no <= last);
         self.prepared.drain(..count).collect()
     }
 
     /// Lets go of room that an idle shard does not need.
-    pub(super) fn shrink(&mut self) {
+    pub(in crate::shard) fn shrink(&mut self) {
         self.prepared.shrink_to_fit();
     }
 
     /// The log was cut above `last`.
-    pub(super) fn undo(&mut self, last: SeqNo, documents: &HashMap<String, Option<Version>>, now: Instant) {
+    pub(in crate::shard) fn undo(&mut self, last: SeqNo, documents: &HashMap<String, Option<Version>>, now: Instant) {
         self.versions.undo(last, documents, now);
         self.operation_ids.undo(last);
         self.last = last;
@@ -152,7 +154,7 @@ type Replays = HashMap<u64, Option<WriteResult>>;
 impl Sequenced {
     /// What an operation of the log has done. `before` is the last operation on the document before it, as far as it is
     /// known: tombstones are, and what is not known follows from the version.
-    pub(super) fn read_back(operation: &LoggedOperation, before: Option<Version>) -> Sequenced {
+    pub(in crate::shard) fn read_back(operation: &LoggedOperation, before: Option<Version>) -> Sequenced {
         let existed = before.map_or(operation.version > 1, |before| !before.deleted);
         let outcome = match (&operation.kind, existed) {
             (LoggedKind::Delete, true) => WriteOutcome::Deleted,
@@ -209,7 +211,7 @@ impl Inner {
         .await
     }
 
-    fn look_up_one(searcher: &super::ShardSearcher, id: &str) -> Result<Present> {
+    fn look_up_one(searcher: &crate::shard::ShardSearcher, id: &str) -> Result<Present> {
         Ok(match searcher.find(id)? {
             Some(found) => Present::Known(Version { seq_no: found.seq_no, op_term: found.op_term, version: found.version, deleted: false }),
             None => Present::Missing,
@@ -391,7 +393,7 @@ struct Batch {
     deleted: u64,
 }
 
-pub(super) fn check_size(bytes: usize) -> Result<()> {
+pub(in crate::shard) fn check_size(bytes: usize) -> Result<()> {
     if bytes >= RECORD_BYTES_MAX {
         return Err(Error::illegal_argument(format!("an operation of [{bytes}] bytes is larger than the log takes: [{RECORD_BYTES_MAX}]")));
     }

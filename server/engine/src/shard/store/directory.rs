@@ -9,8 +9,9 @@
 //! with those of the next writer; each handle carries an *epoch*, and an old epoch can no longer write. The name of a
 //! file can come back (`<segment>.<stamp>.del`) after work was thrown away; a file that nothing names is replaced.
 
-use super::planted::{self, Bug};
-use super::{checksum, norms};
+use super::checksum;
+use super::norms;
+use crate::shard::planted::{self, Bug};
 use parking_lot::{Condvar, Mutex};
 use std::cell::Cell;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -36,7 +37,7 @@ const MERGE_THREADS: &str = "merge_thread";
 
 /// The folder of one index. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct NrtDirectory {
+pub(in crate::shard) struct NrtDirectory {
     inner: Arc<Inner>,
     epoch: u64,
 }
@@ -78,19 +79,19 @@ struct State {
 }
 
 /// A commit that is on disk as a whole.
-pub(super) struct DurableCommit {
+pub(in crate::shard) struct DurableCommit {
     /// Its `meta.json` as it is on disk, checksum line included.
-    pub(super) sealed_meta: Vec<u8>,
+    pub(in crate::shard) sealed_meta: Vec<u8>,
     meta: Vec<u8>,
     /// The files beside `meta.json`.
-    pub(super) files: BTreeSet<String>,
+    pub(in crate::shard) files: BTreeSet<String>,
 }
 
 /// Keeps the files of a durable commit until it is dropped.
-pub(super) struct FilesLease {
+pub(in crate::shard) struct FilesLease {
     directory: NrtDirectory,
     number: u64,
-    pub(super) commit: Arc<DurableCommit>,
+    pub(in crate::shard) commit: Arc<DurableCommit>,
 }
 
 impl Drop for FilesLease {
@@ -104,9 +105,9 @@ impl Drop for FilesLease {
 
 /// A segment as `meta.json` names it.
 #[derive(serde::Deserialize)]
-pub(super) struct SegmentEntry {
+pub(in crate::shard) struct SegmentEntry {
     segment_id: String,
-    pub(super) max_doc: u32,
+    pub(in crate::shard) max_doc: u32,
     deletes: Option<DeletesEntry>,
 }
 
@@ -122,7 +123,7 @@ struct MetaEntries {
 
 impl SegmentEntry {
     /// The start of the names of its files.
-    pub(super) fn stem(&self) -> String {
+    pub(in crate::shard) fn stem(&self) -> String {
         self.segment_id.replace('-', "")
     }
 
@@ -136,7 +137,7 @@ impl SegmentEntry {
     }
 }
 
-pub(super) fn segments_of(meta: &[u8]) -> Result<Vec<SegmentEntry>> {
+pub(in crate::shard) fn segments_of(meta: &[u8]) -> Result<Vec<SegmentEntry>> {
     serde_json::from_slice::<MetaEntries>(meta)
         .map(|meta| meta.segments)
         .map_err(|error| Error::Corrupt { reason: format!("[{META}] cannot be read: {error}") })
@@ -156,7 +157,7 @@ impl NrtDirectory {
     ///
     /// # Errors
     /// [`Error::Corrupt`] when `meta.json` is damaged.
-    pub(super) fn open(root: &Path) -> Result<NrtDirectory> {
+    pub(in crate::shard) fn open(root: &Path) -> Result<NrtDirectory> {
         fs::create_folders(root)?;
         let path = root.join(META);
         let mut state = State::default();
@@ -187,7 +188,7 @@ impl NrtDirectory {
     ///
     /// # Errors
     /// [`Error::Corrupt`] with the file named, also for one that is missing.
-    pub(super) fn verify(&self) -> Result<()> {
+    pub(in crate::shard) fn verify(&self) -> Result<()> {
         let Some(commit) = self.inner.state.lock().durable.clone() else { return Ok(()) };
         for name in &commit.files {
             checksum::verify(&self.root().join(name))?;
@@ -196,12 +197,12 @@ impl NrtDirectory {
     }
 
     /// Where the folder is.
-    pub(super) fn root(&self) -> &Path {
+    pub(in crate::shard) fn root(&self) -> &Path {
         &self.inner.root
     }
 
     /// A handle of a new epoch: the old ones can no longer write. What they left behind is removed.
-    pub(super) fn next_epoch(&self) -> Result<NrtDirectory> {
+    pub(in crate::shard) fn next_epoch(&self) -> Result<NrtDirectory> {
         let epoch = {
             let mut state = self.inner.state.lock();
             state.epoch += 1;
@@ -216,33 +217,33 @@ impl NrtDirectory {
     }
 
     /// From here on nobody creates or removes a file, not even a merge that nobody waits for any more: the folder may go.
-    pub(super) fn close(&self) {
+    pub(in crate::shard) fn close(&self) {
         self.inner.state.lock().epoch += 1;
     }
 
     /// Replaces the present commit, for a change that the library cannot make itself.
-    pub(super) fn replace_meta(&self, meta: Vec<u8>) {
+    pub(in crate::shard) fn replace_meta(&self, meta: Vec<u8>) {
         self.inner.state.lock().meta = Some(meta);
     }
 
     /// Says which fields have norms, so that segments older than a field can be padded.
-    pub(super) fn set_schema(&self, schema: &Schema) {
+    pub(in crate::shard) fn set_schema(&self, schema: &Schema) {
         let normed = schema.fields().filter(|(_, entry)| entry.is_indexed() && entry.has_fieldnorms());
         self.inner.state.lock().normed = normed.map(|(field, _)| field.field_id()).collect();
     }
 
     /// Changes with each commit from now on, those of merges included.
-    pub(super) fn commits(&self) -> watch::Receiver<()> {
+    pub(in crate::shard) fn commits(&self) -> watch::Receiver<()> {
         self.inner.commits.subscribe()
     }
 
     /// The content of `meta.json` in memory.
-    pub(super) fn meta(&self) -> Option<Vec<u8>> {
+    pub(in crate::shard) fn meta(&self) -> Option<Vec<u8>> {
         self.inner.state.lock().meta.clone()
     }
 
     /// Whether the library was refused space since this was last asked.
-    pub(super) fn ran_out_of_space(&self) -> bool {
+    pub(in crate::shard) fn ran_out_of_space(&self) -> bool {
         self.inner.out_of_space.swap(false, Ordering::AcqRel)
     }
 
@@ -251,7 +252,7 @@ impl NrtDirectory {
     /// # Errors
     /// [`Error::DiskFull`] leaves the durable commit before in force. Any other error is final: a failed sync is never tried
     /// again, whoever asks.
-    pub(super) fn flush(&self) -> Result<()> {
+    pub(in crate::shard) fn flush(&self) -> Result<()> {
         self.once(|| {
             let Some(commit) = self.synced_commit()? else { return Ok(()) };
             self.inner.state.lock().attempted = Some(commit.commit.clone());
@@ -270,7 +271,7 @@ impl NrtDirectory {
     ///
     /// # Errors
     /// See [`NrtDirectory::flush`].
-    pub(super) fn sync_ahead(&self) -> Result<()> {
+    pub(in crate::shard) fn sync_ahead(&self) -> Result<()> {
         if self.inner.state.lock().unsynced.is_empty() {
             return Ok(());
         }
@@ -321,12 +322,12 @@ impl NrtDirectory {
     }
 
     /// The durable commit, if there is one.
-    pub(super) fn durable(&self) -> Option<Arc<DurableCommit>> {
+    pub(in crate::shard) fn durable(&self) -> Option<Arc<DurableCommit>> {
         self.inner.state.lock().durable.clone()
     }
 
     /// Keeps the files of the durable commit.
-    pub(super) fn lease(&self) -> Option<FilesLease> {
+    pub(in crate::shard) fn lease(&self) -> Option<FilesLease> {
         let mut state = self.inner.state.lock();
         let commit = state.durable.clone()?;
         state.next_lease += 1;
@@ -405,7 +406,7 @@ impl State {
 
 impl DurableCommit {
     /// The body of its `meta.json`.
-    pub(super) fn meta(&self) -> &[u8] {
+    pub(in crate::shard) fn meta(&self) -> &[u8] {
         &self.meta
     }
 }

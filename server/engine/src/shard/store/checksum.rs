@@ -3,7 +3,7 @@
 //!
 //! A file ends with a footer: JSON with the CRC-32 of everything before it, its length, and a magic number.
 
-use super::planted::{self, Bug};
+use crate::shard::planted::{self, Bug};
 use std::io;
 use std::path::Path;
 use tandem_common::env::fs::File;

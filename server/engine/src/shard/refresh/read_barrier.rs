@@ -4,8 +4,8 @@
 //! checkpoint has reached the end that the log had at the promotion, everything acknowledged is below it. Until then a read
 //! that promises to show what was acknowledged has to wait.
 
-use super::stats::Progress;
-use super::{IndexShard, Inner};
+use crate::shard::stats::Progress;
+use crate::shard::{IndexShard, Inner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use tandem_common::env::clock::Instant;
 use tandem_common::{Error, Result, SeqNo};
 
 /// How long a refresh without a deadline waits for the copies of a new primary: longer than it takes to fail one.
-pub(super) const PROMOTED_WAIT: Duration = Duration::from_secs(30);
+pub(in crate::shard) const PROMOTED_WAIT: Duration = Duration::from_secs(30);
 
 impl Inner {
     /// Waits until everything that was acknowledged before this copy became the primary is committed. At once on any other
@@ -21,7 +21,7 @@ impl Inner {
     ///
     /// # Errors
     /// [`Error::ShardNotReady`] at the deadline.
-    pub(super) async fn wait_promoted(&self, deadline: Instant) -> Result<()> {
+    pub(in crate::shard) async fn wait_promoted(&self, deadline: Instant) -> Result<()> {
         let settled = |progress: &Progress| progress.global >= progress.promoted;
         if settled(&self.progress.borrow()) {
             return Ok(());
@@ -49,7 +49,7 @@ impl Inner {
     }
 
     /// Requests a translog sync; under `async` durability no writer does.
-    pub(super) fn want_sync(self: &Arc<Self>) {
+    pub(in crate::shard) fn want_sync(self: &Arc<Self>) {
         self.work.sync_wanted.store(true, Ordering::Release);
         self.wake_log();
     }

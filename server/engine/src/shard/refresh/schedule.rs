@@ -1,7 +1,7 @@
 //! Decides the next step of the indexing loop: apply, refresh, flush, wait, or end. Pure.
 
-use super::Times;
-use super::settings::RefreshInterval;
+use crate::shard::Times;
+use crate::shard::settings::RefreshInterval;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 use tandem_common::env::clock::Instant;

@@ -5,13 +5,13 @@
 //! of the primary's, and stays so, because under one term neither of them ever loses its end: whatever the primary sends is
 //! appended behind it. So an answer counts for the whole log, and a global checkpoint for all that is durable of it.
 
-use super::operation::LoggedOperation;
-use super::planted::{self, Bug};
 use super::promotion::DRAIN_WAIT;
-use super::seqno::Lineage;
-use super::stats::Progress;
-use super::writes::Sequencer;
-use super::{IndexShard, Inner, Role};
+use crate::shard::operation::LoggedOperation;
+use crate::shard::planted::{self, Bug};
+use crate::shard::seqno::Lineage;
+use crate::shard::stats::Progress;
+use crate::shard::write::sequencer::Sequencer;
+use crate::shard::{IndexShard, Inner, Role};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};

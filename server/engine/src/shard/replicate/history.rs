@@ -1,10 +1,10 @@
 //! The history of a shard, for those who follow it: operations up to the global checkpoint, and leases that keep them.
 
-use super::operation::LoggedOperation;
-use super::planted::{self, Bug};
-use super::seqno::{Lineage, RetentionLease};
-use super::store::leases_file;
-use super::{IndexShard, Inner, Role};
+use crate::shard::operation::LoggedOperation;
+use crate::shard::planted::{self, Bug};
+use crate::shard::seqno::{Lineage, RetentionLease};
+use crate::shard::store::open::leases_file;
+use crate::shard::{IndexShard, Inner, Role};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -185,17 +185,17 @@ fn new_lease(id: &str, retaining: SeqNo, source: &str) -> RetentionLease {
 
 impl Inner {
     /// Whether this copy is the one that grants leases and ends them.
-    pub(super) fn grants_leases(&self) -> bool {
+    pub(in crate::shard) fn grants_leases(&self) -> bool {
         matches!(self.sequencer.lock().role, Role::Primary(_) | Role::Follower(_))
     }
 
     /// After how long without a renewal a lease ends here; a replica ends none.
-    pub(super) fn lease_period(&self) -> Option<Duration> {
+    pub(in crate::shard) fn lease_period(&self) -> Option<Duration> {
         self.settings.load().lease_period.filter(|_| !self.is_replica())
     }
 
     /// Whether operations come here from a primary of the same cluster.
-    pub(super) fn is_replica(&self) -> bool {
+    pub(in crate::shard) fn is_replica(&self) -> bool {
         matches!(self.sequencer.lock().role, Role::Replica(_))
     }
 
@@ -203,7 +203,7 @@ impl Inner {
     /// cannot be changed or stored is taken back.
     async fn change_leases(
         self: &Arc<Self>,
-        change: impl FnOnce(&Inner, &mut super::seqno::RetentionLeases) -> Result<()> + Send + 'static,
+        change: impl FnOnce(&Inner, &mut crate::shard::seqno::RetentionLeases) -> Result<()> + Send + 'static,
     ) -> Result<()> {
         self.check()?;
         // Whoever asked may go while the file is written; the next change waits for that all the same.

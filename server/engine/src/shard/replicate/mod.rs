@@ -1,0 +1,10 @@
+//! The history of a shard on its way to replicas and followers, and the role changes of a copy.
+
+mod append;
+pub(super) mod copied_log;
+pub(super) mod history;
+mod primary;
+mod promotion;
+pub(super) mod replica;
+mod retention;
+mod truncation;
