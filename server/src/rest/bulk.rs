@@ -1,7 +1,6 @@
 //! `_bulk`: many writes as lines of JSON.
 
 use super::call::SOURCE;
-use super::condition::{Expectation, VersionType, id_reason};
 use super::document::{WrittenJson, with_checkpoints};
 use super::respond::Answer;
 use super::routes::Route;
@@ -17,6 +16,7 @@ use tandem_common::mapping::field_types::dated_names;
 use tandem_common::{Action, Error, Result};
 use tandem_engine::search::SourceFilter;
 use tandem_node::action::write::bulk::{self, BulkItemResponse, BulkRequest};
+use tandem_node::action::write::versioning::{VersionType, Versioning};
 use tandem_node::action::write::{DocumentAction, DocumentWrite, UpdateBody};
 
 const BULK: &[&[&str]] = &[SOURCE, &["refresh", "routing", "pipeline", "require_alias", "timeout", "wait_for_active_shards"]];
@@ -115,10 +115,9 @@ struct Defaults {
 /// Reads the lines of a bulk body; the sources are slices of it.
 ///
 /// # Errors
-/// A malformed action line, a missing last newline, items that lack what they need.
+/// A malformed action line, a missing last newline.
 fn parse(body: &Bytes, defaults: &Defaults) -> Result<Vec<DocumentWrite>> {
     let mut items = Vec::new();
-    let mut reasons = Vec::new();
     let mut lines = Lines { body, at: 0, number: 0 };
     while let Some(line) = lines.next()? {
         if line.iter().all(u8::is_ascii_whitespace) {
@@ -134,12 +133,9 @@ fn parse(body: &Bytes, defaults: &Defaults) -> Result<Vec<DocumentWrite>> {
                 None => break,
             }
         };
-        items.push(item(action, fields, source, defaults, &mut reasons)?);
+        items.push(item(action, fields, source, defaults)?);
     }
-    if items.is_empty() {
-        reasons.push("no requests added".to_owned());
-    }
-    if reasons.is_empty() { Ok(items) } else { Err(Error::ActionRequestValidation { reasons }) }
+    Ok(items)
 }
 
 struct Lines<'a> {
@@ -180,7 +176,7 @@ struct Fields {
     routing: Option<String>,
     pipeline: Option<String>,
     op_type: Option<String>,
-    expectation: Expectation,
+    versioning: Versioning,
     retry_on_conflict: u32,
     require_alias: Option<bool>,
     source_filter: Option<SourceFilter>,
@@ -228,8 +224,8 @@ fn metadata(line: &[u8], number: usize) -> Result<Option<Metadata>> {
         };
         field(&mut fields, &name, value, number)?;
     }
-    fields.expectation = fields.expectation.checked()?;
-    if action == "update" && (fields.expectation.version.is_some() || fields.expectation.version_type != VersionType::Internal) {
+    fields.versioning = fields.versioning.checked()?;
+    if action == "update" && (fields.versioning.version.is_some() || fields.versioning.version_type != VersionType::Internal) {
         let reason = "Update requests do not support versioning. Please use `if_seq_no` and `if_primary_term` instead";
         return Err(Error::illegal_argument(reason));
     }
@@ -311,10 +307,10 @@ fn field(fields: &mut Fields, name: &str, value: Value, number: usize) -> Result
         "routing" => fields.routing = Some(text),
         "pipeline" => fields.pipeline = Some(text),
         "op_type" => fields.op_type = Some(text),
-        "if_seq_no" => fields.expectation.if_seq_no = Some(long(&text)?),
-        "if_primary_term" => fields.expectation.if_primary_term = Some(long(&text)?),
-        "version" => fields.expectation.version = Some(long(&text)?),
-        "version_type" => fields.expectation.version_type = VersionType::parse(Some(&text))?,
+        "if_seq_no" => fields.versioning.if_seq_no = Some(long(&text)?),
+        "if_primary_term" => fields.versioning.if_primary_term = Some(long(&text)?),
+        "version" => fields.versioning.version = Some(long(&text)?),
+        "version_type" => fields.versioning.version_type = VersionType::parse(Some(&text))?,
         "retry_on_conflict" => fields.retry_on_conflict = u32::try_from(long(&text)?).unwrap_or(0),
         "require_alias" => fields.require_alias = Some(tandem_common::settings::parse_bool(&text)?),
         other => {
@@ -329,29 +325,10 @@ fn long(text: &str) -> Result<i64> {
     text.parse().map_err(|_| Error::illegal_argument(format!("For input string: \"{text}\"")))
 }
 
-fn item(action: &str, fields: Fields, source: Bytes, defaults: &Defaults, reasons: &mut Vec<String>) -> Result<DocumentWrite> {
+fn item(action: &str, fields: Fields, source: Bytes, defaults: &Defaults) -> Result<DocumentWrite> {
     let creates = action == "create" || (action == "index" && fields.op_type.as_deref() == Some("create"));
     let index = fields.index.or_else(|| defaults.index.clone());
-    if index.is_none() {
-        reasons.push("index is missing".to_owned());
-    }
     let index = dated_names(index.unwrap_or_default(), clock::wall_millis)?;
-    let needs_id = matches!(action, "delete" | "update");
-    match &fields.id {
-        None => reasons.extend(needs_id.then(|| "id is missing".to_owned())),
-        Some(id) if needs_id && id.is_empty() => reasons.push("id is missing".to_owned()),
-        Some(id) => reasons.extend(id_reason(id)),
-    }
-    if fields.pipeline.as_deref() == Some("") {
-        reasons.push("pipeline cannot be an empty string".to_owned());
-    }
-    let condition = fields.expectation.condition(creates).unwrap_or_else(|found| {
-        reasons.extend(found);
-        Default::default()
-    });
-    if action == "update" && fields.retry_on_conflict > 0 && fields.expectation.if_seq_no.is_some() {
-        reasons.push("compare and write operations can not be retried".to_owned());
-    }
     let action = match action {
         "delete" => DocumentAction::Delete,
         "update" => DocumentAction::Update(UpdateBody {
@@ -368,7 +345,7 @@ fn item(action: &str, fields: Fields, source: Bytes, defaults: &Defaults, reason
         id: fields.id,
         action,
         routing: fields.routing.or_else(|| defaults.routing.clone()),
-        condition,
+        versioning: fields.versioning,
         require_alias,
         pipeline: fields.pipeline.or_else(|| defaults.pipeline.clone()),
     })
@@ -395,7 +372,7 @@ mod tests {
     use super::*;
     use tandem_common::{PrimaryTerm, SeqNo};
     use tandem_node::action::ShardsHeader;
-    use tandem_node::action::write::{WriteCondition, WriteResponse, WriteResult};
+    use tandem_node::action::write::{WriteResponse, WriteResult};
 
     fn parsed(body: &str, index: Option<&str>) -> Result<Vec<DocumentWrite>> {
         parse(&Bytes::from(body.to_owned()), &Defaults { index: index.map(str::to_owned), ..Defaults::default() })
@@ -421,18 +398,15 @@ mod tests {
         for (body, reason) in [
             ("{\"index\":{}}", "The bulk request must be terminated by a newline [\\n]"),
             ("{\"index\":{}}\n{}", "The bulk request must be terminated by a newline [\\n]"),
-            ("\n", "Validation Failed: 1: no requests added;"),
-            ("{\"index\":{\"_id\":\"1\"}}\n", "Validation Failed: 1: no requests added;"),
             ("{\"foo\":{}}\n{}\n", "Malformed action/metadata line [1], expected one of [create, delete, index, update] but found [foo]"),
             ("{\"index\":\"x\"}\n{}\n", "Malformed action/metadata line [1], expected START_OBJECT or END_OBJECT but found [VALUE_STRING]"),
             ("[\"index\"]\n{}\n", "Malformed action/metadata line [1], expected START_OBJECT but found [START_ARRAY]"),
             ("{\"index\":{\"_id\":\"1\",\"foo\":1}}\n{}\n", "Action/metadata line [1] contains an unknown parameter [foo]"),
             ("{}\n{}\n", "Malformed action/metadata line [1], expected FIELD_NAME but found [END_OBJECT]"),
-            ("{\"delete\":{}}\n", "Validation Failed: 1: id is missing;"),
         ] {
             assert_eq!(refusal(body), reason, "{body}");
         }
-        assert_eq!(parsed("{\"index\":{}}\n{}\n", None).unwrap_err().to_string(), "Validation Failed: 1: index is missing;");
+        assert_eq!(parsed("\n{\"index\":{}}\n", Some("i")), Ok(Vec::new()));
         assert!(matches!(parsed("not json\n{}\n", Some("i")), Err(Error::JsonParse { .. })));
     }
 
@@ -472,8 +446,7 @@ mod tests {
     #[test]
     fn conditions_of_items_are_read() {
         let items = parsed("{\"index\":{\"_id\":\"1\",\"if_seq_no\":9,\"if_primary_term\":1}}\n{}\n", Some("i")).unwrap();
-        assert_eq!(items[0].condition, WriteCondition::IfSeqNo { seq_no: SeqNo(9), primary_term: PrimaryTerm(1) });
-        assert!(refusal("{\"index\":{\"_id\":\"1\",\"if_seq_no\":9}}\n{}\n").contains("primary term is [0]"));
+        assert_eq!(items[0].versioning, Versioning { if_seq_no: Some(9), if_primary_term: Some(1), ..Versioning::default() });
     }
 
     #[test]

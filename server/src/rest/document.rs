@@ -1,6 +1,5 @@
 //! Writing one document: `_doc`, `_create`, and deletes.
 
-use super::condition::{Expectation, VersionType, id_reason};
 use super::respond::Answer;
 use super::routes::Route;
 use super::{App, Call};
@@ -14,6 +13,7 @@ use std::collections::BTreeMap;
 use tandem_common::{Action, Checkpoint, Error, HistoryId, Result, SeqNo};
 use tandem_node::action::ShardsHeader;
 use tandem_node::action::write::single::{self, SingleWriteRequest};
+use tandem_node::action::write::versioning::{VersionType, Versioning};
 use tandem_node::action::write::{DocumentAction, DocumentWrite, WriteResponse, WriteResult};
 
 const WRITE: &[&[&str]] = &[&[
@@ -65,35 +65,23 @@ async fn create(app: App, call: Call) -> Result<Answer> {
 async fn index(app: App, call: Call, creates: bool) -> Result<Answer> {
     let source = call.required_body()?;
     call.refuse_pipeline()?;
-    let action = if creates { DocumentAction::Create { source } } else { DocumentAction::Index { source } };
-    // What is given an id is new.
+    // Without an id, `op_type` defaults to `create`.
     let creates = creates || (!call.values.contains_key("id") && call.params.get("op_type").is_none());
-    send(app, call, action, creates).await
+    send(app, call, if creates { DocumentAction::Create { source } } else { DocumentAction::Index { source } }).await
 }
 
 async fn delete(app: App, call: Call) -> Result<Answer> {
-    send(app, call, DocumentAction::Delete, false).await
+    send(app, call, DocumentAction::Delete).await
 }
 
 /// Sends one write to the node and renders what came of it.
-pub(super) async fn send(app: App, call: Call, action: DocumentAction, creates: bool) -> Result<Answer> {
-    let expectation = expectation(&call)?;
-    let id = call.values.get("id").cloned();
-    let mut reasons = Vec::new();
-    let condition = expectation.condition(creates).unwrap_or_else(|found| {
-        reasons.extend(found);
-        Default::default()
-    });
-    reasons.extend(id.as_deref().and_then(id_reason));
-    if !reasons.is_empty() {
-        return Err(Error::ActionRequestValidation { reasons });
-    }
+pub(super) async fn send(app: App, call: Call, action: DocumentAction) -> Result<Answer> {
     let write = DocumentWrite {
         index: call.value("index").to_owned(),
-        id,
+        id: call.values.get("id").cloned(),
         action,
         routing: call.params.owned("routing"),
-        condition,
+        versioning: versioning(&call)?,
         require_alias: call.params.bool("require_alias", false)?,
         pipeline: None,
     };
@@ -121,15 +109,14 @@ pub(super) fn with_checkpoints<'a>(answer: Answer, written: impl IntoIterator<It
     if each.is_empty() { answer } else { answer.with_header(CHECKPOINT, &each) }
 }
 
-/// The expectations that the parameters state.
-pub(super) fn expectation(call: &Call) -> Result<Expectation> {
-    let expectation = Expectation {
+fn versioning(call: &Call) -> Result<Versioning> {
+    let versioning = Versioning {
         if_seq_no: call.params.long("if_seq_no")?,
         if_primary_term: call.params.long("if_primary_term")?,
         version: call.params.long("version")?,
         version_type: VersionType::parse(call.params.text("version_type"))?,
     };
-    expectation.checked()
+    versioning.checked()
 }
 
 /// What Java leaves unescaped in a form; a blank becomes a plus.

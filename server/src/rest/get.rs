@@ -1,7 +1,6 @@
 //! Reading documents by their ids: `_doc`, `_source`, `_mget`.
 
 use super::call::SOURCE;
-use super::condition::VersionType;
 use super::fields::{self, Field};
 use super::respond::Answer;
 use super::routes::Route;
@@ -18,6 +17,7 @@ use tandem_common::{Action, Error, Result};
 use tandem_engine::search::SourceFilter;
 use tandem_node::action::read::get::{self, GetRequest, GetResponse};
 use tandem_node::action::read::mget;
+use tandem_node::action::write::versioning::VersionType;
 
 const READ: &[Method] = &[Method::GET, Method::HEAD];
 const SOURCE_ALONE: &[&[&str]] = &[SOURCE, &["realtime", "refresh", "routing", "preference", "timeout", "consistency"]];

@@ -18,7 +18,6 @@ mod cat;
 mod cluster;
 mod cluster_state;
 mod cluster_stats;
-mod condition;
 mod dispatch;
 mod document;
 mod errors;

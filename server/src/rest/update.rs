@@ -1,7 +1,6 @@
 //! `_update`: changing a document in part.
 
 use super::call::SOURCE;
-use super::condition::INTERNAL_VERSIONING;
 use super::document;
 use super::respond::Answer;
 use super::routes::Route;
@@ -10,6 +9,7 @@ use bytes::Bytes;
 use http::Method;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Action, Error, Result, json};
+use tandem_node::action::write::versioning::INTERNAL_VERSIONING;
 use tandem_node::action::write::{DocumentAction, UpdateBody};
 
 const UPDATE: &[&[&str]] = &[
@@ -50,10 +50,7 @@ async fn update(app: App, call: Call) -> Result<Answer> {
         return Err(Error::invalid_request(INTERNAL_VERSIONING));
     }
     let retry_on_conflict = u32::try_from(call.params.int("retry_on_conflict")?.unwrap_or(0)).unwrap_or(0);
-    if retry_on_conflict > 0 && call.params.get("if_seq_no").is_some() {
-        return Err(Error::invalid_request("compare and write operations can not be retried"));
-    }
     let body = if call.params.bool("doc_as_upsert", false)? { as_upsert(&call.body)? } else { call.body.clone() };
     let body = UpdateBody { body, retry_on_conflict, source_filter: call.source_filter()? };
-    document::send(app, call, DocumentAction::Update(body), false).await
+    document::send(app, call, DocumentAction::Update(body)).await
 }

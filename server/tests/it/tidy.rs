@@ -22,14 +22,15 @@ const EXCEPTIONS: [(&str, &str, &str); 5] = [
 ];
 
 /// What decides: state in, decision out.
-const PURE: [&str; 11] = [
+const PURE: [&str; 12] = [
     "common/src/mapping",
     "common/src/config/yaml.rs",
     "cluster/src/command",
     "cluster/src/allocation",
     "cluster/src/state",
     "cluster/src/index_names.rs",
-    "src/rest/condition.rs",
+    "node/src/action/write/validation.rs",
+    "node/src/action/write/versioning.rs",
     "src/rest/fields.rs",
     "src/rest/filter_path.rs",
     "src/rest/params.rs",

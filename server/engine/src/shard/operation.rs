@@ -1,6 +1,7 @@
 //! What goes into a shard and what comes out: operations as they are asked for, as they are logged, and their results.
 
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 use tandem_common::mapping::ParsedDocument;
 use tandem_common::{PrimaryTerm, SeqNo};
 
@@ -44,7 +45,7 @@ pub enum WriteKind {
 }
 
 /// What must hold for a write to happen.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Condition {
     /// Nothing.
     None,

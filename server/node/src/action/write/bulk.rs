@@ -5,7 +5,9 @@
 
 use super::route;
 use super::shard_bulk::{ShardBulk, ShardItem};
-use super::{DocumentAction, DocumentWrite, WriteCondition, WriteResponse, update};
+use super::validation::validate;
+use super::versioning::VersionType;
+use super::{DocumentAction, DocumentWrite, WriteResponse};
 use crate::action::admin::create_index::{self, CreateIndexRequest};
 use crate::action::resolve;
 use crate::action::{RefreshPolicy, Services};
@@ -17,9 +19,7 @@ use tandem_cluster::{ClusterState, IndexMetadata, index_names};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::AUTO_CREATE_INDEX;
 use tandem_common::{Context, Error, Result, ids, pattern};
-
-/// The longest id, in bytes.
-const ID_BYTES_MAX: usize = 512;
+use tandem_engine::shard::Condition;
 
 /// Many documents. Items for the same document apply in order.
 #[derive(Clone, Debug, Default)]
@@ -61,16 +61,16 @@ pub struct BulkItemResponse {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: BulkRequest) -> Result<BulkResponse> {
     let began = clock::now();
-    validate(&request.items)?;
+    let conditions = validate(&request.items)?;
     resolve::refuse_read_only(&services.cluster.state())?;
     let missing = create_missing(services, context, &request.items).await;
     let state = services.cluster.state();
     let mut items: Vec<BulkItemResponse> = Vec::with_capacity(request.items.len());
     let mut groups: BTreeMap<(String, u32), ShardBulk> = BTreeMap::new();
-    for (position, write) in request.items.into_iter().enumerate() {
+    for (position, (write, condition)) in request.items.into_iter().zip(conditions).enumerate() {
         let action = write.action.name();
         let asked = (write.index.clone(), write.id.clone());
-        match place(&state, &missing, write) {
+        match route_item(&state, &missing, write, condition) {
             Ok((index, shard, item)) => {
                 items.push(BulkItemResponse { action, index: index.name.clone(), id: Some(item.id.clone()), outcome: Err(unanswered()) });
                 let group = groups.entry((index.name.clone(), shard)).or_insert_with(|| ShardBulk::new(index, shard, request.refresh));
@@ -94,54 +94,6 @@ fn unanswered() -> Error {
     Error::internal("the document was not answered for")
 }
 
-/// What makes the whole request invalid, in OpenSearch's words.
-pub(super) fn validate(items: &[DocumentWrite]) -> Result<()> {
-    let mut reasons = Vec::new();
-    if items.is_empty() {
-        reasons.push("no requests added".to_owned());
-    }
-    for item in items {
-        if item.index.is_empty() {
-            reasons.push("index is missing".to_owned());
-        }
-        match &item.id {
-            Some(id) if id.len() > ID_BYTES_MAX => {
-                reasons.push(format!("id [{id}] is too long, must be no longer than {ID_BYTES_MAX} bytes but was: {}", id.len()));
-            }
-            Some(_) => {}
-            None if matches!(item.action, DocumentAction::Update(_) | DocumentAction::Delete) => reasons.push("id is missing".to_owned()),
-            None => {}
-        }
-        reasons.extend(condition_reason(item));
-        if let DocumentAction::Update(body) = &item.action {
-            match update::validate(&body.body, item.condition != WriteCondition::None) {
-                Err(Error::ActionRequestValidation { reasons: of_body }) => reasons.extend(of_body),
-                other => other?,
-            }
-        }
-    }
-    if reasons.is_empty() { Ok(()) } else { Err(Error::ActionRequestValidation { reasons }) }
-}
-
-fn condition_reason(item: &DocumentWrite) -> Option<String> {
-    let versioned = matches!(item.condition, WriteCondition::External(_) | WriteCondition::ExternalOrEqual(_));
-    match &item.action {
-        DocumentAction::Create { .. } if versioned => {
-            Some("create operations only support internal versioning. use index instead".to_owned())
-        }
-        DocumentAction::Create { .. } if item.condition != WriteCondition::None => {
-            Some("create operations do not support compare and set. use index instead".to_owned())
-        }
-        DocumentAction::Index { .. } if item.id.is_none() && versioned => {
-            Some("an id must be provided if version type or value are set".to_owned())
-        }
-        DocumentAction::Update(body) if body.retry_on_conflict > 0 && item.condition != WriteCondition::None => {
-            Some("compare and write operations can not be retried".to_owned())
-        }
-        _ => None,
-    }
-}
-
 /// Creates the indices that are missing and may be created; the error of each that could not be.
 async fn create_missing(services: &Services, context: &Context, items: &[DocumentWrite]) -> BTreeMap<String, Error> {
     let state = services.cluster.state();
@@ -150,7 +102,7 @@ async fn create_missing(services: &Services, context: &Context, items: &[Documen
     for item in items {
         let known = state.indices.contains_key(&item.index) || !state.alias(&item.index).is_empty();
         // A delete makes an index only when its version comes from outside: then it must be remembered.
-        let versioned = matches!(item.condition, WriteCondition::External(_) | WriteCondition::ExternalOrEqual(_));
+        let versioned = item.versioning.version_type != VersionType::Internal;
         let creates = !matches!(item.action, DocumentAction::Delete) || versioned;
         if !known && creates && item.check_pipeline().is_ok() && !item.require_alias && !wanted.contains(&item.index.as_str()) {
             wanted.push(&item.index);
@@ -196,7 +148,12 @@ fn auto_create_allowed(rule: &str, name: &str) -> bool {
 }
 
 /// The index and shard of one document, with everything that can be refused before the shard sees it.
-fn place(state: &ClusterState, missing: &BTreeMap<String, Error>, write: DocumentWrite) -> Result<(Arc<IndexMetadata>, u32, ShardItem)> {
+fn route_item(
+    state: &ClusterState,
+    missing: &BTreeMap<String, Error>,
+    write: DocumentWrite,
+    condition: Condition,
+) -> Result<(Arc<IndexMetadata>, u32, ShardItem)> {
     write.check_pipeline()?;
     if let Some(error) = missing.get(&write.index) {
         return Err(error.clone());
@@ -226,7 +183,7 @@ fn place(state: &ClusterState, missing: &BTreeMap<String, Error>, write: Documen
     let generated = write.id.is_none();
     let id = write.id.unwrap_or_else(ids::next_document_id);
     let shard = resolve::shard_of(index, &id, write.routing.as_deref());
-    let item = ShardItem { id, generated, action: write.action, routing: write.routing, condition: write.condition };
+    let item = ShardItem { id, generated, action: write.action, routing: write.routing, condition };
     Ok((Arc::clone(index), shard, item))
 }
 

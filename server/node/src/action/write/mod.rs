@@ -7,30 +7,13 @@ pub mod route;
 mod shard_bulk;
 pub mod single;
 mod update;
+mod validation;
+pub mod versioning;
 pub(in crate::action) mod wire;
 
 use bytes::Bytes;
-use serde::{Deserialize, Serialize};
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
-
-/// The optimistic condition of a write.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum WriteCondition {
-    /// None.
-    #[default]
-    None,
-    /// `if_seq_no` and `if_primary_term`.
-    IfSeqNo {
-        /// The last operation of the document must be this one.
-        seq_no: SeqNo,
-        /// And have this term.
-        primary_term: PrimaryTerm,
-    },
-    /// `version_type=external`: higher than the present one.
-    External(i64),
-    /// `version_type=external_gte`: not lower than the present one.
-    ExternalOrEqual(i64),
-}
+use versioning::Versioning;
 
 /// What to do with one document.
 #[derive(Clone, Debug, PartialEq)]
@@ -85,8 +68,8 @@ pub struct DocumentWrite {
     pub action: DocumentAction,
     /// The routing value.
     pub routing: Option<String>,
-    /// The condition.
-    pub condition: WriteCondition,
+    /// The concurrency control parameters, not yet validated.
+    pub versioning: Versioning,
     /// The name must be an alias.
     pub require_alias: bool,
     /// The ingest pipeline that it is to go through first.

@@ -5,7 +5,7 @@
 
 use super::refresh;
 use super::update::{self, Planned};
-use super::{DocumentAction, WriteCondition, WriteResponse, WriteResult};
+use super::{DocumentAction, WriteResponse, WriteResult};
 use crate::action::admin::put_mapping;
 use crate::action::read::get::{FoundDocument, GetResponse};
 use crate::action::{RefreshPolicy, Services, ShardsHeader};
@@ -41,7 +41,7 @@ pub(super) struct ShardItem {
     pub(super) generated: bool,
     pub(super) action: DocumentAction,
     pub(super) routing: Option<String>,
-    pub(super) condition: WriteCondition,
+    pub(super) condition: Condition,
 }
 
 pub(super) type Outcome = (usize, Result<WriteResponse>);
@@ -353,18 +353,8 @@ fn plan(position: usize, item: ShardItem) -> Result<Ready, Box<ShardItem>> {
         DocumentAction::Delete => WriteKind::Delete,
         update @ DocumentAction::Update(_) => return Err(Box::new(ShardItem { action: update, ..item })),
     };
-    let condition = condition_of(item.condition);
-    let operation = WriteOperation { id: item.id, routing: item.routing, kind, condition, operation_id: 0 };
+    let operation = WriteOperation { id: item.id, routing: item.routing, kind, condition: item.condition, operation_id: 0 };
     Ok(Ready { position, operation, update: None })
-}
-
-fn condition_of(condition: WriteCondition) -> Condition {
-    match condition {
-        WriteCondition::None => Condition::None,
-        WriteCondition::IfSeqNo { seq_no, primary_term } => Condition::IfSeqNo { seq_no, primary_term },
-        WriteCondition::External(version) => Condition::External(version),
-        WriteCondition::ExternalOrEqual(version) => Condition::ExternalOrEqual(version),
-    }
 }
 
 /// Parses operations; new fields are added to the mapping of the index first, through the cluster, and then parsed again.

@@ -1,8 +1,9 @@
 //! `indices:data/write/update`: a document changed in part, as a read, a merge and a write that the read must still hold for.
 
+use super::UpdateBody;
 use super::partial_document::merge;
 use super::shard_bulk::ShardItem;
-use super::{UpdateBody, WriteCondition};
+use super::versioning::Versioning;
 use crate::action::read::get::FoundDocument;
 use bytes::Bytes;
 use serde_json::Value;
@@ -10,7 +11,7 @@ use tandem_cluster::IndexMetadata;
 use tandem_common::env::clock::Instant;
 use tandem_common::json::to_bytes;
 use tandem_common::json::{self, Fields, Node, NodeValue, token_name};
-use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
+use tandem_common::{Error, Result};
 use tandem_engine::search::SourceFilter;
 use tandem_engine::shard::{Condition, GetResult, IndexShard, WriteKind};
 
@@ -44,7 +45,7 @@ struct Update<'a> {
     detect_noop: bool,
     source_filter: Option<SourceFilter>,
     /// `if_seq_no` and `if_primary_term`, which win over those beside the body.
-    condition: Option<WriteCondition>,
+    condition: Option<Condition>,
 }
 
 /// Checks the body of an update without the document.
@@ -117,14 +118,9 @@ fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
     if !has_doc && update.doc_as_upsert {
         reasons.push("doc must be specified if doc_as_upsert is enabled".to_owned());
     }
-    match (if_seq_no, if_primary_term.unwrap_or(0)) {
-        (Some(_), 0) => reasons.push("ifSeqNo is set, but primary term is [0]".to_owned()),
-        (Some(seq_no), primary_term) => {
-            update.condition =
-                Some(WriteCondition::IfSeqNo { seq_no: SeqNo(seq_no), primary_term: PrimaryTerm(primary_term.unsigned_abs()) });
-        }
-        (None, 0) => {}
-        (None, primary_term) => reasons.push(format!("ifSeqNo is unassigned, but primary term is [{primary_term}]")),
+    match (Versioning { if_seq_no, if_primary_term, ..Versioning::default() }).condition(false) {
+        Ok(condition) => update.condition = Some(condition).filter(|condition| *condition != Condition::None),
+        Err(found) => reasons.extend(found),
     }
     let conditional = conditional || update.condition.is_some();
     if conditional && update.doc_as_upsert {
@@ -182,7 +178,7 @@ pub(super) async fn plan(
     body: &UpdateBody,
     deadline: Instant,
 ) -> Result<Planned> {
-    let conditional = item.condition != WriteCondition::None;
+    let conditional = item.condition != Condition::None;
     let update = parse(&body.body, conditional)?;
     let filter = body.source_filter.clone().or(update.source_filter.clone()).filter(|filter| !filter.is_off());
     match shard.get(&item.id, true, deadline).await? {
@@ -212,7 +208,7 @@ fn change(
     filter: Option<SourceFilter>,
     found: GetResult,
 ) -> Result<Planned> {
-    if let WriteCondition::IfSeqNo { seq_no, primary_term } = update.condition.unwrap_or(item.condition)
+    if let Condition::IfSeqNo { seq_no, primary_term } = update.condition.unwrap_or(item.condition)
         && (seq_no, primary_term) != (found.seq_no, found.op_term)
     {
         let detail = format!(

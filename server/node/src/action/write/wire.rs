@@ -1,12 +1,13 @@
 //! The documents of one shard on their way to its primary's node, and what became of them on the way back.
 
 use super::shard_bulk::{Outcome, ShardItem};
-use super::{DocumentAction, UpdateBody, WriteCondition, WriteResponse, WriteResult};
+use super::{DocumentAction, UpdateBody, WriteResponse, WriteResult};
 use crate::action::read::get::{FoundDocument, GetResponse};
 use crate::action::{RefreshPolicy, ShardsHeader};
 use bytes::Bytes;
 use tandem_common::json::to_bytes;
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
+use tandem_engine::shard::Condition;
 use tandem_proto::shard as wire;
 
 fn broken(what: &str) -> Error {
@@ -50,7 +51,7 @@ pub(super) fn item_to_wire(position: usize, item: &ShardItem) -> Result<wire::It
         kind,
         source,
         routing: item.routing.clone(),
-        condition: if item.condition == WriteCondition::None { Bytes::new() } else { to_bytes(&item.condition)? },
+        condition: if item.condition == Condition::None { Bytes::new() } else { to_bytes(&item.condition)? },
         retry_on_conflict: update.map_or(0, |body| body.retry_on_conflict),
         source_filter: filter.map(to_bytes).transpose()?.unwrap_or_default(),
     })
@@ -68,7 +69,7 @@ pub(super) fn item_from_wire(item: wire::Item) -> Result<(usize, ShardItem)> {
         3 => DocumentAction::Delete,
         _ => return Err(broken("kind")),
     };
-    let condition = if item.condition.is_empty() { WriteCondition::None } else { decode(&item.condition)? };
+    let condition = if item.condition.is_empty() { Condition::None } else { decode(&item.condition)? };
     let position = usize::try_from(item.position).map_err(|_| broken("position"))?;
     Ok((position, ShardItem { id: item.id, generated: item.generated, action, routing: item.routing, condition }))
 }
@@ -170,10 +171,10 @@ mod tests {
     fn documents_and_outcomes_cross_the_wire_unchanged() {
         let source = Bytes::from_static(b"{\"a\":1}");
         let conditions = [
-            WriteCondition::None,
-            WriteCondition::IfSeqNo { seq_no: SeqNo(3), primary_term: PrimaryTerm(2) },
-            WriteCondition::External(7),
-            WriteCondition::ExternalOrEqual(8),
+            Condition::None,
+            Condition::IfSeqNo { seq_no: SeqNo(3), primary_term: PrimaryTerm(2) },
+            Condition::External(7),
+            Condition::ExternalOrEqual(8),
         ];
         let update = UpdateBody { body: source.clone(), retry_on_conflict: 4, source_filter: Some(Default::default()) };
         let actions = [
