@@ -10,6 +10,7 @@ pub mod indices;
 
 use action::Services;
 use action::memory::RequestMemory;
+use ccr::CcrServices;
 use indices::IndicesService;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -40,7 +41,7 @@ pub struct Addresses {
 
 /// A node without doors.
 pub struct Node {
-    services: Services,
+    services: CcrServices,
     /// Held while the node lives: no second process may use the directory.
     _lock: File,
 }
@@ -92,7 +93,6 @@ impl Node {
             cluster,
             indices,
             remotes,
-            replication: Arc::default(),
             tasks: tasks.clone(),
             task_manager: Arc::default(),
             settings,
@@ -104,7 +104,7 @@ impl Node {
             response_times: Arc::default(),
             light_searches: Arc::default(),
         };
-        Ok(Node { services, _lock: lock })
+        Ok(Node { services: CcrServices::new(services), _lock: lock })
     }
 
     /// [`Self::open`] and [`Self::join`], for a node that is alone.
@@ -144,7 +144,7 @@ impl Node {
     }
 
     /// What the doors work with.
-    pub fn services(&self) -> &Services {
+    pub fn services(&self) -> &CcrServices {
         &self.services
     }
 

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::tasks::CancellationToken;
-use tandem_node::action::Services;
+use tandem_node::ccr::CcrServices;
 use tandem_proto::cluster as wire;
 use tandem_proto::cluster::cluster_server::Cluster;
 use tokio_stream::Stream;
@@ -13,7 +13,7 @@ use tonic::{Request, Response, Status};
 
 /// Serves the agreement of this node.
 pub(super) struct ClusterDoor {
-    pub(super) services: Services,
+    pub(super) services: CcrServices,
     /// Cancelled when the node stops: the beats end, and whoever watches knows at once.
     pub(super) stopping: CancellationToken,
 }

@@ -3,7 +3,7 @@
 use super::{answer, context_of};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, Error};
-use tandem_node::action::Services;
+use tandem_node::ccr::CcrServices;
 use tandem_node::ccr::leader;
 use tandem_node::indices::history::{deltas, digests, files, leases, operations};
 use tandem_proto::history as wire;
@@ -12,7 +12,7 @@ use tonic::{Request, Response, Status};
 
 /// Serves the history of the shards of this node.
 pub(super) struct HistoryService {
-    pub(super) services: Services,
+    pub(super) services: CcrServices,
     /// Cancelled when the node stops: a call that waits for news must not hold that up.
     pub(super) stopping: CancellationToken,
 }

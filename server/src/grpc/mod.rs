@@ -17,7 +17,7 @@ use tandem_cluster::transport::{CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY, 
 use tandem_common::env::net::TcpListener;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, Context, Error, Result, Subject};
-use tandem_node::action::Services;
+use tandem_node::ccr::CcrServices;
 use tandem_proto::cluster::cluster_server::ClusterServer;
 use tandem_proto::history::history_server::HistoryServer;
 use tandem_proto::shard::shard_server::ShardServer;
@@ -41,7 +41,7 @@ const STREAMS_MAX: u32 = 1_024;
 ///
 /// # Errors
 /// A listener that breaks.
-pub async fn serve(listener: TcpListener, services: Services, stopping: CancellationToken) -> Result<()> {
+pub async fn serve(listener: TcpListener, services: CcrServices, stopping: CancellationToken) -> Result<()> {
     let members = services.cluster.clone();
     let history = HistoryServer::new(history::HistoryService { services: services.clone(), stopping: stopping.clone() })
         // For those who ask for it.

@@ -2,10 +2,10 @@
 
 use super::{answer, context_of};
 use tandem_common::Action;
+use tandem_node::action::ask;
 use tandem_node::action::read::{get, phases};
 use tandem_node::action::write::route;
-use tandem_node::action::{Services, ask};
-use tandem_node::ccr;
+use tandem_node::ccr::{self, CcrServices};
 use tandem_node::indices::{copies, recovery};
 use tandem_proto::shard as wire;
 use tandem_proto::shard::shard_server::Shard;
@@ -13,7 +13,7 @@ use tonic::{Request, Response, Status};
 
 /// Serves the shard copies of this node.
 pub(super) struct ShardDoor {
-    pub(super) services: Services,
+    pub(super) services: CcrServices,
 }
 
 type RpcResult<T> = Result<Response<T>, Status>;

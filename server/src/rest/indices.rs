@@ -209,7 +209,7 @@ fn detached<F: Future<Output = Result<Value>> + Send + 'static>(
 ) -> Result<Answer> {
     let mut context = Context::with_timeout(call.context.subject.clone(), call.context.action, call.context.timeout);
     context.opaque_id = call.context.opaque_id.clone();
-    let work = work(app.services.clone(), context.clone());
+    let work = work(Services::clone(&app.services), context.clone());
     let id = app.services.task_manager.detach(&app.services.tasks, &context, description, work);
     Answer::ok(&json!({"task": format!("{}:{id}", app.services.cluster.local_node().id)}))
 }

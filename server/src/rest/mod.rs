@@ -55,13 +55,13 @@ pub use listen::serve;
 pub use root::VERSION;
 pub use routes::Route;
 
-use tandem_node::action::Services;
+use tandem_node::ccr::CcrServices;
 
 /// What the handlers work with. Cheap to clone.
 #[derive(Clone)]
 pub struct App {
     /// The node.
-    pub services: Services,
+    pub services: CcrServices,
     /// The largest body of a request, in bytes after decompression.
     pub content_bytes_max: usize,
     /// The largest head of a request, in bytes.

@@ -39,8 +39,6 @@ pub struct Services {
     pub remotes: RemoteClusters,
     /// Searchers that are kept for other nodes.
     pub contexts: Arc<ReaderContexts>,
-    /// What this node has to do with replication beyond its own shards.
-    pub replication: Arc<crate::indices::ReplicationWork>,
     /// Background duties.
     pub tasks: Tasks,
     /// The requests that run now.

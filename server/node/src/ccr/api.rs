@@ -1,5 +1,6 @@
 //! The verbs: start, stop, pause, resume, status.
 
+use super::CcrServices;
 use super::follower::metadata;
 use super::leader;
 use super::names;
@@ -7,7 +8,6 @@ use super::overrides;
 use super::resync;
 pub use super::status::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails, status};
 use super::status::{lease_of, shard_ref};
-use crate::action::Services;
 use crate::action::admin::create_index;
 use crate::action::ask::{Question, ask, figures};
 use crate::action::resolve;
@@ -66,7 +66,7 @@ pub struct StartRequest {
 /// In the order of the checks: missing parameters, names, roles, the alias, the leader index, blocks, the follower index,
 /// overrides.
 #[tandem_common::boxed]
-pub async fn start(services: &Services, context: &Context, request: StartRequest) -> Result<()> {
+pub async fn start(services: &CcrServices, context: &Context, request: StartRequest) -> Result<()> {
     let (alias, leader) = checked_names(&request)?;
     let (answer, described) = ask_leader(services, &request, &alias, &leader).await?;
     overrides::refuse_files(&request.settings)?;
@@ -95,7 +95,7 @@ pub async fn start(services: &Services, context: &Context, request: StartRequest
 
 /// Asks the leader what the index is, and whether it can be followed.
 pub(super) async fn ask_leader(
-    services: &Services,
+    services: &CcrServices,
     request: &StartRequest,
     alias: &str,
     leader: &str,
@@ -219,7 +219,7 @@ pub(super) fn entry_of<'a>(state: &'a ClusterState, index: &str) -> Result<&'a R
 /// # Errors
 /// Nothing in progress; the index did not open for writes in time (it will).
 #[tandem_common::boxed]
-pub async fn stop(services: &Services, context: &Context, index: &str) -> Result<()> {
+pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     let entry = entry_of(&state, index)?.clone();
@@ -246,7 +246,7 @@ pub async fn stop(services: &Services, context: &Context, index: &str) -> Result
 }
 
 /// Waits until every primary of what was a follower takes writes.
-async fn wait_open(services: &Services, context: &Context, after: &ClusterState, follower: &IndexMetadata) -> Result<()> {
+async fn wait_open(services: &CcrServices, context: &Context, after: &ClusterState, follower: &IndexMetadata) -> Result<()> {
     let Some(opened) = after.index_by_uuid(&follower.uuid) else { return Ok(()) };
     for (number, shard) in (0u32..).zip(&opened.shards) {
         if !is_open(services, context, &opened.uuid, number, shard.primary_term).await {
@@ -258,7 +258,7 @@ async fn wait_open(services: &Services, context: &Context, after: &ClusterState,
 
 /// Waits until the primary of a shard is active under this term or a later one; whether it is. Its node may die meanwhile, and come
 /// back without it: so it is asked for where it is now. A shard of which no copy is left is not waited for.
-async fn is_open(services: &Services, context: &Context, uuid: &IndexUuid, number: u32, primary_term: PrimaryTerm) -> bool {
+async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, number: u32, primary_term: PrimaryTerm) -> bool {
     let primary = |state: &ClusterState| state.primary(uuid, number).and_then(|copy| copy.node.clone());
     while !context.remaining().is_zero() {
         let state = services.cluster.state();
@@ -276,13 +276,13 @@ async fn is_open(services: &Services, context: &Context, uuid: &IndexUuid, numbe
 }
 
 /// The highest op term in the logs of a follower index; chains of followers bring along terms of several clusters.
-async fn highest_op_term(services: &Services, context: &Context, follower: &IndexMetadata) -> PrimaryTerm {
+async fn highest_op_term(services: &CcrServices, context: &Context, follower: &IndexMetadata) -> PrimaryTerm {
     let figures = figures(services, context, vec![follower.uuid.clone()]).await;
     figures.values().filter_map(|copy| copy.last_op_term).max().unwrap_or(PrimaryTerm(0))
 }
 
 /// Gives up the leases on the leader, as far as it can be reached; whether it could.
-async fn release_leases(services: &Services, state: &ClusterState, entry: &ReplicationEntry, follower: &IndexMetadata) -> bool {
+async fn release_leases(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry, follower: &IndexMetadata) -> bool {
     let Ok(remote) = services.remotes.get(state, &entry.leader_alias) else { return false };
     let released = (0..follower.number_of_shards()).map(async |number| {
         let (lease_id, _) = lease_of(state, follower, number);
@@ -314,7 +314,7 @@ async fn release_leases(services: &Services, state: &ClusterState, entry: &Repli
 /// # Errors
 /// Nothing in progress; already paused; failed; the bootstrap does not complete within [`BOOTSTRAP_WAIT`].
 #[tandem_common::boxed]
-pub async fn pause(services: &Services, context: &Context, index: &str, reason: Option<String>) -> Result<()> {
+pub async fn pause(services: &CcrServices, context: &Context, index: &str, reason: Option<String>) -> Result<()> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     entry_of(&state, index)?;
@@ -341,7 +341,7 @@ pub async fn pause(services: &Services, context: &Context, index: &str, reason: 
 /// # Errors
 /// As [`way_on`].
 #[tandem_common::boxed]
-pub async fn resume(services: &Services, context: &Context, index: &str, force: bool) -> Result<()> {
+pub async fn resume(services: &CcrServices, context: &Context, index: &str, force: bool) -> Result<()> {
     let state = services.cluster.state();
     match way_on(services, context, &state, index, force).await? {
         Some(deltas) => {
@@ -357,7 +357,7 @@ pub async fn resume(services: &Services, context: &Context, index: &str, force: 
 /// # Errors
 /// Nothing in progress; already running; the alias, the leader index or its history is gone.
 pub(super) async fn way_on(
-    services: &Services,
+    services: &CcrServices,
     context: &Context,
     state: &ClusterState,
     index: &str,
@@ -383,7 +383,7 @@ pub(super) async fn way_on(
 
 /// Moves the lease of every shard to where the shard is; the shards for which the history that they lack is gone.
 async fn take_leases(
-    services: &Services,
+    services: &CcrServices,
     context: &Context,
     state: &ClusterState,
     entry: &ReplicationEntry,
@@ -416,7 +416,7 @@ async fn take_leases(
 }
 
 /// Begins again with a copy of the whole leader index, under the stored settings.
-async fn start_anew(services: &Services, context: &Context, entry: &ReplicationEntry, index: &str) -> Result<()> {
+async fn start_anew(services: &CcrServices, context: &Context, entry: &ReplicationEntry, index: &str) -> Result<()> {
     let request = StartRequest {
         follower_index: index.to_owned(),
         leader_alias: Some(entry.leader_alias.clone()),
@@ -436,7 +436,7 @@ async fn start_anew(services: &Services, context: &Context, entry: &ReplicationE
 /// # Errors
 /// Unknown settings and bad values; nothing in progress; failed.
 #[tandem_common::boxed]
-pub async fn update(services: &Services, context: &Context, index: &str, overrides: Settings) -> Result<()> {
+pub async fn update(services: &CcrServices, context: &Context, index: &str, overrides: Settings) -> Result<()> {
     index_settings::check_overrides(&overrides)?;
     context.warnings.extend(warnings(&overrides));
     let state = services.cluster.state();

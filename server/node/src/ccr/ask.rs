@@ -1,11 +1,11 @@
 //! What a node is asked about its part in following other clusters: a small catalogue, the same for this node and for others.
 
+use super::CcrServices;
+use super::bulk_tasks::BulkStatus;
 use super::resync::{self, Compared, ShardPair};
 use super::stats::{self, ReplicationFigures};
 use super::status::{self, ShardStatus};
 use super::verify::{self, VerifiedShard};
-use crate::action::Services;
-use crate::indices::bulk_tasks::BulkStatus;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -54,7 +54,7 @@ pub enum Answer {
 ///
 /// # Errors
 /// The node's own; it is gone or does not answer.
-pub(super) async fn ask(services: &Services, context: &Context, node: &NodeId, question: &Question, limit: Duration) -> Result<Answer> {
+pub(super) async fn ask(services: &CcrServices, context: &Context, node: &NodeId, question: &Question, limit: Duration) -> Result<Answer> {
     if *node == services.cluster.local_node().id {
         return answer(services, question).await;
     }
@@ -70,14 +70,14 @@ fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
     serde_json::from_slice(bytes).map_err(|error| Error::Corrupt { reason: format!("another node sent what cannot be read: {error}") })
 }
 
-async fn answer(services: &Services, question: &Question) -> Result<Answer> {
+async fn answer(services: &CcrServices, question: &Question) -> Result<Answer> {
     Ok(match question {
         Question::Status(index, shard) => Answer::Status(status::shard_status(services, index, *shard).await),
         Question::Figures => Answer::Figures(Box::new(stats::local(services))),
         Question::Verify(index, shard) => Answer::Verified(verify::verify_shard(services, index, *shard).await?),
         Question::CompareHistory(pair) => Answer::Compared(resync::compare_here(services, pair).await?),
-        Question::BulkStatus(id) => Answer::BulkStatus(services.replication.bulk.status(*id)),
-        Question::BulkCancel(id) => Answer::Cancelled(services.replication.bulk.cancel(*id)),
+        Question::BulkStatus(id) => Answer::BulkStatus(services.bulk.status(*id)),
+        Question::BulkCancel(id) => Answer::Cancelled(services.bulk.cancel(*id)),
     })
 }
 
@@ -86,7 +86,7 @@ async fn answer(services: &Services, question: &Question) -> Result<Answer> {
 /// # Errors
 /// A question that cannot be read; the shard is not here, or fails.
 #[tandem_common::boxed]
-pub async fn answer_wire(services: &Services, request: wire::AskRequest) -> Result<wire::AskResponse> {
+pub async fn answer_wire(services: &CcrServices, request: wire::AskRequest) -> Result<wire::AskResponse> {
     let answer = answer(services, &read(&request.question)?).await?;
     Ok(wire::AskResponse { answer: to_bytes(&answer)? })
 }

@@ -3,14 +3,14 @@
 //! A task is known to the node that it runs on, which is in its name, so that any node can be asked for it. It does not outlive
 //! the process; what it has done for an index does. One runs at a time in a cluster.
 
+use super::CcrServices;
 use super::api::{self, StartRequest};
 use super::ask::{Answer, FIGURES_LIMIT, Question, ask};
+use super::bulk_tasks::{self, BulkTask};
 use super::resync::{self, Obstacle};
 use super::{names, stats, status};
-use crate::action::Services;
 use crate::action::monitor::tasks::TaskId;
-pub use crate::indices::bulk_tasks::BulkStatus;
-use crate::indices::bulk_tasks::{self, BulkTask};
+pub use crate::ccr::bulk_tasks::BulkStatus;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_cluster::state::{IndexState, ReplicationState};
@@ -84,7 +84,7 @@ pub struct BulkRequest {
 /// # Errors
 /// What the request lacks or gets wrong; the alias; nothing matched; nothing that matched can be done; another one runs.
 #[tandem_common::boxed]
-pub async fn begin(services: &Services, context: &Context, verb: Verb, request: BulkRequest) -> Result<TaskId> {
+pub async fn begin(services: &CcrServices, context: &Context, verb: Verb, request: BulkRequest) -> Result<TaskId> {
     let (asked, alias) = checked(verb, &request)?;
     let state = services.cluster.state();
     let names = match &alias {
@@ -118,7 +118,7 @@ pub async fn begin(services: &Services, context: &Context, verb: Verb, request: 
         failed,
         ..BulkStatus::default()
     };
-    let task = services.replication.bulk.begin(running.task, status, services.tasks.cancellation().child_token())?;
+    let task = services.bulk.begin(running.task, status, services.tasks.cancellation().child_token())?;
     let id = TaskId { node: services.cluster.local_node().id.clone(), id: running.task };
     let services = services.clone();
     services.tasks.clone().spawn("bulk-replication", async move {
@@ -158,7 +158,7 @@ fn checked(verb: Verb, request: &BulkRequest) -> Result<(String, Option<String>)
     }
 }
 
-async fn leader_names(services: &Services, state: &ClusterState, alias: &str, asked: &str) -> Result<Vec<String>> {
+async fn leader_names(services: &CcrServices, state: &ClusterState, alias: &str, asked: &str) -> Result<Vec<String>> {
     let remote = services.remotes.get(state, alias)?;
     let there = remote.watch_indices(wire::WatchIndicesRequest::default(), ASK_LIMIT).await?;
     let open = there.indices.into_iter().filter(|index| index.is_open && !index.is_hidden && !index.name.starts_with('.'));
@@ -172,7 +172,7 @@ fn local_names(state: &ClusterState, asked: &str) -> Vec<String> {
 
 /// Each index with why it cannot be done, as far as that is seen beforehand.
 async fn refusals(
-    services: &Services,
+    services: &CcrServices,
     state: &ClusterState,
     verb: Verb,
     alias: Option<&str>,
@@ -192,7 +192,7 @@ async fn refusals(
 }
 
 /// Why a paused follower cannot go on. A leader that has not answered by then may do so later: then the task finds out.
-async fn no_way_on(services: &Services, state: &ClusterState, index: &str, until: Instant) -> Option<String> {
+async fn no_way_on(services: &CcrServices, state: &ClusterState, index: &str, until: Instant) -> Option<String> {
     let left = until.saturating_duration_since(clock::now());
     let context = Context::with_timeout(Subject::Node, Verb::Resume.action(), left);
     let error = clock::timeout(left, Box::pin(api::way_on(services, &context, state, index, false))).await?.err()?;
@@ -204,7 +204,7 @@ async fn no_way_on(services: &Services, state: &ClusterState, index: &str, until
 }
 
 /// Why an existing index cannot follow by a delta resync. What is not known in time is left to the task.
-async fn no_resync(services: &Services, alias: &str, index: &str, until: Instant) -> Option<String> {
+async fn no_resync(services: &CcrServices, alias: &str, index: &str, until: Instant) -> Option<String> {
     let left = until.saturating_duration_since(clock::now());
     let context = Context::with_timeout(Subject::Node, Verb::Start.action(), left);
     match clock::timeout(left, Box::pin(resync::examine(services, &context, alias, index, index))).await? {
@@ -234,7 +234,7 @@ fn refusal(state: &ClusterState, verb: Verb, index: &str) -> Option<String> {
     }
 }
 
-async fn run(services: &Services, verb: Verb, alias: Option<String>, todo: &[String], task: &BulkTask) {
+async fn run(services: &CcrServices, verb: Verb, alias: Option<String>, todo: &[String], task: &BulkTask) {
     let state = services.cluster.state();
     let batch = BULK_BATCH_SIZE.get(&state).max(1);
     let minutes = u64::from(BULK_POLL_MINUTES.get(&state));
@@ -258,7 +258,7 @@ async fn run(services: &Services, verb: Verb, alias: Option<String>, todo: &[Str
     }
 }
 
-async fn one(services: &Services, verb: Verb, alias: Option<&String>, index: &str, task: &BulkTask) -> Result<()> {
+async fn one(services: &CcrServices, verb: Verb, alias: Option<&String>, index: &str, task: &BulkTask) -> Result<()> {
     let mut tries = 0;
     loop {
         let context = Context::with_timeout(Subject::Node, verb.action(), ONE_LIMIT);
@@ -292,7 +292,7 @@ async fn one(services: &Services, verb: Verb, alias: Option<&String>, index: &st
 /// # Errors
 /// `resource_not_found_exception`.
 #[tandem_common::boxed]
-pub async fn task_status(services: &Services, context: &Context, id: &str) -> Result<BulkStatus> {
+pub async fn task_status(services: &CcrServices, context: &Context, id: &str) -> Result<BulkStatus> {
     match ask_node(services, context, id, Question::BulkStatus).await? {
         Answer::BulkStatus(Some(status)) => Ok(status),
         _ => Err(unknown(id)),
@@ -304,14 +304,14 @@ pub async fn task_status(services: &Services, context: &Context, id: &str) -> Re
 /// # Errors
 /// `resource_not_found_exception`.
 #[tandem_common::boxed]
-pub async fn cancel(services: &Services, context: &Context, id: &str) -> Result<()> {
+pub async fn cancel(services: &CcrServices, context: &Context, id: &str) -> Result<()> {
     match ask_node(services, context, id, Question::BulkCancel).await? {
         Answer::Cancelled(true) => Ok(()),
         _ => Err(unknown(id)),
     }
 }
 
-async fn ask_node(services: &Services, context: &Context, id: &str, question: fn(u64) -> Question) -> Result<Answer> {
+async fn ask_node(services: &CcrServices, context: &Context, id: &str, question: fn(u64) -> Question) -> Result<Answer> {
     let task = TaskId::parse(id).map_err(|_| unknown(id))?;
     if !services.cluster.state().nodes.contains_key(&task.node) {
         return Err(unknown(id));
@@ -328,7 +328,7 @@ fn unknown(id: &str) -> Error {
 /// # Errors
 /// A pattern that is no name.
 #[tandem_common::boxed]
-pub async fn status_of(services: &Services, context: &Context, asked: &str) -> Result<Vec<(String, status::ReplicationStatus)>> {
+pub async fn status_of(services: &CcrServices, context: &Context, asked: &str) -> Result<Vec<(String, status::ReplicationStatus)>> {
     if asked.is_empty() {
         return Err(Error::IndexNotFound { index: String::new() });
     }

@@ -1,7 +1,7 @@
 //! Cross-cluster replication.
 //!
 //! - *What it is*: the API that starts, pauses and promotes follower indices, and the tasks that pull from their leaders.
-//! - *Types to know*: [`api`], [`follower`], [`leader`].
+//! - *Types to know*: [`CcrServices`], [`api`], [`follower`], [`leader`].
 //! - **Invariants**: a follower index takes writes only from its shard tasks. Operations arrive in the leader's order, with its sequence
 //!   numbers and op terms. Which node runs a task is derived from the cluster state, never stored.
 //! - *How it fails*: transient errors are retried with backoff; others pause the index with a reason.
@@ -10,6 +10,8 @@
 pub mod api;
 pub mod ask;
 pub mod bulk;
+mod bulk_tasks;
+mod follow_progress;
 pub mod follower;
 pub mod followers;
 pub mod leader;
@@ -17,10 +19,14 @@ mod names;
 mod overrides;
 pub mod promote;
 mod resync;
+pub mod rule_progress;
 pub mod rules;
+mod services;
 pub mod stats;
 pub mod status;
 pub mod verify;
+
+pub use services::CcrServices;
 
 use crate::action::Services;
 use std::sync::Arc;

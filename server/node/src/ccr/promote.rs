@@ -3,10 +3,11 @@
 //! For each: what the leader has and the follower has not is waited for, if the leader answers; then the replication is
 //! stopped, which opens the index under a history of its own. What could not be had is told, shard by shard.
 
+use super::CcrServices;
 use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, status};
 use super::{api, names};
 use crate::action::ask::{ForkFigures, figures};
-use crate::action::{Services, resolve};
+use crate::action::resolve;
 use std::time::Duration;
 use tandem_cluster::state::ReplicationState;
 use tandem_cluster::{ClusterState, IndexMetadata};
@@ -70,7 +71,7 @@ impl PromotedShard {
 /// # Errors
 /// Neither a pattern nor names, or both; nothing follows that matches.
 #[tandem_common::boxed]
-pub async fn promote(services: &Services, context: &Context, request: PromoteRequest) -> Result<Vec<Promoted>> {
+pub async fn promote(services: &CcrServices, context: &Context, request: PromoteRequest) -> Result<Vec<Promoted>> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     let chosen = chosen(&state, &request)?;
@@ -100,7 +101,7 @@ fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>>
     }
 }
 
-async fn promote_one(services: &Services, context: &Context, index: &str, drain: Duration) -> Promoted {
+async fn promote_one(services: &CcrServices, context: &Context, index: &str, drain: Duration) -> Promoted {
     let mut promoted = Promoted { index: index.to_owned(), ..Promoted::default() };
     let before = services.cluster.state();
     let deadline = clock::now() + drain;
@@ -130,7 +131,7 @@ async fn promote_one(services: &Services, context: &Context, index: &str, drain:
 
 /// Until it was stopped the follower went on, and so did its leader: only the fork tells what the one has of the other. What
 /// cannot be told in time is left as it was seen before.
-async fn look_back(services: &Services, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
+async fn look_back(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
     let Some(entry) = before.replications.get(&promoted.index) else { return };
     let deadline = clock::now() + FORK_LIMIT;
     // A primary that has just been lost has a successor soon.
@@ -162,7 +163,7 @@ async fn look_back(services: &Services, context: &Context, before: &ClusterState
 }
 
 /// Where the shards of a promoted index, as far as their primaries serve, have left the history of their leader.
-async fn forks(services: &Services, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Vec<(u32, ForkFigures)> {
+async fn forks(services: &CcrServices, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Vec<(u32, ForkFigures)> {
     let uuid = &index.uuid;
     let figures = figures(services, context, vec![uuid.clone()]).await;
     let fork = |number| {

@@ -1,11 +1,11 @@
 //! Plans and starts the delta resync of an existing index: for failback onto the old leader, and for a follower whose leader no longer
 //! retains the operations that it needs.
 
+use super::CcrServices;
 use super::api::{StartRequest, ask_leader, history_gone};
 use super::ask::{Answer, Question, ask};
 use super::follower::metadata;
 use super::overrides;
-use crate::action::Services;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_cluster::command::{FollowAgain, WantedDeltas};
@@ -105,7 +105,7 @@ pub(super) fn left_to_operator(leader_index: &str, index: &str) -> Error {
 /// # Errors
 /// The leader index cannot be followed; a shard or its leader does not answer.
 pub(super) async fn examine(
-    services: &Services,
+    services: &CcrServices,
     context: &Context,
     alias: &str,
     leader_index: &str,
@@ -121,7 +121,7 @@ pub(super) async fn examine(
 }
 
 async fn obstacle(
-    services: &Services,
+    services: &CcrServices,
     context: &Context,
     state: &ClusterState,
     here: &IndexMetadata,
@@ -153,7 +153,7 @@ async fn obstacle(
 ///
 /// # Errors
 /// It follows already, is closed, or shares no history, or a field of it has another type: `illegal_argument_exception`.
-pub(super) async fn start(services: &Services, context: &Context, request: &StartRequest, leader: &Leader<'_>) -> Result<()> {
+pub(super) async fn start(services: &CcrServices, context: &Context, request: &StartRequest, leader: &Leader<'_>) -> Result<()> {
     let state = services.cluster.state();
     let name = &request.follower_index;
     let here = state.index(name)?;
@@ -182,7 +182,7 @@ pub(super) async fn start(services: &Services, context: &Context, request: &Star
 }
 
 /// Waits until no shard of a follower waits for a delta.
-pub(super) async fn wait_for_deltas(services: &Services, context: &Context, name: &str) -> bool {
+pub(super) async fn wait_for_deltas(services: &CcrServices, context: &Context, name: &str) -> bool {
     let done = |state: &ClusterState| {
         let entry = state.replications.get(name);
         entry.is_none_or(|entry| entry.deltas.values().all(|delta| delta.wanted().is_none())).then_some(())
@@ -196,7 +196,7 @@ pub(super) async fn wait_for_deltas(services: &Services, context: &Context, name
 /// # Errors
 /// Something would be given up and `force` is not wanted; a shard or its leader does not answer.
 pub(super) async fn plan(
-    services: &Services,
+    services: &CcrServices,
     context: &Context,
     (state, entry, leader): (&ClusterState, &ReplicationEntry, &IndexMetadata),
     gone: &[u32],
@@ -239,7 +239,7 @@ pub(super) fn waits(entry: &ReplicationEntry, shard: u32) -> bool {
 }
 
 /// Asks the node of a shard's primary to compare it.
-async fn compare(services: &Services, context: &Context, state: &ClusterState, pair: &ShardPair) -> Result<Compared> {
+async fn compare(services: &CcrServices, context: &Context, state: &ClusterState, pair: &ShardPair) -> Result<Compared> {
     let primary = state.primary(&pair.uuid, pair.shard).filter(|copy| copy.is_started());
     let node = primary.and_then(|copy| copy.node.clone());
     let inactive = || Error::UnavailableShards { reason: format!("[{}][{}] primary shard is not active", pair.uuid, pair.shard) };
@@ -251,7 +251,7 @@ async fn compare(services: &Services, context: &Context, state: &ClusterState, p
 }
 
 /// Compares a shard whose primary is here with the other one.
-pub(super) async fn compare_here(services: &Services, pair: &ShardPair) -> Result<Compared> {
+pub(super) async fn compare_here(services: &CcrServices, pair: &ShardPair) -> Result<Compared> {
     let state = services.cluster.state();
     let shard = super::primary_here(services, &state, &pair.uuid, pair.shard).await?;
     let history = shard.history();

@@ -1,9 +1,9 @@
 //! Statistics of replication: what each node knows, and how it adds up.
 
+use super::CcrServices;
 use super::ask::{Answer, FIGURES_LIMIT, Question, ask};
-use crate::action::Services;
+use super::rule_progress::{Attempt, RuleFigures};
 use crate::indices::Role;
-use crate::indices::rule_progress::{Attempt, RuleFigures};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
@@ -124,19 +124,19 @@ impl AddAssign for FollowerFigures {
 }
 
 /// This node's part.
-pub(crate) fn local(services: &Services) -> ReplicationFigures {
+pub(crate) fn local(services: &CcrServices) -> ReplicationFigures {
     let state = services.cluster.state();
     ReplicationFigures {
         leaders: leaders(services, &state),
         followers: followers(services, &state),
-        rules: services.replication.rules.all(),
-        bulk_is_running: services.replication.bulk.is_running(),
+        rules: services.rules.all(),
+        bulk_is_running: services.bulk.is_running(),
         copies: copies(services, &state),
         connects: services.remotes.list(&state).iter().map(|remote| (remote.alias().to_owned(), remote.contact().connects)).collect(),
     }
 }
 
-fn copies(services: &Services, state: &ClusterState) -> Vec<(String, CopyingFigures)> {
+fn copies(services: &CcrServices, state: &ClusterState) -> Vec<(String, CopyingFigures)> {
     let mut found = Vec::new();
     for (name, entry) in state.replications.iter().filter(|(_, entry)| entry.state == ReplicationState::Running) {
         let Some(index) = state.indices.get(name).filter(|index| entry.follows(index) && !index.was_whole()) else { continue };
@@ -149,7 +149,7 @@ fn copies(services: &Services, state: &ClusterState) -> Vec<(String, CopyingFigu
     found
 }
 
-fn leaders(services: &Services, state: &ClusterState) -> Vec<(String, LeaderFigures)> {
+fn leaders(services: &CcrServices, state: &ClusterState) -> Vec<(String, LeaderFigures)> {
     let mut found = Vec::new();
     for (key, reads) in services.indices.leader_reads().recent() {
         let Some(index) = state.index_by_uuid(&key.0) else { continue };
@@ -170,7 +170,7 @@ fn leaders(services: &Services, state: &ClusterState) -> Vec<(String, LeaderFigu
     found
 }
 
-fn followers(services: &Services, state: &ClusterState) -> Vec<(String, FollowerFigures)> {
+fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, FollowerFigures)> {
     let mut found = Vec::new();
     for (name, entry) in &state.replications {
         let Some(index) = state.indices.get(name).filter(|index| entry.follows(index)) else { continue };
@@ -179,7 +179,7 @@ fn followers(services: &Services, state: &ClusterState) -> Vec<(String, Follower
         for number in 0..index.number_of_shards() {
             let key = (index.uuid.clone(), number);
             let Some((shard, Role::Follower, _)) = services.indices.active(&key) else { continue };
-            let progress = services.indices.follow_progress(&key).unwrap_or_default();
+            let progress = services.follow_progress(&key).unwrap_or_default();
             let known = progress.get();
             let here = shard.history().global_checkpoint.0;
             let leader = known.leader_checkpoint.map_or(here, |checkpoint| checkpoint.0).max(here);
@@ -205,7 +205,7 @@ fn followers(services: &Services, state: &ClusterState) -> Vec<(String, Follower
 }
 
 /// Every node's part. A node that does not answer is left out.
-async fn everywhere(services: &Services, context: &Context) -> Vec<ReplicationFigures> {
+async fn everywhere(services: &CcrServices, context: &Context) -> Vec<ReplicationFigures> {
     let nodes: Vec<NodeId> = services.cluster.state().nodes.keys().cloned().collect();
     let asked = nodes.iter().map(|node| async move {
         match ask(services, context, node, &Question::Figures, FIGURES_LIMIT).await {
@@ -229,13 +229,13 @@ fn by_index<F: AddAssign + Copy + Default>(parts: impl Iterator<Item = (String, 
 }
 
 /// Whether any node carries out a bulk verb.
-pub(super) async fn bulk_is_running(services: &Services, context: &Context) -> bool {
+pub(super) async fn bulk_is_running(services: &CcrServices, context: &Context) -> bool {
     everywhere(services, context).await.iter().any(|node| node.bulk_is_running)
 }
 
 /// What other clusters have read of the indices here.
 #[tandem_common::boxed]
-pub async fn leader_stats(services: &Services, context: &Context) -> BTreeMap<String, LeaderFigures> {
+pub async fn leader_stats(services: &CcrServices, context: &Context) -> BTreeMap<String, LeaderFigures> {
     by_index(everywhere(services, context).await.into_iter().flat_map(|node| node.leaders))
 }
 
@@ -278,7 +278,7 @@ impl FollowerStats {
 
 /// What the indices that follow have done.
 #[tandem_common::boxed]
-pub async fn follower_stats(services: &Services, context: &Context) -> FollowerStats {
+pub async fn follower_stats(services: &CcrServices, context: &Context) -> FollowerStats {
     let (mut followers, mut copies, mut connects) = (Vec::new(), Vec::new(), Vec::new());
     for node in everywhere(services, context).await {
         followers.extend(node.followers);
@@ -309,7 +309,7 @@ fn tell_states(state: &ClusterState, figures: BTreeMap<String, FollowerFigures>)
 
 /// How the rules get on, in the order of their keys.
 #[tandem_common::boxed]
-pub async fn rule_stats(services: &Services, context: &Context) -> Vec<(FollowRule, RuleFigures)> {
+pub async fn rule_stats(services: &CcrServices, context: &Context) -> Vec<(FollowRule, RuleFigures)> {
     let mut known: BTreeMap<String, RuleFigures> = BTreeMap::new();
     for node in everywhere(services, context).await {
         known.extend(node.rules);

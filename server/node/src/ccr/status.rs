@@ -1,7 +1,7 @@
 //! How the replication of an index stands, from what this node knows; the leader is asked, but not waited for long.
 
+use super::CcrServices;
 use super::ask::{Answer, Question, ask};
-use crate::action::Services;
 use crate::indices::recovery::bootstrap;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -138,7 +138,7 @@ pub struct Lag {
 /// # Errors
 /// None so far: what cannot be asked is shown as last known.
 #[tandem_common::boxed]
-pub async fn status(services: &Services, context: &Context, index: &str) -> Result<ReplicationStatus> {
+pub async fn status(services: &CcrServices, context: &Context, index: &str) -> Result<ReplicationStatus> {
     let state = services.cluster.state();
     let Some(entry) = state.replications.get(index) else {
         return Ok(ReplicationStatus { status: NOT_IN_PROGRESS, details: None });
@@ -173,13 +173,13 @@ pub async fn status(services: &Services, context: &Context, index: &str) -> Resu
 /// # Errors
 /// As [`status`].
 #[tandem_common::boxed]
-pub async fn of_all_followers(services: &Services, context: &Context) -> Result<Vec<(String, ReplicationStatus)>> {
+pub async fn of_all_followers(services: &CcrServices, context: &Context) -> Result<Vec<(String, ReplicationStatus)>> {
     let names = services.cluster.state().replications.keys().cloned().collect();
     of_each(services, context, names).await
 }
 
 /// The status of each of these indices, in their order.
-pub(super) async fn of_each(services: &Services, context: &Context, names: Vec<String>) -> Result<Vec<(String, ReplicationStatus)>> {
+pub(super) async fn of_each(services: &CcrServices, context: &Context, names: Vec<String>) -> Result<Vec<(String, ReplicationStatus)>> {
     let mut statuses = Vec::with_capacity(names.len());
     for batch in names.chunks(INDICES_AT_ONCE) {
         statuses.extend(futures::future::try_join_all(batch.iter().map(|name| status(services, context, name))).await?);
@@ -227,7 +227,7 @@ fn summarize(details: &mut StatusDetails) {
 
 /// Asks the node of a shard's primary.
 async fn ask_status(
-    services: &Services,
+    services: &CcrServices,
     context: &Context,
     state: &ClusterState,
     follower: &IndexMetadata,
@@ -246,7 +246,7 @@ async fn ask_status(
 }
 
 /// How a shard follows whose primary is on this node.
-pub(super) async fn shard_status(services: &Services, name: &str, number: u32) -> Option<ShardStatus> {
+pub(super) async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option<ShardStatus> {
     let state = &*services.cluster.state();
     let entry = state.replications.get(name)?;
     let follower = state.indices.get(name).filter(|found| entry.follows(found))?;
@@ -259,7 +259,7 @@ pub(super) async fn shard_status(services: &Services, name: &str, number: u32) -
         let place = SharedHistory { history: &history.history, last: at, op_term: history.lineage.op_term_at(at) };
         let answer = ask_leader(services, state, entry, number, place).await;
         let stats = shard.stats();
-        let progress = services.indices.follow_progress(&key).unwrap_or_default();
+        let progress = services.follow_progress(&key).unwrap_or_default();
         let known = progress.get();
         let follower_checkpoint = stats.global_checkpoint;
         let last_heard = known.leader_checkpoint.map_or(-1, |checkpoint| checkpoint.0);
@@ -291,7 +291,7 @@ pub(super) async fn shard_status(services: &Services, name: &str, number: u32) -
         start_time: numbers.start_time,
         running_time: if numbers.start_time == 0 { 0 } else { (end - numbers.start_time).max(0) },
     };
-    let (failure, failed_millis) = services.indices.follow_progress(&key).filter(|_| waits).and_then(|progress| progress.failure()).unzip();
+    let (failure, failed_millis) = services.follow_progress(&key).filter(|_| waits).and_then(|progress| progress.failure()).unzip();
     Some(ShardStatus::Bootstrapping { shard_id, details, failure, failed_millis })
 }
 
@@ -305,7 +305,7 @@ pub(super) struct SharedHistory<'a> {
 
 /// What the leader has now, if it answers soon.
 pub(super) async fn ask_leader(
-    services: &Services,
+    services: &CcrServices,
     state: &ClusterState,
     entry: &ReplicationEntry,
     number: u32,

@@ -4,10 +4,10 @@
 //! same prefix of the log; then following goes on, and the digests of these searchers are compared. Where they differ, the range
 //! of sequence numbers is halved until it is small enough to be named.
 
+use super::CcrServices;
 use super::ask::{Answer, Question, ask};
+use super::follow_progress::FollowProgress;
 use super::status::shard_ref;
-use crate::action::Services;
-use crate::indices::follow_progress::FollowProgress;
 use crate::indices::history::digests;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -64,7 +64,7 @@ pub struct Difference {
 /// # Errors
 /// Nothing in progress; a shard that is not active; a leader that does not answer.
 #[tandem_common::boxed]
-pub async fn verify(services: &Services, context: &Context, index: &str) -> Result<Vec<VerifiedShard>> {
+pub async fn verify(services: &CcrServices, context: &Context, index: &str) -> Result<Vec<VerifiedShard>> {
     let state = services.cluster.state();
     super::api::entry_of(&state, index)?;
     let follower = state.index(index)?;
@@ -86,12 +86,12 @@ pub async fn verify(services: &Services, context: &Context, index: &str) -> Resu
 ///
 /// # Errors
 /// It is not here; the leader does not answer.
-pub(crate) async fn verify_shard(services: &Services, index: &str, number: u32) -> Result<VerifiedShard> {
+pub(crate) async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Result<VerifiedShard> {
     let state = services.cluster.state();
     let entry = super::api::entry_of(&state, index)?;
     let key = (entry.follower_uuid.clone(), number);
     let shard = super::primary_here(services, &state, &key.0, key.1).await?;
-    let progress = services.indices.follow_progress(&key).unwrap_or_default();
+    let progress = services.follow_progress(&key).unwrap_or_default();
     let remote = services.remotes.get(&state, &entry.leader_alias)?;
     let leader = shard_ref(entry, number);
     let held = Held::new(&progress).ok_or_else(|| Error::Rejected { reason: format!("[{index}][{number}] is being compared already") })?;

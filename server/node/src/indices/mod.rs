@@ -7,22 +7,18 @@
 //! - *How it fails*: a copy that cannot be opened is reported as failed; other copies are not affected.
 //! - *How it is tested*: the reconcile decision by a table, the rest through the REST API.
 
-pub mod bulk_tasks;
 pub mod copies;
-pub mod follow_progress;
 pub mod generations;
 pub mod history;
 pub mod reconcile;
 pub mod recovery;
-pub mod rule_progress;
 
-use follow_progress::FollowProgress;
 use parking_lot::Mutex;
 use recovery::progress::RecoveryProgress;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_cluster::transport::RemoteClusters;
 use tandem_cluster::{ClusterService, ClusterState, IndexMetadata};
 use tandem_common::env::{clock, fs, rng};
@@ -30,17 +26,6 @@ use tandem_common::tasks::CancellationToken;
 use tandem_common::{AllocationId, Context, Error, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, blocking};
 use tandem_engine::shard::{IndexBuffer, IndexShard};
 use tokio::sync::watch;
-
-/// What a node keeps of replication in memory beside the progress of its own shards.
-#[derive(Debug, Default)]
-pub struct ReplicationWork {
-    /// How the rules get on that this node carries out as the cluster manager.
-    pub rules: rule_progress::RuleProgress,
-    /// The bulk verbs that were begun here.
-    pub bulk: bulk_tasks::BulkTasks,
-    /// How many shards of this node follow others.
-    pub following: AtomicUsize,
-}
 
 /// One shard of one index, by identity.
 pub type ShardKey = (IndexUuid, u32);
@@ -85,8 +70,6 @@ struct Slot {
     cancelled: CancellationToken,
     /// How a copy from another cluster gets on.
     recovery: Arc<RecoveryProgress>,
-    /// How a follower gets on.
-    follow: Arc<FollowProgress>,
     /// The settings and mapping last handed to the shard.
     given: Option<Arc<IndexMetadata>>,
     /// Whether its index has been closed at some time since the store was opened.
@@ -287,9 +270,9 @@ impl IndicesService {
         }
     }
 
-    /// How a follower shard gets on.
-    pub fn follow_progress(&self, key: &ShardKey) -> Option<Arc<FollowProgress>> {
-        self.slots.lock().get(key).map(|slot| Arc::clone(&slot.follow))
+    /// The session of the local copy of a shard. It changes whenever the copy is reopened.
+    pub(crate) fn session(&self, key: &ShardKey) -> Option<SessionId> {
+        self.slots.lock().get(key).map(|slot| slot.session)
     }
 
     /// Wakes whenever a shard of this node is opened, activated or closed.

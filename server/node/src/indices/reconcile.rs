@@ -277,7 +277,6 @@ fn new_slot(desired: &Desired) -> Slot {
         leaving: false,
         cancelled: CancellationToken::new(),
         recovery: Arc::default(),
-        follow: Arc::default(),
         given: None,
         index_was_closed: desired.index.state == IndexState::Close,
     }

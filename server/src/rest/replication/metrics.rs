@@ -11,8 +11,8 @@ use tandem_cluster::state::FollowRule;
 use tandem_common::{Action, Result};
 use tandem_node::action::monitor::remote_info::{self, RemoteInfo};
 use tandem_node::ccr::followers::{self, Follower};
+use tandem_node::ccr::rule_progress::RuleFigures;
 use tandem_node::ccr::stats::{self, CopyingFigures, FollowerFigures, FollowerState, FollowerStats, LeaderFigures};
-use tandem_node::indices::rule_progress::RuleFigures;
 
 /// The states of a follower index by their names.
 const STATES: [(&str, FollowerState); 4] = [
@@ -195,7 +195,7 @@ mod tests {
     use super::*;
     use tandem_cluster::transport::{Contact, RemoteSettings};
     use tandem_common::{Error, Settings};
-    use tandem_node::indices::rule_progress::Attempt;
+    use tandem_node::ccr::rule_progress::Attempt;
 
     /// Two indices of one leader: `a` follows, `b` is paused.
     fn stats() -> FollowerStats {

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::ops::AddAssign;
 use tandem_cluster::state::FollowRule;
 use tandem_common::{Action, Result};
+use tandem_node::ccr::rule_progress::{Attempt, RuleFigures};
 use tandem_node::ccr::stats::{self, FollowerFigures, FollowerState, FollowerStats, LeaderFigures};
-use tandem_node::indices::rule_progress::{Attempt, RuleFigures};
 
 /// The routes of this family.
 pub(super) fn routes() -> Vec<Route> {

@@ -1,7 +1,7 @@
 //! A follower that cannot go on is paused with the reason, or deleted with its leader index where that is configured.
 
 use super::shard_task::{ACTION, CALL_LIMIT, backoff};
-use crate::action::Services;
+use crate::ccr::CcrServices;
 use tandem_cluster::Command;
 use tandem_cluster::command::{AbandonReplication, PauseReplication};
 use tandem_cluster::state::{ReplicationEntry, ReplicationState};
@@ -20,7 +20,7 @@ pub(super) enum Cause<'e> {
 }
 
 /// Commits the end of a replication. Retries until that succeeds or the epoch is over: an index that has stopped must not seem to sync.
-pub(super) async fn commit(services: &Services, index: &str, epoch: u64, cause: Cause<'_>) {
+pub(super) async fn commit(services: &CcrServices, index: &str, epoch: u64, cause: Cause<'_>) {
     let mut backoff = backoff();
     while let Some(entry) = super::running_entry(services, index, epoch) {
         let command = command(services, index, &entry, cause).await;
@@ -30,7 +30,7 @@ pub(super) async fn commit(services: &Services, index: &str, epoch: u64, cause: 
     }
 }
 
-async fn command(services: &Services, index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
+async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
     let follower_index = index.to_owned();
     if matches!(cause, Cause::Failed(_, Error::IndexNotFound { .. })) {
         match goes_with_leader(services, entry).await {
@@ -54,7 +54,7 @@ async fn command(services: &Services, index: &str, entry: &ReplicationEntry, cau
 }
 
 /// Whether followers are deleted with their leaders, and the very cluster that had the leader index says that it is gone.
-async fn goes_with_leader(services: &Services, entry: &ReplicationEntry) -> Result<bool> {
+async fn goes_with_leader(services: &CcrServices, entry: &ReplicationEntry) -> Result<bool> {
     // What was configured before the leader went must be known here.
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let state = services.cluster.read_index(&context).await.unwrap_or_else(|_| services.cluster.state());

@@ -7,8 +7,8 @@
 use super::super::api::{self, StartRequest};
 use super::super::resync;
 use super::templates;
-use crate::action::Services;
-use crate::indices::rule_progress::Attempt;
+use crate::ccr::CcrServices;
+use crate::ccr::rule_progress::Attempt;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -48,7 +48,7 @@ const EXAMINE_LIMIT: Duration = Duration::from_secs(5);
 const EXAMINED_AT_ONCE: usize = 32;
 
 /// Starts the loop.
-pub fn start(services: &Services, tasks: &Tasks) {
+pub fn start(services: &CcrServices, tasks: &Tasks) {
     let services = services.clone();
     tasks.spawn("autofollow", async move {
         let mut running: BTreeMap<String, (Arc<FollowRule>, CancellationToken)> = BTreeMap::new();
@@ -63,20 +63,20 @@ pub fn start(services: &Services, tasks: &Tasks) {
     });
 }
 
-fn reconcile(services: &Services, state: &ClusterState, running: &mut BTreeMap<String, (Arc<FollowRule>, CancellationToken)>) {
+fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut BTreeMap<String, (Arc<FollowRule>, CancellationToken)>) {
     let is_manager = services.cluster.is_manager();
     let wanted: BTreeMap<&String, &Arc<FollowRule>> = state.follow_rules.iter().filter(|(_, rule)| is_manager && !rule.paused).collect();
     running.retain(|key, (rule, cancelled)| {
         let keep = wanted.get(key).is_some_and(|wanted| ***wanted == **rule);
         if !keep {
             cancelled.cancel();
-            services.replication.rules.forget(key);
+            services.rules.forget(key);
         }
         keep
     });
     for (key, rule) in wanted {
         // A failure ends when an operator has started the index.
-        let rules = &services.replication.rules;
+        let rules = &services.rules;
         rules.keep(key, |leader, attempt| attempt.failure.is_none() || !is_followed(state, rule, leader, &attempt.follower_index));
         if running.contains_key(key) {
             continue;
@@ -96,7 +96,7 @@ fn reconcile(services: &Services, state: &ClusterState, running: &mut BTreeMap<S
 
 /// One rule.
 struct RuleTask {
-    services: Services,
+    services: CcrServices,
     key: String,
     rule: Arc<FollowRule>,
 }
@@ -131,7 +131,7 @@ impl RuleTask {
     }
 
     async fn carry_out(&self) {
-        let progress = &self.services.replication.rules;
+        let progress = &self.services.rules;
         let mut known = String::new();
         let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
         loop {
@@ -169,7 +169,7 @@ impl RuleTask {
 
     /// How long the leader may keep the question: not beyond the moment at which something is to be tried again.
     fn poll_wait(&self) -> Duration {
-        let figures = self.services.replication.rules.of(&self.key);
+        let figures = self.services.rules.of(&self.key);
         let now = clock::wall_millis();
         let retries = figures.attempts.values().map(|attempt| attempt.retry_millis).filter(|at| *at > now);
         let next = retries.min().map(|at| Duration::from_millis(u64::try_from(at - now).unwrap_or(0)));
@@ -185,7 +185,7 @@ impl RuleTask {
         if let Err(error) = &taken {
             tracing::warn!(rule = self.key, %error, "the leader's templates are not all taken over");
         }
-        self.services.replication.rules.took_templates(&self.key, taken.err());
+        self.services.rules.took_templates(&self.key, taken.err());
     }
 
     /// Starts what is to be followed and is not yet, a few at a time.
@@ -193,7 +193,7 @@ impl RuleTask {
         let mut copying: Vec<String> = Vec::new();
         loop {
             let state = self.services.cluster.state();
-            let attempts = self.services.replication.rules.of(&self.key).attempts;
+            let attempts = self.services.rules.of(&self.key).attempts;
             let (start, _) = candidates(&self.rule, there, &state, &attempts, clock::wall_millis());
             if start.is_empty() {
                 return;
@@ -231,12 +231,12 @@ impl RuleTask {
             Some(error) => tracing::warn!(rule = self.key, leader_index, follower_index, %error, "a new index is not followed"),
         }
         let attempt = Attempt { follower_index: follower_index.to_owned(), at_millis: now, failure, retry_millis };
-        self.services.replication.rules.record(&self.key, leader_index, attempt);
+        self.services.rules.record(&self.key, leader_index, attempt);
     }
 
     /// Reports each name that is taken once, so that nobody waits for an index that never comes.
     async fn report_taken(&self, there: &wire::WatchIndicesResponse) {
-        let attempts = self.services.replication.rules.of(&self.key).attempts;
+        let attempts = self.services.rules.of(&self.key).attempts;
         let (_, mut taken) = candidates(&self.rule, there, &self.services.cluster.state(), &attempts, clock::wall_millis());
         taken.retain(|(leader, _)| !attempts.contains_key(leader));
         let context = Context::with_timeout(Subject::Node, ACTION, EXAMINE_LIMIT);
@@ -255,7 +255,7 @@ impl RuleTask {
         tracing::warn!(rule = self.key, leader_index, follower_index, %error, "the name of a follower is taken");
         let attempt =
             Attempt { follower_index: follower_index.to_owned(), at_millis: clock::wall_millis(), failure: Some(error), retry_millis: 0 };
-        self.services.replication.rules.record(&self.key, leader_index, attempt);
+        self.services.rules.record(&self.key, leader_index, attempt);
     }
 }
 

@@ -1,7 +1,7 @@
 //! The task that `_tasks` lists for a follower index as a whole, from its bootstrap on. Cancelling it pauses the replication.
 
 use super::auto_pause::{self, Cause};
-use crate::action::Services;
+use crate::ccr::CcrServices;
 use tandem_cluster::ClusterState;
 use tandem_cluster::state::{PersistentTask, ReplicationEntry};
 use tandem_common::{Action, Context, NodeId};
@@ -14,7 +14,7 @@ pub(super) fn executor<'a>(state: &'a ClusterState, entry: &ReplicationEntry) ->
 }
 
 /// Lists the task at once; it stays listed for as long as the returned future lives.
-pub(super) fn begin(services: Services, index: String, entry: &ReplicationEntry) -> impl Future<Output = ()> + use<> {
+pub(super) fn begin(services: CcrServices, index: String, entry: &ReplicationEntry) -> impl Future<Output = ()> + use<> {
     let context = Context::background(TASK);
     let listed = services.task_manager.begin_for_cluster(&context, PersistentTask::Index(&index));
     let ReplicationEntry { leader_alias, leader_index, leader_uuid, .. } = entry;

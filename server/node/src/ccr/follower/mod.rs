@@ -12,7 +12,7 @@ pub(super) mod metadata;
 mod shard_task;
 mod templates;
 
-use crate::action::Services;
+use crate::ccr::CcrServices;
 use crate::indices::Role;
 use futures::FutureExt as _;
 use std::collections::BTreeMap;
@@ -35,7 +35,7 @@ struct TaskKey {
 type Running = BTreeMap<TaskKey, CancellationToken>;
 
 /// Starts the loop.
-pub fn start(services: &Services, tasks: &Tasks) {
+pub fn start(services: &CcrServices, tasks: &Tasks) {
     let services = services.clone();
     tasks.spawn("follow", async move {
         let mut running = Running::new();
@@ -45,6 +45,7 @@ pub fn start(services: &Services, tasks: &Tasks) {
             let state = states.borrow_and_update().clone();
             changes.borrow_and_update();
             reconcile(&services, &state, &mut running);
+            services.prune_progress();
             metadata::reopen(&services, &state);
             tokio::select! {
                 changed = states.changed() => if changed.is_err() { return },
@@ -54,9 +55,9 @@ pub fn start(services: &Services, tasks: &Tasks) {
     });
 }
 
-fn reconcile(services: &Services, state: &ClusterState, running: &mut Running) {
+fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Running) {
     let wanted = wanted(services, state);
-    services.replication.following.store(wanted.keys().filter(|task| task.shard.is_some()).count(), Ordering::Relaxed);
+    services.following.store(wanted.keys().filter(|task| task.shard.is_some()).count(), Ordering::Relaxed);
     running.retain(|task, cancelled| {
         let keep = wanted.contains_key(task);
         if !keep {
@@ -86,7 +87,7 @@ fn reconcile(services: &Services, state: &ClusterState, running: &mut Running) {
 }
 
 /// The tasks that should run here, each with the name of its follower index and its replication.
-fn wanted<'a>(services: &Services, state: &'a ClusterState) -> BTreeMap<TaskKey, (&'a str, &'a ReplicationEntry)> {
+fn wanted<'a>(services: &CcrServices, state: &'a ClusterState) -> BTreeMap<TaskKey, (&'a str, &'a ReplicationEntry)> {
     let mut wanted = BTreeMap::new();
     for (name, entry) in state.replications.iter().filter(|(_, entry)| entry.state == ReplicationState::Running) {
         let Some(index) = state.indices.get(name).filter(|index| entry.follows(index)) else { continue };
@@ -105,7 +106,7 @@ fn wanted<'a>(services: &Services, state: &'a ClusterState) -> BTreeMap<TaskKey,
 }
 
 /// The replication of an index, as long as it runs under this epoch.
-fn running_entry(services: &Services, index: &str, epoch: u64) -> Option<Arc<ReplicationEntry>> {
+fn running_entry(services: &CcrServices, index: &str, epoch: u64) -> Option<Arc<ReplicationEntry>> {
     let state = services.cluster.state();
     state.replications.get(index).filter(|entry| entry.epoch == epoch && entry.state == ReplicationState::Running).cloned()
 }

@@ -9,9 +9,10 @@ use super::super::leader;
 use super::super::status::{lease_of, shard_ref};
 use super::auto_pause::{self, Cause};
 use super::{delta, metadata};
+use crate::action::resolve;
 use crate::action::task_manager::TaskGuard;
-use crate::action::{Services, resolve};
-use crate::indices::follow_progress::FollowProgress;
+use crate::ccr::CcrServices;
+use crate::ccr::follow_progress::FollowProgress;
 use crate::indices::history::operations::from_wire;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -57,7 +58,7 @@ const RENEW_BUSY: Duration = Duration::from_secs(1);
 
 /// One follower shard under one epoch.
 pub(super) struct ShardTask {
-    pub(super) services: Services,
+    pub(super) services: CcrServices,
     pub(super) index: String,
     pub(super) number: u32,
     epoch: u64,
@@ -81,7 +82,7 @@ struct PullPosition {
 }
 
 impl ShardTask {
-    pub(super) fn new(services: Services, index: String, number: u32, epoch: u64) -> Self {
+    pub(super) fn new(services: CcrServices, index: String, number: u32, epoch: u64) -> Self {
         Self { services, index, number, epoch, batch_bytes: AtomicU32::new(BATCH_BYTES) }
     }
 
@@ -162,7 +163,7 @@ impl ShardTask {
             delta::come(self, &entry, shard, id).await?;
         }
         let Some((shard, ..)) = self.services.indices.active(&key) else { return Ok(()) };
-        let progress = self.services.indices.follow_progress(&key).unwrap_or_default();
+        let progress = self.services.follow_progress(&key).unwrap_or_default();
         let mut renewed = self.renew_lease(&entry, &shard).await.inspect_err(|error| progress.count_failed_read(error))?;
         let history = shard.history();
         let at = history.max_seq_no;
@@ -214,7 +215,7 @@ impl ShardTask {
         let state = self.services.cluster.state();
         let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
         let known = state.replications.get(&self.index).filter(|_| self.keeps_metadata()).map(|entry| entry.taken_over);
-        let bytes_max = self.batch_bytes.load(Ordering::Relaxed).min(share_of(self.services.replication.following.load(Ordering::Relaxed)));
+        let bytes_max = self.batch_bytes.load(Ordering::Relaxed).min(share_of(self.services.following.load(Ordering::Relaxed)));
         let request = wire::ReadOperationsRequest {
             shard: Some(shard_ref(entry, self.number)),
             from_seq_no: place.from.0,
@@ -334,7 +335,7 @@ impl ShardTask {
     fn note_failure(&self, error: &Error) {
         let state = self.services.cluster.state();
         let Some(entry) = state.replications.get(&self.index) else { return };
-        if let Some(progress) = self.services.indices.follow_progress(&(entry.follower_uuid.clone(), self.number)) {
+        if let Some(progress) = self.services.follow_progress(&(entry.follower_uuid.clone(), self.number)) {
             progress.note_failure(error);
         }
     }

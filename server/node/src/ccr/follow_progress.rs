@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 /// The progress of one follower shard since this node has it.
 #[derive(Debug, Default)]
-pub struct FollowProgress {
+pub(super) struct FollowProgress {
     inner: Mutex<Progress>,
     /// Beyond this nothing is written for now.
     held: watch::Sender<Option<SeqNo>>,
@@ -19,27 +19,27 @@ pub struct FollowProgress {
 
 /// Its numbers.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Progress {
+pub(super) struct Progress {
     /// The leader's global checkpoint as last heard of.
-    pub leader_checkpoint: Option<SeqNo>,
+    pub(super) leader_checkpoint: Option<SeqNo>,
     /// Since when it has been behind; `None` while it is level.
-    pub behind_since: Option<Instant>,
+    pub(super) behind_since: Option<Instant>,
     /// Operations received.
-    pub operations_read: u64,
+    pub(super) operations_read: u64,
     /// Operations written.
-    pub operations_written: u64,
+    pub(super) operations_written: u64,
     /// Pulls that failed.
-    pub failed_reads: u64,
+    pub(super) failed_reads: u64,
     /// Of those, the ones that the leader refused because it had too much to do.
-    pub throttled_reads: u64,
+    pub(super) throttled_reads: u64,
     /// Batches that could not be written.
-    pub failed_writes: u64,
+    pub(super) failed_writes: u64,
     /// How long writing took, in milliseconds.
-    pub write_millis: u64,
+    pub(super) write_millis: u64,
     /// About how many bytes the leader had beyond what was here, as last heard of.
-    pub bytes_behind: u64,
+    pub(super) bytes_behind: u64,
     /// When the leader last answered, in milliseconds since 1970.
-    pub answered_millis: Option<i64>,
+    pub(super) answered_millis: Option<i64>,
     /// The same on the clock that only goes forward.
     answered: Option<Instant>,
     /// Since when the leader has not been heard, if following is interrupted.
@@ -49,7 +49,7 @@ pub struct Progress {
 impl Progress {
     /// For how long it has been behind, in seconds. What a leader that is not heard has written since is not known, so from its
     /// last answer on it counts as behind.
-    pub fn seconds_behind(&self) -> f64 {
+    pub(super) fn seconds_behind(&self) -> f64 {
         let since = [self.behind_since, self.silent_since].into_iter().flatten().min();
         since.map_or(0.0, |since| clock::now().saturating_duration_since(since).as_secs_f64())
     }
@@ -57,12 +57,12 @@ impl Progress {
 
 impl FollowProgress {
     /// The numbers now.
-    pub fn get(&self) -> Progress {
+    pub(super) fn get(&self) -> Progress {
         *self.inner.lock()
     }
 
     /// Holds following where it is; whether it was not held already.
-    pub fn hold(&self) -> bool {
+    pub(super) fn hold(&self) -> bool {
         self.held.send_if_modified(|held| {
             let free = held.is_none();
             held.get_or_insert(SeqNo::NONE);
@@ -71,7 +71,7 @@ impl FollowProgress {
     }
 
     /// Lets following go on up to here, or altogether.
-    pub fn hold_at(&self, checkpoint: Option<SeqNo>) {
+    pub(super) fn hold_at(&self, checkpoint: Option<SeqNo>) {
         self.held.send_replace(checkpoint);
     }
 
@@ -79,8 +79,7 @@ impl FollowProgress {
     ///
     /// # Cancel safety
     /// It may be dropped and asked again at any time.
-    #[tandem_common::boxed]
-    pub async fn let_through(&self, first: SeqNo) -> SeqNo {
+    pub(super) async fn let_through(&self, first: SeqNo) -> SeqNo {
         let mut held = self.held.subscribe();
         let open = held.wait_for(|held| held.is_none_or(|last| last >= first)).await;
         // The sender lives as long as this.
@@ -88,7 +87,7 @@ impl FollowProgress {
     }
 
     /// Takes note of both checkpoints.
-    pub fn note(&self, leader: SeqNo, follower: SeqNo) {
+    pub(super) fn note(&self, leader: SeqNo, follower: SeqNo) {
         let mut inner = self.inner.lock();
         inner.leader_checkpoint = Some(leader);
         if follower >= leader {
@@ -100,12 +99,12 @@ impl FollowProgress {
     }
 
     /// Counts operations that arrived.
-    pub fn count_read(&self, operations: usize) {
+    pub(super) fn count_read(&self, operations: usize) {
         self.inner.lock().operations_read += operations as u64;
     }
 
     /// The leader has answered.
-    pub fn note_answer(&self, bytes_behind: u64) {
+    pub(super) fn note_answer(&self, bytes_behind: u64) {
         let mut inner = self.inner.lock();
         inner.bytes_behind = bytes_behind;
         inner.answered_millis = Some(clock::wall_millis());
@@ -116,7 +115,7 @@ impl FollowProgress {
     }
 
     /// Following was interrupted.
-    pub fn note_failure(&self, error: &Error) {
+    pub(super) fn note_failure(&self, error: &Error) {
         let mut inner = self.inner.lock();
         let now = clock::now();
         // Nothing was written while a question waited on a connection that stood: the leader would have answered.
@@ -128,26 +127,26 @@ impl FollowProgress {
     }
 
     /// What went wrong last and when, in milliseconds since 1970, unless the leader has answered since.
-    pub fn failure(&self) -> Option<(Error, i64)> {
+    pub(super) fn failure(&self) -> Option<(Error, i64)> {
         self.failure.lock().clone()
     }
 
     /// Counts operations that were written.
-    pub fn count_written(&self, operations: usize, took: Duration) {
+    pub(super) fn count_written(&self, operations: usize, took: Duration) {
         let mut inner = self.inner.lock();
         inner.operations_written += operations as u64;
         inner.write_millis += u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
     }
 
     /// Counts a pull that failed.
-    pub fn count_failed_read(&self, error: &Error) {
+    pub(super) fn count_failed_read(&self, error: &Error) {
         let mut inner = self.inner.lock();
         inner.failed_reads += 1;
         inner.throttled_reads += u64::from(error.status() == 429);
     }
 
     /// Counts a batch that could not be written.
-    pub fn count_failed_write(&self) {
+    pub(super) fn count_failed_write(&self) {
         self.inner.lock().failed_writes += 1;
     }
 }

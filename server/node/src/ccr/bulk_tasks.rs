@@ -10,7 +10,7 @@ use tandem_common::{Error, Result};
 /// How many tasks that have ended are remembered.
 const FINISHED_MAX: usize = 100;
 /// Why a second one is refused.
-pub const RUNNING_ALREADY: &str = "A bulk replication task is already running. Only one bulk task is allowed at a time.";
+pub(super) const RUNNING_ALREADY: &str = "A bulk replication task is already running. Only one bulk task is allowed at a time.";
 
 /// How a bulk task stands.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,13 +33,13 @@ pub struct BulkStatus {
 
 /// The bulk tasks of this node, those that have ended too.
 #[derive(Debug, Default)]
-pub struct BulkTasks {
+pub(super) struct BulkTasks {
     tasks: Mutex<BTreeMap<u64, Arc<BulkTask>>>,
 }
 
 /// A bulk task.
 #[derive(Debug)]
-pub struct BulkTask {
+pub(super) struct BulkTask {
     status: Mutex<BulkStatus>,
     cancel: CancellationToken,
     /// Cancelled once it has ended.
@@ -48,7 +48,7 @@ pub struct BulkTask {
 
 impl BulkTasks {
     /// Whether one runs.
-    pub fn is_running(&self) -> bool {
+    pub(super) fn is_running(&self) -> bool {
         self.tasks.lock().values().any(|task| !task.done.is_cancelled())
     }
 
@@ -56,7 +56,7 @@ impl BulkTasks {
     ///
     /// # Errors
     /// Another one runs.
-    pub fn begin(&self, id: u64, status: BulkStatus, cancel: CancellationToken) -> Result<Arc<BulkTask>> {
+    pub(super) fn begin(&self, id: u64, status: BulkStatus, cancel: CancellationToken) -> Result<Arc<BulkTask>> {
         let mut tasks = self.tasks.lock();
         if tasks.values().any(|task| !task.done.is_cancelled()) {
             return Err(Error::AlreadyExists { reason: RUNNING_ALREADY.into() });
@@ -70,12 +70,12 @@ impl BulkTasks {
     }
 
     /// How a task stands.
-    pub fn status(&self, id: u64) -> Option<BulkStatus> {
+    pub(super) fn status(&self, id: u64) -> Option<BulkStatus> {
         Some(self.tasks.lock().get(&id)?.status.lock().clone())
     }
 
     /// Has a task end before the next index; whether it was still running.
-    pub fn cancel(&self, id: u64) -> bool {
+    pub(super) fn cancel(&self, id: u64) -> bool {
         let task = self.tasks.lock().get(&id).filter(|task| !task.done.is_cancelled()).cloned();
         task.inspect(|task| task.cancel.cancel()).is_some()
     }
@@ -83,37 +83,36 @@ impl BulkTasks {
 
 impl BulkTask {
     /// An index is done.
-    pub fn succeeded(&self) {
+    pub(super) fn succeeded(&self) {
         let mut status = self.status.lock();
         status.succeeded += 1;
         status.pending -= 1;
     }
 
     /// An index failed.
-    pub fn failed(&self, index: &str, reason: String) {
+    pub(super) fn failed(&self, index: &str, reason: String) {
         let mut status = self.status.lock();
         status.failed.push((index.to_owned(), reason));
         status.pending -= 1;
     }
 
     /// Has it end before the next index.
-    pub fn cancel(&self) {
+    pub(super) fn cancel(&self) {
         self.cancel.cancel();
     }
 
     /// Whether it is to end.
-    pub fn is_cancelled(&self) -> bool {
+    pub(super) fn is_cancelled(&self) -> bool {
         self.cancel.is_cancelled()
     }
 
     /// Resolves when it is to end.
-    #[tandem_common::boxed]
-    pub async fn cancelled(&self) {
+    pub(super) async fn cancelled(&self) {
         self.cancel.cancelled().await;
     }
 
     /// It has ended; what was not done counts as cancelled.
-    pub fn end(&self) {
+    pub(super) fn end(&self) {
         let mut status = self.status.lock();
         status.cancelled += std::mem::take(&mut status.pending);
         drop(status);

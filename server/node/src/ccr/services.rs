@@ -1,0 +1,53 @@
+//! The services of a node, extended by its in-memory replication state.
+
+use super::bulk_tasks::BulkTasks;
+use super::follow_progress::FollowProgress;
+use super::rule_progress::RuleProgress;
+use crate::action::Services;
+use crate::indices::ShardKey;
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::ops::Deref;
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use tandem_common::SessionId;
+
+/// What replication works with. Dereferences to [`Services`], and is cheap to clone.
+#[derive(Clone)]
+pub struct CcrServices {
+    node: Arc<Services>,
+    /// The auto-follow rules that this node runs as the cluster manager.
+    pub(super) rules: Arc<RuleProgress>,
+    /// The bulk tasks that were started on this node.
+    pub(super) bulk: Arc<BulkTasks>,
+    /// The number of shard tasks on this node.
+    pub(super) following: Arc<AtomicUsize>,
+    progress: Arc<Mutex<ProgressByCopy>>,
+}
+
+type ProgressByCopy = BTreeMap<(ShardKey, SessionId), Arc<FollowProgress>>;
+
+impl CcrServices {
+    pub(crate) fn new(node: Services) -> Self {
+        Self { node: Arc::new(node), rules: Arc::default(), bulk: Arc::default(), following: Arc::default(), progress: Arc::default() }
+    }
+
+    /// The progress of the local copy of a follower shard, since that copy was opened.
+    pub(super) fn follow_progress(&self, key: &ShardKey) -> Option<Arc<FollowProgress>> {
+        let session = self.indices.session(key)?;
+        Some(Arc::clone(self.progress.lock().entry((key.clone(), session)).or_default()))
+    }
+
+    /// Drops the progress of copies that were closed.
+    pub(super) fn prune_progress(&self) {
+        self.progress.lock().retain(|(key, session), _| self.indices.session(key) == Some(*session));
+    }
+}
+
+impl Deref for CcrServices {
+    type Target = Services;
+
+    fn deref(&self) -> &Services {
+        &self.node
+    }
+}
