@@ -3,9 +3,11 @@
 use super::{answer, context_of};
 use tandem_common::Action;
 use tandem_node::action::ask;
+use tandem_node::action::questions::{self, NodeQuestion};
 use tandem_node::action::read::{get, phases};
 use tandem_node::action::write::route;
-use tandem_node::ccr::{self, CcrServices};
+use tandem_node::ccr::CcrServices;
+use tandem_node::ccr::questions::CcrQuestion;
 use tandem_node::indices::{copies, recovery};
 use tandem_proto::shard as wire;
 use tandem_proto::shard::shard_server::Shard;
@@ -41,7 +43,7 @@ impl Shard for ShardDoor {
 
     async fn refresh(&self, request: Request<wire::RefreshRequest>) -> RpcResult<wire::RefreshResponse> {
         let context = context_of(&request, Action("indices:admin/refresh[s][r]"));
-        answer(ask::answer_refresh(&self.services, &context, request.into_inner()).await)
+        answer(questions::answer_refresh(&self.services, &context, request.into_inner()).await)
     }
 
     async fn get(&self, request: Request<wire::GetRequest>) -> RpcResult<wire::GetResponse> {
@@ -59,11 +61,12 @@ impl Shard for ShardDoor {
     }
 
     async fn ask_replication(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
-        answer(ccr::ask::answer_wire(&self.services, request.into_inner()).await)
+        let context = context_of(&request, Action("internal:cluster/node/ask_replication"));
+        answer(ask::answer_wire::<CcrQuestion>(&self.services, &context, request.into_inner()).await)
     }
 
     async fn ask(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
         let context = context_of(&request, Action("internal:cluster/node/ask"));
-        answer(ask::answer_wire(&self.services, &context, request.into_inner()).await)
+        answer(ask::answer_wire::<NodeQuestion>(&self.services, &context, request.into_inner()).await)
     }
 }

@@ -14,7 +14,7 @@ use tandem_cluster::ClusterState;
 use tandem_common::env::clock;
 use tandem_common::{Action, Error, Result};
 use tandem_node::action::monitor::health::{self, HealthRequest};
-use tandem_node::action::monitor::node_stats::{self, NodeAnswer, NodeFigures};
+use tandem_node::action::monitor::node_stats::{self, NodeFigures, NodeStatsResult};
 use tandem_node::action::monitor::nodes;
 use tandem_node::action::monitor::stats::{IndexStats, ShardCopy};
 
@@ -88,7 +88,7 @@ fn spread(values: &[f64], whole: bool) -> Value {
     json!({"min": number(low), "max": number(high), "avg": values.iter().sum::<f64>() / values.len() as f64})
 }
 
-fn indices_json(call: &Call, answers: &[NodeAnswer], indices: &[IndexStats], state: &ClusterState) -> Value {
+fn indices_json(call: &Call, answers: &[NodeStatsResult], indices: &[IndexStats], state: &ClusterState) -> Value {
     let on_these = |copy: &&ShardCopy| copy.stats.is_some() && answers.iter().any(|(node, _)| copy.node.as_ref() == Some(&node.id));
     let held: Vec<Vec<&ShardCopy>> =
         indices.iter().map(|index| index.copies.iter().filter(on_these).collect::<Vec<_>>()).filter(|copies| !copies.is_empty()).collect();
@@ -118,7 +118,7 @@ fn shards_json(held: &[Vec<&ShardCopy>]) -> Value {
     })
 }
 
-fn nodes_json(answers: &[NodeAnswer]) -> Value {
+fn nodes_json(answers: &[NodeStatsResult]) -> Value {
     let known: Vec<&NodeFigures> = answers.iter().filter_map(|(_, figures)| figures.as_ref().ok()).collect();
     let sum = |value: &dyn Fn(&NodeFigures) -> u64| known.iter().map(|figures| value(figures)).sum::<u64>();
     let with_role = |role: &str| answers.iter().filter(|(node, _)| node.roles.iter().any(|own| own == role)).count();

@@ -15,7 +15,7 @@ use tandem_common::settings::SettingValue;
 use tandem_common::units::format_time;
 use tandem_common::{Action, Result, SessionId, Settings};
 use tandem_node::action::monitor::hot_threads;
-use tandem_node::action::monitor::node_stats::{self, NodeAnswer, NodeFigures};
+use tandem_node::action::monitor::node_stats::{self, NodeFigures, NodeStatsResult};
 use tandem_node::action::monitor::nodes::{self, NodeDescription, host_of};
 
 const NODES: &[&[&str]] = &[&["flat_settings", "timeout"]];
@@ -122,7 +122,11 @@ async fn info(app: App, call: Call) -> Result<Answer> {
 }
 
 /// The answers of nodes under a header that counts them.
-pub(super) fn answers_json(app: &App, answers: &[NodeAnswer], mut shown: impl FnMut(&NodeDescription, &NodeFigures) -> Value) -> Value {
+pub(super) fn answers_json(
+    app: &App,
+    answers: &[NodeStatsResult],
+    mut shown: impl FnMut(&NodeDescription, &NodeFigures) -> Value,
+) -> Value {
     let described: Map<String, Value> = answers
         .iter()
         .filter_map(|(node, figures)| figures.as_ref().ok().map(|figures| (node.id.to_string(), shown(node, figures))))
@@ -131,8 +135,8 @@ pub(super) fn answers_json(app: &App, answers: &[NodeAnswer], mut shown: impl Fn
 }
 
 /// How many nodes were asked and how many answered.
-pub(super) fn header_json(answers: &[NodeAnswer]) -> Value {
-    let failure = |(node, figures): &NodeAnswer| Some(errors::failed_node(&node.id, figures.as_ref().err()?));
+pub(super) fn header_json(answers: &[NodeStatsResult]) -> Value {
+    let failure = |(node, figures): &NodeStatsResult| Some(errors::failed_node(&node.id, figures.as_ref().err()?));
     let failures: Vec<Value> = answers.iter().filter_map(failure).collect();
     let mut header = json!({"total": answers.len(), "successful": answers.len() - failures.len(), "failed": failures.len()});
     if !failures.is_empty() {

@@ -11,6 +11,7 @@ pub mod admin;
 pub mod ask;
 pub mod memory;
 pub mod monitor;
+pub mod questions;
 pub mod read;
 pub mod task_manager;
 pub mod write;

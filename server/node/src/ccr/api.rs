@@ -9,7 +9,8 @@ use super::resync;
 pub use super::status::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails, status};
 use super::status::{lease_of, shard_ref};
 use crate::action::admin::create_index;
-use crate::action::ask::{Question, ask, figures};
+use crate::action::ask::ask;
+use crate::action::questions::{NodeQuestion, figures};
 use crate::action::resolve;
 use std::time::Duration;
 use tandem_cluster::command::{
@@ -263,8 +264,8 @@ async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, nu
     while !context.remaining().is_zero() {
         let state = services.cluster.state();
         let Some(node) = primary(&state) else { return true };
-        let question = Question::ActiveSince(uuid.clone(), number, primary_term);
-        let asked = Box::pin(ask(services, context, &node, question, context.remaining()));
+        let question = NodeQuestion::ActiveSince(uuid.clone(), number, primary_term);
+        let asked = ask::<NodeQuestion>(services, context, &node, question, context.remaining());
         let moved = || Error::ShardNotReady { reason: format!("[{uuid}][{number}] primary shard has moved") };
         if services.cluster.while_holds(asked, |now| primary(now).as_ref() == Some(&node), moved).await.is_ok() {
             return true;

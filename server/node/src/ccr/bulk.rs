@@ -5,10 +5,11 @@
 
 use super::CcrServices;
 use super::api::{self, StartRequest};
-use super::ask::{Answer, FIGURES_LIMIT, Question, ask};
 use super::bulk_tasks::{self, BulkTask};
+use super::questions::{CcrAnswer, CcrQuestion};
 use super::resync::{self, Obstacle};
 use super::{names, stats, status};
+use crate::action::ask::{FIGURES_LIMIT, ask};
 use crate::action::monitor::tasks::TaskId;
 pub use crate::ccr::bulk_tasks::BulkStatus;
 use serde::{Deserialize, Serialize};
@@ -293,8 +294,8 @@ async fn one(services: &CcrServices, verb: Verb, alias: Option<&String>, index: 
 /// `resource_not_found_exception`.
 #[tandem_common::boxed]
 pub async fn task_status(services: &CcrServices, context: &Context, id: &str) -> Result<BulkStatus> {
-    match ask_node(services, context, id, Question::BulkStatus).await? {
-        Answer::BulkStatus(Some(status)) => Ok(status),
+    match ask_node(services, context, id, CcrQuestion::BulkStatus).await? {
+        CcrAnswer::BulkStatus(Some(status)) => Ok(status),
         _ => Err(unknown(id)),
     }
 }
@@ -305,18 +306,18 @@ pub async fn task_status(services: &CcrServices, context: &Context, id: &str) ->
 /// `resource_not_found_exception`.
 #[tandem_common::boxed]
 pub async fn cancel(services: &CcrServices, context: &Context, id: &str) -> Result<()> {
-    match ask_node(services, context, id, Question::BulkCancel).await? {
-        Answer::Cancelled(true) => Ok(()),
+    match ask_node(services, context, id, CcrQuestion::BulkCancel).await? {
+        CcrAnswer::Cancelled(true) => Ok(()),
         _ => Err(unknown(id)),
     }
 }
 
-async fn ask_node(services: &CcrServices, context: &Context, id: &str, question: fn(u64) -> Question) -> Result<Answer> {
+async fn ask_node(services: &CcrServices, context: &Context, id: &str, question: fn(u64) -> CcrQuestion) -> Result<CcrAnswer> {
     let task = TaskId::parse(id).map_err(|_| unknown(id))?;
     if !services.cluster.state().nodes.contains_key(&task.node) {
         return Err(unknown(id));
     }
-    ask(services, context, &task.node, &question(task.id), FIGURES_LIMIT).await
+    ask(services, context, &task.node, question(task.id), FIGURES_LIMIT).await
 }
 
 fn unknown(id: &str) -> Error {

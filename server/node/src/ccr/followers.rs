@@ -1,6 +1,6 @@
 //! Who follows the indices of this cluster, what is kept for them, and how one is forgotten that will not come back.
 
-use crate::action::ask::{CopyFigures, figures};
+use crate::action::questions::{CopyFigures, figures};
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
 use crate::indices::history::leases;

@@ -8,7 +8,6 @@
 //! - *How it is tested*: pure parts by unit tests, the whole with two clusters in `cluster-tests`.
 
 pub mod api;
-pub mod ask;
 pub mod bulk;
 mod bulk_tasks;
 mod follow_progress;
@@ -18,6 +17,7 @@ pub mod leader;
 mod names;
 mod overrides;
 pub mod promote;
+pub mod questions;
 mod resync;
 pub mod rule_progress;
 pub mod rules;

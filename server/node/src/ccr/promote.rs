@@ -6,7 +6,7 @@
 use super::CcrServices;
 use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, status};
 use super::{api, names};
-use crate::action::ask::{ForkFigures, figures};
+use crate::action::questions::{ForkFigures, figures};
 use crate::action::resolve;
 use std::time::Duration;
 use tandem_cluster::state::ReplicationState;

@@ -3,9 +3,10 @@
 
 use super::CcrServices;
 use super::api::{StartRequest, ask_leader, history_gone};
-use super::ask::{Answer, Question, ask};
 use super::follower::metadata;
 use super::overrides;
+use super::questions::{CcrAnswer, CcrQuestion};
+use crate::action::ask::ask;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_cluster::command::{FollowAgain, WantedDeltas};
@@ -243,9 +244,9 @@ async fn compare(services: &CcrServices, context: &Context, state: &ClusterState
     let primary = state.primary(&pair.uuid, pair.shard).filter(|copy| copy.is_started());
     let node = primary.and_then(|copy| copy.node.clone());
     let inactive = || Error::UnavailableShards { reason: format!("[{}][{}] primary shard is not active", pair.uuid, pair.shard) };
-    let question = Question::CompareHistory(pair.clone());
-    match ask(services, context, &node.ok_or_else(inactive)?, &question, COMPARE_LIMIT * 2).await? {
-        Answer::Compared(compared) => Ok(compared),
+    let question = CcrQuestion::CompareHistory(pair.clone());
+    match ask(services, context, &node.ok_or_else(inactive)?, question, COMPARE_LIMIT * 2).await? {
+        CcrAnswer::Compared(compared) => Ok(compared),
         _ => Err(Error::internal("a node answered another question")),
     }
 }

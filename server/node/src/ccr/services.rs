@@ -6,6 +6,7 @@ use super::rule_progress::RuleProgress;
 use crate::action::Services;
 use crate::indices::ShardKey;
 use parking_lot::Mutex;
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -49,5 +50,11 @@ impl Deref for CcrServices {
 
     fn deref(&self) -> &Services {
         &self.node
+    }
+}
+
+impl Borrow<Services> for CcrServices {
+    fn borrow(&self) -> &Services {
+        self
     }
 }

@@ -1,8 +1,9 @@
 //! Statistics of replication: what each node knows, and how it adds up.
 
 use super::CcrServices;
-use super::ask::{Answer, FIGURES_LIMIT, Question, ask};
+use super::questions::{CcrAnswer, CcrQuestion};
 use super::rule_progress::{Attempt, RuleFigures};
+use crate::action::ask::{FIGURES_LIMIT, ask};
 use crate::indices::Role;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -208,8 +209,8 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
 async fn everywhere(services: &CcrServices, context: &Context) -> Vec<ReplicationFigures> {
     let nodes: Vec<NodeId> = services.cluster.state().nodes.keys().cloned().collect();
     let asked = nodes.iter().map(|node| async move {
-        match ask(services, context, node, &Question::Figures, FIGURES_LIMIT).await {
-            Ok(Answer::Figures(figures)) => Some(*figures),
+        match ask(services, context, node, CcrQuestion::Figures, FIGURES_LIMIT).await {
+            Ok(CcrAnswer::Figures(figures)) => Some(*figures),
             Ok(_) => None,
             Err(error) => {
                 tracing::debug!(%node, %error, "a node did not tell its figures");

@@ -1,7 +1,8 @@
 //! How the replication of an index stands, from what this node knows; the leader is asked, but not waited for long.
 
 use super::CcrServices;
-use super::ask::{Answer, Question, ask};
+use super::questions::{CcrAnswer, CcrQuestion};
+use crate::action::ask::ask;
 use crate::indices::recovery::bootstrap;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -234,9 +235,9 @@ async fn ask_status(
     number: u32,
 ) -> Option<ShardStatus> {
     let node = state.primary(&follower.uuid, number)?.node.clone()?;
-    let question = Question::Status(follower.name.clone(), number);
-    match ask(services, context, &node, &question, ASK_LIMIT * 2).await {
-        Ok(Answer::Status(status)) => status,
+    let question = CcrQuestion::Status(follower.name.clone(), number);
+    match ask(services, context, &node, question, ASK_LIMIT * 2).await {
+        Ok(CcrAnswer::Status(status)) => status,
         Ok(_) => None,
         Err(error) => {
             tracing::debug!(%node, %error, "a node did not tell how a shard follows");

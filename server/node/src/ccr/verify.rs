@@ -5,9 +5,10 @@
 //! of sequence numbers is halved until it is small enough to be named.
 
 use super::CcrServices;
-use super::ask::{Answer, Question, ask};
 use super::follow_progress::FollowProgress;
+use super::questions::{CcrAnswer, CcrQuestion};
 use super::status::shard_ref;
+use crate::action::ask::ask;
 use crate::indices::history::digests;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -73,9 +74,9 @@ pub async fn verify(services: &CcrServices, context: &Context, index: &str) -> R
         let primary = state.primary(&follower.uuid, shard).filter(|copy| copy.is_started());
         let inactive = || Error::UnavailableShards { reason: format!("[{index}][{shard}] primary shard is not active") };
         let node = primary.and_then(|copy| copy.node.clone()).ok_or_else(inactive)?;
-        let question = Question::Verify(index.to_owned(), shard);
-        match ask(services, context, &node, &question, context.remaining()).await? {
-            Answer::Verified(answer) => verified.push(answer),
+        let question = CcrQuestion::Verify(index.to_owned(), shard);
+        match ask(services, context, &node, question, context.remaining()).await? {
+            CcrAnswer::Verified(answer) => verified.push(answer),
             _ => return Err(Error::internal("a node answered another question")),
         }
     }

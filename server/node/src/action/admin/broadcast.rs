@@ -1,6 +1,7 @@
 //! `indices:admin/{refresh,flush,forcemerge}`: the same order to every shard copy of some indices.
 
-use crate::action::ask::{Question, ask};
+use crate::action::ask::ask;
+use crate::action::questions::NodeQuestion;
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services, ShardsHeader};
 use std::sync::Arc;
@@ -75,9 +76,9 @@ async fn tell(
 ) -> Result<(), ShardFailure> {
     let uuid = index.uuid.clone();
     let question = match order {
-        Order::Refresh => Question::Refresh(uuid.clone(), number),
-        Order::Flush => Question::Flush(uuid.clone(), number),
-        Order::ForceMerge { max_segments, .. } => Question::ForceMerge(uuid.clone(), number, max_segments.unwrap_or(1).max(1)),
+        Order::Refresh => NodeQuestion::Refresh(uuid.clone(), number),
+        Order::Flush => NodeQuestion::Flush(uuid.clone(), number),
+        Order::ForceMerge { max_segments, .. } => NodeQuestion::ForceMerge(uuid.clone(), number, max_segments.unwrap_or(1).max(1)),
     };
     let told = async {
         let node = match (copy.is_started(), copy.node.clone()) {

@@ -1,7 +1,8 @@
 //! `cluster:admin/reroute`: what operators do with single copies by hand.
 
 use crate::action::Services;
-use crate::action::ask::{self, Answer, Question};
+use crate::action::ask::{FIGURES_LIMIT, ask};
+use crate::action::questions::{NodeAnswer, NodeQuestion};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::command::{Facts, Reroute, RerouteCommand, RerouteExplanation};
@@ -84,26 +85,26 @@ async fn check_data(services: &Services, context: &Context, state: &ClusterState
     let Some(found) = state.nodes.values().find(|known| known.id.as_str() == node || known.name == *node).filter(|_| !assigned) else {
         return Ok(());
     };
-    let question = Question::HasStore(metadata.uuid.clone(), *shard);
+    let question = NodeQuestion::HasStore(metadata.uuid.clone(), *shard);
     match ask_joining(services, context, &found.id, question).await? {
-        Answer::Flag(true) => Ok(()),
+        NodeAnswer::Flag(true) => Ok(()),
         _ => Err(Error::illegal_argument(format!("No data for shard [{shard}] of index [{index}] found on node [{node}]"))),
     }
 }
 
 /// Asks a node that may have come back a moment ago: the state names it before it knows so itself, and until then it answers
 /// nothing.
-async fn ask_joining(services: &Services, context: &Context, node: &NodeId, question: Question) -> Result<Answer> {
+async fn ask_joining(services: &Services, context: &Context, node: &NodeId, question: NodeQuestion) -> Result<NodeAnswer> {
     let mut backoff = Backoff::new(JOINING_FIRST, JOINING_MAX, JOINING_SPREAD);
     let asked = async {
         loop {
-            match Box::pin(ask::ask(services, context, node, question.clone(), ask::FIGURES_LIMIT)).await {
+            match ask(services, context, node, question.clone(), FIGURES_LIMIT).await {
                 Err(Error::ShardNotReady { .. }) => clock::sleep(backoff.step()).await,
                 answer => return answer,
             }
         }
     };
-    let limit = ask::FIGURES_LIMIT.min(context.remaining());
+    let limit = FIGURES_LIMIT.min(context.remaining());
     let not_yet = || Err(Error::ShardNotReady { reason: format!("the node [{node}] has not joined the cluster yet") });
     clock::timeout(limit, asked).await.unwrap_or_else(not_yet)
 }

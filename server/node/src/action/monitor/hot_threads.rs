@@ -2,7 +2,8 @@
 
 use super::nodes::{self, NodeDescription};
 use crate::action::Services;
-use crate::action::ask::{self, Answer, Question};
+use crate::action::ask::{FIGURES_LIMIT, ask};
+use crate::action::questions::{NodeAnswer, NodeQuestion};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::{clock, machine};
@@ -24,8 +25,8 @@ pub async fn execute(
 ) -> Vec<(NodeDescription, Result<BusyThreads>)> {
     let interval = interval.min(INTERVAL_MAX);
     let asked = nodes::pick(services, filter).into_iter().map(async |node| {
-        let threads = match ask::ask(services, context, &node.id, Question::HotThreads(interval), ask::FIGURES_LIMIT + interval).await {
-            Ok(Answer::HotThreads(threads)) => Ok(threads),
+        let threads = match ask(services, context, &node.id, NodeQuestion::HotThreads(interval), FIGURES_LIMIT + interval).await {
+            Ok(NodeAnswer::HotThreads(threads)) => Ok(threads),
             Ok(_) => Err(Error::internal("a node told something else")),
             Err(error) => Err(error),
         };

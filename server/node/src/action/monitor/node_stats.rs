@@ -4,8 +4,9 @@ use super::nodes::{self, NodeDescription};
 use super::request_stats::RequestStats;
 use super::stats::{self, IndexStats};
 use super::volume::{self, Volume};
-use crate::action::ask::{self, Answer, Question};
+use crate::action::ask::{FIGURES_LIMIT, ask};
 use crate::action::memory::MemoryUse;
+use crate::action::questions::{NodeAnswer, NodeQuestion};
 use crate::action::read::replica_selection::ResponseStats;
 use crate::action::{IndexNames, IndicesOptions, Services};
 use crate::indices::history::reads::Readers;
@@ -79,22 +80,22 @@ pub struct Disk {
 }
 
 /// One node with its figures, or why there are none.
-pub type NodeAnswer = (NodeDescription, Result<NodeFigures>);
+pub type NodeStatsResult = (NodeDescription, Result<NodeFigures>);
 
 /// The nodes that `filter` means, with their figures.
 ///
 /// # Errors
 /// None so far: a node that does not answer is a failure in the answer.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, filter: &str) -> Result<Vec<NodeAnswer>> {
+pub async fn execute(services: &Services, context: &Context, filter: &str) -> Result<Vec<NodeStatsResult>> {
     Ok(collect_from_nodes(services, context, nodes::pick(services, filter)).await)
 }
 
 /// Asks each node for its figures, all at once.
-pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, nodes: Vec<NodeDescription>) -> Vec<NodeAnswer> {
+pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, nodes: Vec<NodeDescription>) -> Vec<NodeStatsResult> {
     let asked = nodes.into_iter().map(async |node| {
-        let figures = match ask::ask(services, context, &node.id, Question::NodeFigures, ask::FIGURES_LIMIT).await {
-            Ok(Answer::NodeFigures(figures)) => Ok(*figures),
+        let figures = match ask(services, context, &node.id, NodeQuestion::NodeFigures, FIGURES_LIMIT).await {
+            Ok(NodeAnswer::NodeFigures(figures)) => Ok(*figures),
             Ok(_) => Err(Error::internal("a node told something else")),
             Err(error) => Err(error),
         };

@@ -1,7 +1,8 @@
 //! `cluster:monitor/task`: the changes of the cluster state that wait at the cluster manager.
 
 use crate::action::Services;
-use crate::action::ask::{self, Answer, Question};
+use crate::action::ask::{FIGURES_LIMIT, ask};
+use crate::action::questions::{NodeAnswer, NodeQuestion};
 pub use tandem_cluster::service::PendingChange;
 use tandem_common::{Context, Error, Result};
 
@@ -13,8 +14,8 @@ use tandem_common::{Context, Error, Result};
 pub async fn execute(services: &Services, context: &Context) -> Result<Vec<PendingChange>> {
     let manager = services.cluster.manager();
     let manager = manager.ok_or_else(|| Error::ClusterManagerNotDiscovered { reason: "the cluster manager is not known".into() })?;
-    match ask::ask(services, context, &manager.id, Question::PendingChanges, ask::FIGURES_LIMIT).await? {
-        Answer::PendingChanges(changes) => Ok(changes),
+    match ask(services, context, &manager.id, NodeQuestion::PendingChanges, FIGURES_LIMIT).await? {
+        NodeAnswer::PendingChanges(changes) => Ok(changes),
         _ => Err(Error::internal("the cluster manager told something else")),
     }
 }

@@ -1,7 +1,8 @@
 //! `indices:monitor/recovery`, `indices:monitor/shard_stores`: how copies came to be, and what holds their data.
 
 use super::nodes::{self, NodeDescription};
-use crate::action::ask::{self, Answer, Question};
+use crate::action::ask::{FIGURES_LIMIT, ask};
+use crate::action::questions::{NodeAnswer, NodeQuestion, nodes_of};
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
 use crate::indices::ShardKey;
@@ -118,15 +119,15 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
 
 /// How far the copies of some indices are, by node. A node that does not answer is left out.
 async fn numbers(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), Numbers> {
-    let nodes = ask::nodes_of(services, &uuids);
+    let nodes = nodes_of(services, &uuids);
     let asked = nodes.iter().map(async |node| {
-        let answer = ask::ask(services, context, node, Question::Recoveries(uuids.clone()), ask::FIGURES_LIMIT).await;
+        let answer = ask(services, context, node, NodeQuestion::Recoveries(uuids.clone()), FIGURES_LIMIT).await;
         (node.clone(), answer)
     });
     let mut found = BTreeMap::new();
     for (node, answer) in futures::future::join_all(asked).await {
         match answer {
-            Ok(Answer::Recoveries(numbers)) => found.extend(numbers.into_iter().map(|(key, numbers)| ((node.clone(), key), numbers))),
+            Ok(NodeAnswer::Recoveries(numbers)) => found.extend(numbers.into_iter().map(|(key, numbers)| ((node.clone(), key), numbers))),
             Ok(_) => {}
             Err(error) => tracing::debug!(%node, %error, "a node did not tell how its copies get on"),
         }

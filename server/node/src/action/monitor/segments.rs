@@ -1,6 +1,7 @@
 //! `indices:monitor/segments`: what the index of each shard is made of.
 
-use crate::action::ask::{self, Answer, Question};
+use crate::action::ask::ask;
+use crate::action::questions::{NodeAnswer, NodeQuestion, nodes_of};
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services, ShardsHeader};
 use crate::indices::ShardKey;
@@ -33,11 +34,11 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     let state = services.cluster.state();
     let found = resolve::indices(&state, &indices, Purpose::Open)?;
     let uuids: Vec<IndexUuid> = found.iter().map(|index| index.uuid.clone()).collect();
-    let nodes = ask::nodes_of(services, &uuids);
-    let asked = nodes.iter().map(|node| ask::ask(services, context, node, Question::Segments(uuids.clone()), context.remaining()));
+    let nodes = nodes_of(services, &uuids);
+    let asked = nodes.iter().map(|node| ask(services, context, node, NodeQuestion::Segments(uuids.clone()), context.remaining()));
     let mut answers: BTreeMap<(&NodeId, ShardKey), Vec<SegmentStats>> = BTreeMap::new();
     for (node, answer) in nodes.iter().zip(futures::future::join_all(asked).await) {
-        if let Answer::Segments(copies) = answer? {
+        if let NodeAnswer::Segments(copies) = answer? {
             answers.extend(copies.into_iter().map(|copy| ((node, (copy.uuid, copy.shard)), copy.segments)));
         }
     }

@@ -1,7 +1,7 @@
 //! `indices:monitor/stats`: what shards hold and did.
 
 use super::health;
-use crate::action::ask::{self, CopyFigures};
+use crate::action::questions::{CopyFigures, figures};
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services, ShardsHeader};
 use crate::indices::ShardKey;
@@ -104,7 +104,7 @@ pub async fn execute(
     let found = resolve::indices(&state, &indices, if forbid_closed { Purpose::Open } else { Purpose::Metadata })?;
     // The copies of an index that was closed just now may still be about to end.
     let open = found.iter().filter(|index| index.state == IndexState::Open);
-    let figures = ask::figures(services, context, open.map(|index| index.uuid.clone()).collect()).await;
+    let figures = figures(services, context, open.map(|index| index.uuid.clone()).collect()).await;
     let mut all: Vec<IndexStats> = found.iter().map(|index| index_stats(services, &state, index, &figures)).collect();
     if with_unloaded {
         all = count_unloaded(services, all).await?;

@@ -3,7 +3,8 @@
 use super::node_stats::data_path;
 use super::stats::IndexStats;
 use crate::action::Services;
-use crate::action::ask::{self, Answer, FIGURES_LIMIT, Question};
+use crate::action::ask::{FIGURES_LIMIT, ask};
+use crate::action::questions::{NodeAnswer, NodeQuestion};
 use crate::indices::ShardKey;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,10 +26,10 @@ pub async fn describe(services: &Services, context: &Context, indices: &mut [Ind
     let uuids: Vec<IndexUuid> = indices.iter().map(|index| index.uuid.clone()).collect();
     let answering = indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.stats.is_some());
     let nodes: BTreeSet<NodeId> = answering.filter_map(|copy| copy.node.clone()).collect();
-    let asked = nodes.iter().map(|node| ask::ask(services, context, node, Question::Stores(uuids.clone()), FIGURES_LIMIT));
+    let asked = nodes.iter().map(|node| ask(services, context, node, NodeQuestion::Stores(uuids.clone()), FIGURES_LIMIT));
     let mut found = BTreeMap::new();
     for (node, answer) in nodes.iter().zip(futures::future::join_all(asked).await) {
-        if let Ok(Answer::Stores(stores)) = answer {
+        if let Ok(NodeAnswer::Stores(stores)) = answer {
             found.extend(stores.into_iter().map(|(key, store)| ((node.clone(), key), store)));
         }
     }

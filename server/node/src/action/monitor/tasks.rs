@@ -4,7 +4,8 @@
 
 use super::nodes::{self, NodeDescription};
 use crate::action::Services;
-use crate::action::ask::{Answer, FIGURES_LIMIT, Question, ask};
+use crate::action::ask::{FIGURES_LIMIT, ask};
+use crate::action::questions::{NodeAnswer, NodeQuestion};
 use crate::action::task_manager::{BY_USER, CLUSTER};
 pub use crate::action::task_manager::{Finished, Task, TaskFilter, TaskInfo};
 use serde::{Deserialize, Serialize};
@@ -113,8 +114,8 @@ fn asker(services: &Services, context: &Context) -> (NodeId, u64) {
 
 async fn give(services: &Services, context: &Context, node: &NodeId, order: &TasksOrder) -> Result<Vec<TaskInfo>> {
     let limit = FIGURES_LIMIT + order.wait.unwrap_or_default();
-    match ask(services, context, node, Question::Tasks(order.clone()), limit).await? {
-        Answer::Tasks(tasks) => Ok(tasks),
+    match ask(services, context, node, NodeQuestion::Tasks(order.clone()), limit).await? {
+        NodeAnswer::Tasks(tasks) => Ok(tasks),
         _ => Err(Error::internal("a node told something else")),
     }
 }
@@ -161,8 +162,8 @@ pub async fn get(services: &Services, context: &Context, task: &TaskId, wait: Op
             format!("task [{node}:{id}] belongs to the node [{node}] which isn't part of the cluster and there is no record of the task");
         return Err(Error::ResourceNotFound { reason });
     }
-    match ask(services, context, node, Question::Task(id, wait), FIGURES_LIMIT + wait.unwrap_or_default()).await? {
-        Answer::Task(task) => Ok(*task),
+    match ask(services, context, node, NodeQuestion::Task(id, wait), FIGURES_LIMIT + wait.unwrap_or_default()).await? {
+        NodeAnswer::Task(task) => Ok(*task),
         _ => Err(Error::internal("a node told something else")),
     }
 }
