@@ -9,6 +9,7 @@ mod addresses;
 pub mod cli;
 mod container;
 pub mod grpc;
+mod identity;
 pub mod logging;
 pub mod rest;
 mod run;

@@ -368,7 +368,7 @@ impl ClusterService {
     /// # Errors
     /// A caller that cannot be read.
     #[tandem_common::boxed]
-    pub async fn answer_discover(&self, request: wire::DiscoverRequest) -> Result<wire::DiscoverResponse> {
+    pub async fn answer_discover(&self, _context: &Context, request: wire::DiscoverRequest) -> Result<wire::DiscoverResponse> {
         let caller = read_node(&request.node)?;
         if caller.id != self.node.id {
             self.peers.note_address(caller.id.raft_id(), &caller.transport_address);
@@ -393,7 +393,7 @@ impl ClusterService {
     /// # Errors
     /// This node does not manage the cluster; the caller belongs to another one.
     #[tandem_common::boxed]
-    pub async fn answer_join(&self, request: wire::JoinRequest) -> Result<()> {
+    pub async fn answer_join(&self, _context: &Context, request: wire::JoinRequest) -> Result<()> {
         self.let_in(request, false).await
     }
 
@@ -427,7 +427,7 @@ impl ClusterService {
     /// # Errors
     /// It was meant for another node, or comes from another cluster.
     #[tandem_common::boxed]
-    pub async fn answer_raft(&self, request: wire::RaftRequest) -> Result<wire::RaftResponse> {
+    pub async fn answer_raft(&self, _context: &Context, request: wire::RaftRequest) -> Result<wire::RaftResponse> {
         let mine = self.peers.cluster_uuid();
         if request.target != self.node.id.raft_id() || discovery::is_another(&request.cluster_uuid, &mine) {
             return Err(Error::IllegalState { reason: "the message is for another node, or from another cluster".into() });
@@ -442,7 +442,7 @@ impl ClusterService {
     /// # Errors
     /// This node does not manage the cluster, or the caller is no member of it.
     #[tandem_common::boxed]
-    pub async fn answer_lease(&self, request: &wire::LeaseRequest) -> Result<wire::LeaseResponse> {
+    pub async fn answer_lease(&self, _context: &Context, request: &wire::LeaseRequest) -> Result<wire::LeaseResponse> {
         Ok(wire::LeaseResponse { version: lease::grant(self, request).await? })
     }
 

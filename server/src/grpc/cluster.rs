@@ -1,8 +1,9 @@
 //! The `Cluster` service: what nodes say to each other to be one cluster.
 
-use super::answer;
+use super::{answer, context_of};
 use std::pin::Pin;
 use tandem_cluster::ClusterService;
+use tandem_common::Action;
 use tandem_common::env::clock;
 use tandem_common::tasks::CancellationToken;
 use tandem_node::ccr::CcrServices;
@@ -23,28 +24,34 @@ type RpcResult<T> = Result<Response<T>, Status>;
 #[tonic::async_trait]
 impl Cluster for ClusterDoor {
     async fn discover(&self, request: Request<wire::DiscoverRequest>) -> RpcResult<wire::DiscoverResponse> {
-        answer(self.services.cluster.answer_discover(request.into_inner()).await)
+        let context = context_of(&request, Action("internal:discovery/request_peers"))?;
+        answer(self.services.cluster.answer_discover(&context, request.into_inner()).await)
     }
 
     async fn join(&self, request: Request<wire::JoinRequest>) -> RpcResult<wire::JoinResponse> {
-        answer(self.services.cluster.answer_join(request.into_inner()).await.map(|()| wire::JoinResponse {}))
+        let context = context_of(&request, Action("internal:cluster/coordination/join"))?;
+        answer(self.services.cluster.answer_join(&context, request.into_inner()).await.map(|()| wire::JoinResponse {}))
     }
 
     async fn submit(&self, request: Request<wire::SubmitRequest>) -> RpcResult<wire::SubmitResponse> {
-        answer(self.services.cluster.answer_submit(request.into_inner()).await)
+        let context = context_of(&request, Action("internal:cluster/coordination/submit"))?;
+        answer(self.services.cluster.answer_submit(&context, request.into_inner()).await)
     }
 
     async fn raft(&self, request: Request<wire::RaftRequest>) -> RpcResult<wire::RaftResponse> {
-        answer(self.services.cluster.answer_raft(request.into_inner()).await)
+        let context = context_of(&request, Action("internal:cluster/coordination/raft"))?;
+        answer(self.services.cluster.answer_raft(&context, request.into_inner()).await)
     }
 
     async fn lease(&self, request: Request<wire::LeaseRequest>) -> RpcResult<wire::LeaseResponse> {
-        answer(self.services.cluster.answer_lease(&request.into_inner()).await)
+        let context = context_of(&request, Action("internal:cluster/lease"))?;
+        answer(self.services.cluster.answer_lease(&context, &request.into_inner()).await)
     }
 
     type WatchStream = Pin<Box<dyn Stream<Item = Result<wire::Beat, Status>> + Send>>;
 
-    async fn watch(&self, _request: Request<wire::WatchRequest>) -> RpcResult<Self::WatchStream> {
+    async fn watch(&self, request: Request<wire::WatchRequest>) -> RpcResult<Self::WatchStream> {
+        let _context = context_of(&request, Action("internal:coordination/fault_detection/follower_check"))?;
         let beats = futures::stream::unfold(self.stopping.clone(), async |stopping| {
             tokio::select! {
                 biased;

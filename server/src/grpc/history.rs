@@ -22,31 +22,32 @@ type RpcResult<T> = Result<Response<T>, Status>;
 #[tonic::async_trait]
 impl History for HistoryService {
     async fn describe_index(&self, request: Request<wire::DescribeIndexRequest>) -> RpcResult<wire::DescribeIndexResponse> {
-        let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"));
+        let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
         answer(leader::describe(&self.services, &context, request.into_inner()).await)
     }
 
-    async fn describe_cluster(&self, _request: Request<wire::DescribeClusterRequest>) -> RpcResult<wire::DescribeClusterResponse> {
-        answer(Ok(leader::describe_cluster(&self.services)))
+    async fn describe_cluster(&self, request: Request<wire::DescribeClusterRequest>) -> RpcResult<wire::DescribeClusterResponse> {
+        let context = context_of(&request, Action("internal:transport/handshake"))?;
+        answer(Ok(leader::describe_cluster(&self.services, &context)))
     }
 
     async fn begin(&self, request: Request<wire::BeginRequest>) -> RpcResult<wire::BeginResponse> {
-        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_metadata"));
+        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_metadata"))?;
         answer(files::begin(&self.services, &context, request.into_inner()).await)
     }
 
     async fn read_file(&self, request: Request<wire::ReadFileRequest>) -> RpcResult<wire::ReadFileResponse> {
-        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_chunk"));
+        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_chunk"))?;
         answer(files::read(&self.services, &context, request.into_inner()).await)
     }
 
     async fn finish(&self, request: Request<wire::FinishRequest>) -> RpcResult<wire::FinishResponse> {
-        let context = context_of(&request, Action("indices:admin/plugins/replication/resources/release"));
+        let context = context_of(&request, Action("indices:admin/plugins/replication/resources/release"))?;
         answer(files::finish(&self.services, &context, request.into_inner()).await)
     }
 
     async fn read_operations(&self, request: Request<wire::ReadOperationsRequest>) -> RpcResult<wire::ReadOperationsResponse> {
-        let context = context_of(&request, Action("indices:data/read/plugins/replication/changes"));
+        let context = context_of(&request, Action("indices:data/read/plugins/replication/changes"))?;
         tokio::select! {
             biased;
             () = self.stopping.cancelled() => answer(Err(Error::ShardNotReady { reason: "the node is stopping".into() })),
@@ -55,7 +56,7 @@ impl History for HistoryService {
     }
 
     async fn watch_indices(&self, request: Request<wire::WatchIndicesRequest>) -> RpcResult<wire::WatchIndicesResponse> {
-        let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"));
+        let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
         tokio::select! {
             biased;
             () = self.stopping.cancelled() => answer(Err(Error::ShardNotReady { reason: "the node is stopping".into() })),
@@ -64,47 +65,47 @@ impl History for HistoryService {
     }
 
     async fn pin_searcher(&self, request: Request<wire::PinSearcherRequest>) -> RpcResult<wire::PinSearcherResponse> {
-        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_metadata"));
+        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_metadata"))?;
         answer(digests::pin(&self.services, &context, request.into_inner()).await)
     }
 
     async fn release_searcher(&self, request: Request<wire::ReleaseSearcherRequest>) -> RpcResult<wire::ReleaseSearcherResponse> {
-        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_metadata"));
+        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_metadata"))?;
         answer(digests::release(&self.services, &context, request.into_inner()).await)
     }
 
     async fn digest_range(&self, request: Request<wire::DigestRangeRequest>) -> RpcResult<wire::DigestRangeResponse> {
-        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_chunk"));
+        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_chunk"))?;
         answer(digests::digest(&self.services, &context, request.into_inner()).await)
     }
 
     async fn compare_history(&self, request: Request<wire::CompareHistoryRequest>) -> RpcResult<wire::CompareHistoryResponse> {
-        let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"));
+        let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
         answer(deltas::compare(&self.services, &context, request.into_inner()).await)
     }
 
     async fn begin_delta(&self, request: Request<wire::BeginDeltaRequest>) -> RpcResult<wire::BeginDeltaResponse> {
-        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_metadata"));
+        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_metadata"))?;
         answer(deltas::begin(&self.services, &context, request.into_inner()).await)
     }
 
     async fn read_delta(&self, request: Request<wire::ReadDeltaRequest>) -> RpcResult<wire::DeltaPart> {
-        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_chunk"));
+        let context = context_of(&request, Action("indices:data/read/plugins/replication/file_chunk"))?;
         answer(deltas::read(&self.services, &context, request.into_inner()).await)
     }
 
     async fn end_delta(&self, request: Request<wire::EndDeltaRequest>) -> RpcResult<wire::EndDeltaResponse> {
-        let context = context_of(&request, Action("indices:admin/plugins/replication/resources/release"));
+        let context = context_of(&request, Action("indices:admin/plugins/replication/resources/release"))?;
         answer(deltas::end(&self.services, &context, request.into_inner()).await)
     }
 
     async fn renew_lease(&self, request: Request<wire::RenewLeaseRequest>) -> RpcResult<wire::RenewLeaseResponse> {
-        let context = context_of(&request, Action("indices:admin/seq_no/renew_retention_lease"));
+        let context = context_of(&request, Action("indices:admin/seq_no/renew_retention_lease"))?;
         answer(leases::renew(&self.services, &context, request.into_inner()).await)
     }
 
     async fn remove_lease(&self, request: Request<wire::RemoveLeaseRequest>) -> RpcResult<wire::RemoveLeaseResponse> {
-        let context = context_of(&request, Action("indices:admin/seq_no/remove_retention_lease"));
+        let context = context_of(&request, Action("indices:admin/seq_no/remove_retention_lease"))?;
         answer(leases::remove(&self.services, &context, request.into_inner()).await)
     }
 }

@@ -11,9 +11,10 @@ mod history;
 mod shard;
 mod sockets;
 
+use crate::identity::{Listener, authenticate};
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use tandem_cluster::transport::{CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY, MESSAGE_BYTES_MAX, OPAQUE_ID_KEY, status};
+use tandem_cluster::transport::{MESSAGE_BYTES_MAX, OPAQUE_ID_KEY, status};
 use tandem_common::env::net::TcpListener;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, Context, Error, Result, Subject};
@@ -22,7 +23,7 @@ use tandem_proto::cluster::cluster_server::ClusterServer;
 use tandem_proto::history::history_server::HistoryServer;
 use tandem_proto::shard::shard_server::ShardServer;
 use tonic::codec::CompressionEncoding;
-use tonic::service::interceptor::InterceptedService;
+use tonic::service::interceptor::{InterceptedService, InterceptorLayer};
 use tonic::transport::Server;
 use tonic::{Request, Response, Status};
 
@@ -60,12 +61,22 @@ pub async fn serve(listener: TcpListener, services: CcrServices, stopping: Cance
         .initial_stream_window_size(WINDOW_BYTES)
         .initial_connection_window_size(WINDOW_BYTES)
         .max_concurrent_streams(STREAMS_MAX)
+        .layer(InterceptorLayer::new(authenticated(members.clone())))
         .add_service(InterceptedService::new(history, members_only(&members)))
         .add_service(cluster)
         .add_service(InterceptedService::new(shard, members_only(&members)))
         .serve_with_incoming_shutdown(sockets::accepted(listener), stopping.cancelled_owned())
         .await
         .map_err(|error| Error::Io { reason: format!("the gRPC door failed: {error}") })
+}
+
+/// Attaches the caller's [`Subject`] to every call of every service.
+fn authenticated(cluster: ClusterService) -> impl FnMut(Request<()>) -> Result<Request<()>, Status> + Clone {
+    move |mut request| {
+        let subject = authenticate(Listener::Transport { cluster_uuid: &cluster.state().cluster_uuid }, request.metadata().as_ref());
+        request.extensions_mut().insert(subject);
+        Ok(request)
+    }
 }
 
 /// Turns calls away until this process is a member: what it knew before may be old, and an index that it does not know may be
@@ -79,16 +90,11 @@ fn members_only(cluster: &ClusterService) -> impl FnMut(Request<()>) -> std::res
 }
 
 /// The context of a call: who asks, what for, until when.
-fn context_of<T>(request: &Request<T>, action: Action) -> Context {
+fn context_of<T>(request: &Request<T>, action: Action) -> Result<Context, Status> {
     let text = |key: &str| request.metadata().get(key).and_then(|value| value.to_str().ok()).map(str::to_owned);
     let limit = text("grpc-timeout").and_then(|value| parse_timeout(&value)).unwrap_or(DEFAULT_LIMIT);
-    let subject = match text(MEMBER_KEY) {
-        Some(_) => Subject::Node,
-        None => {
-            Subject::RemoteCluster { uuid: text(CLUSTER_UUID_KEY).unwrap_or_default(), name: text(CLUSTER_NAME_KEY).unwrap_or_default() }
-        }
-    };
-    Context { opaque_id: text(OPAQUE_ID_KEY), ..Context::with_timeout(subject, action, limit) }
+    let subject = request.extensions().get::<Subject>().ok_or_else(|| Status::unauthenticated("the call was not authenticated"))?;
+    Ok(Context { opaque_id: text(OPAQUE_ID_KEY), ..Context::with_timeout(subject.clone(), action, limit) })
 }
 
 /// The `grpc-timeout` header: at most eight digits and a unit (gRPC over HTTP/2, "Requests").

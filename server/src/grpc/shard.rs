@@ -23,50 +23,52 @@ type RpcResult<T> = Result<Response<T>, Status>;
 #[tonic::async_trait]
 impl Shard for ShardDoor {
     async fn write(&self, request: Request<wire::WriteRequest>) -> RpcResult<wire::WriteResponse> {
-        let context = context_of(&request, Action("indices:data/write/bulk[s][p]"));
+        let context = context_of(&request, Action("indices:data/write/bulk[s][p]"))?;
         answer(route::answer(&self.services, &context, request.into_inner()).await)
     }
 
     async fn r#match(&self, request: Request<wire::MatchRequest>) -> RpcResult<wire::MatchResponse> {
-        answer(copies::match_copy(&self.services.indices, request.into_inner()).await)
+        let context = context_of(&request, Action("internal:index/shard/match"))?;
+        answer(copies::match_copy(&self.services.indices, &context, request.into_inner()).await)
     }
 
     async fn replicate(&self, request: Request<wire::ReplicateRequest>) -> RpcResult<wire::ReplicateResponse> {
-        let context = context_of(&request, Action("indices:data/write/bulk[s][r]"));
+        let context = context_of(&request, Action("indices:data/write/bulk[s][r]"))?;
         answer(copies::append_to_copy(&self.services.indices, &context, request.into_inner()).await)
     }
 
     async fn plan_recovery(&self, request: Request<wire::PlanRecoveryRequest>) -> RpcResult<wire::PlanRecoveryResponse> {
-        let context = context_of(&request, Action("internal:index/shard/recovery/start_recovery"));
+        let context = context_of(&request, Action("internal:index/shard/recovery/start_recovery"))?;
         answer(recovery::source::plan(&self.services.indices, &context, request.into_inner()).await)
     }
 
     async fn refresh(&self, request: Request<wire::RefreshRequest>) -> RpcResult<wire::RefreshResponse> {
-        let context = context_of(&request, Action("indices:admin/refresh[s][r]"));
+        let context = context_of(&request, Action("indices:admin/refresh[s][r]"))?;
         answer(questions::answer_refresh(&self.services, &context, request.into_inner()).await)
     }
 
     async fn get(&self, request: Request<wire::GetRequest>) -> RpcResult<wire::GetResponse> {
-        let context = context_of(&request, Action("indices:data/read/get[s]"));
+        let context = context_of(&request, Action("indices:data/read/get[s]"))?;
         answer(get::answer(&self.services, &context, request.into_inner()).await)
     }
 
     async fn query(&self, request: Request<wire::QueryRequest>) -> RpcResult<wire::QueryResponse> {
-        let context = context_of(&request, Action("indices:data/read/search[phase/query]"));
+        let context = context_of(&request, Action("indices:data/read/search[phase/query]"))?;
         answer(phases::answer_query(&self.services, &context, request.into_inner()).await)
     }
 
     async fn fetch(&self, request: Request<wire::FetchRequest>) -> RpcResult<wire::FetchResponse> {
-        answer(phases::answer_fetch(&self.services, request.into_inner()).await)
+        let context = context_of(&request, Action("indices:data/read/search[phase/fetch/id]"))?;
+        answer(phases::answer_fetch(&self.services, &context, request.into_inner()).await)
     }
 
     async fn ask_replication(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
-        let context = context_of(&request, Action("internal:cluster/node/ask_replication"));
+        let context = context_of(&request, Action("internal:cluster/node/ask_replication"))?;
         answer(ask::answer_wire::<CcrQuestion>(&self.services, &context, request.into_inner()).await)
     }
 
     async fn ask(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
-        let context = context_of(&request, Action("internal:cluster/node/ask"));
+        let context = context_of(&request, Action("internal:cluster/node/ask"))?;
         answer(ask::answer_wire::<NodeQuestion>(&self.services, &context, request.into_inner()).await)
     }
 }

@@ -77,7 +77,10 @@ impl Call {
         if head.headers.get_all(CONTENT_TYPE).iter().count() > 1 {
             return Err(Error::illegal_argument("only one Content-Type header should be provided"));
         }
-        let (Some(params), Some(OriginalUri(uri))) = (head.extensions.remove::<Params>(), head.extensions.remove::<OriginalUri>()) else {
+        let extensions = &mut head.extensions;
+        let (Some(params), Some(OriginalUri(uri)), Some(subject)) =
+            (extensions.remove::<Params>(), extensions.remove(), extensions.remove())
+        else {
             return Err(Error::internal("a request came past the door"));
         };
         params.check(uri.path(), at.params)?;
@@ -86,7 +89,7 @@ impl Call {
         }
         let given = params.time("cluster_manager_timeout")?.or(params.time("master_timeout")?);
         if !at.app.services.cluster.has_joined() {
-            wait_for_join(at, &params, given).await?;
+            wait_for_join(at, &subject, &params, given).await?;
         }
         let takes = |name| at.params.iter().any(|names| names.contains(&name));
         let reads = takes("local") && !params.bool("local", false)?;
@@ -104,7 +107,7 @@ impl Call {
         let text = |name| head.headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned);
         let usual = if at.params.contains(&CLUSTER_MANAGER) { ACKNOWLEDGE_TIMEOUT } else { DEFAULT_TIMEOUT };
         let timeout = params.time("timeout")?.unwrap_or(usual).min(TIMEOUT_MAX);
-        let mut context = Context::with_timeout(Subject::Everyone, at.action, timeout);
+        let mut context = Context::with_timeout(subject, at.action, timeout);
         if at.action.0.starts_with("indices:data/write/") {
             context.deadline = context.deadline.max(clock::now() + WRITE_TIME_MIN);
         }
@@ -245,7 +248,7 @@ impl Call {
 
 /// A process that has never joined knows at best what an earlier one left, so it only answers about itself. Where it reaches nobody it
 /// refuses at once, unless the request says that it wants to wait.
-async fn wait_for_join(at: &At, params: &Params, manager_timeout: Option<Duration>) -> Result<()> {
+async fn wait_for_join(at: &At, subject: &Subject, params: &Params, manager_timeout: Option<Duration>) -> Result<()> {
     const ABOUT_THIS_NODE: [&str; 5] = ["main", "nodes/", "prometheus/", "remote/", "task"];
     let monitors = at.action.0.strip_prefix("cluster:monitor/").is_some_and(|what| ABOUT_THIS_NODE.iter().any(|own| what.starts_with(own)));
     if monitors || at.path.starts_with("/_health/") || params.bool("local", false)? {
@@ -253,7 +256,7 @@ async fn wait_for_join(at: &At, params: &Params, manager_timeout: Option<Duratio
     }
     let timeout = manager_timeout.or(params.time("timeout")?);
     let wants_to_wait = timeout.is_some() || ["wait_for_status", "wait_for_nodes"].iter().any(|name| params.get(name).is_some());
-    let context = Context::with_timeout(Subject::Everyone, at.action, timeout.unwrap_or(CLUSTER_MANAGER_WAIT).min(TIMEOUT_MAX));
+    let context = Context::with_timeout(subject.clone(), at.action, timeout.unwrap_or(CLUSTER_MANAGER_WAIT).min(TIMEOUT_MAX));
     let cluster = &at.app.services.cluster;
     if wants_to_wait { cluster.joined(&context).await } else { cluster.joined_unless_isolated(&context).await }
 }

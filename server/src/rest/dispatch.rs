@@ -5,6 +5,7 @@ use super::body::{self, Shared};
 use super::params::{Params, decode};
 use super::respond::{Answer, Outcome, View, response};
 use super::routes::router;
+use crate::identity::{Listener, authenticate};
 use axum::Router;
 use axum::extract::OriginalUri;
 use bytes::Bytes;
@@ -80,6 +81,7 @@ impl Door {
             return Ok(Answer::refusal(400, "invalid uri has been requested".into(), false));
         };
         head.extensions.insert(params);
+        head.extensions.insert(authenticate(Listener::Rest, &head.headers));
         if let Some(routed) = routed {
             head.extensions.insert(OriginalUri(std::mem::replace(&mut head.uri, routed)));
         }

@@ -9,7 +9,7 @@ const FLOORS: [(&str, &[&str]); 5] = [
     ("engine", &["script", "analysis", "shard", "search"]),
     ("cluster", &["state", "transport", "allocation", "command", "raft", "coordination"]),
     ("node", &["ingest", "snapshots", "indices", "action", "ccr"]),
-    ("", &["cli", "console", "rest", "grpc"]),
+    ("", &["cli", "identity", "console", "rest", "grpc"]),
 ];
 
 /// Where the rule is broken, and why. An entry that is no longer needed has to go.

@@ -100,7 +100,7 @@ impl ClusterService {
     /// # Errors
     /// This node does not manage the cluster.
     #[tandem_common::boxed]
-    pub async fn answer_submit(&self, request: wire::SubmitRequest) -> Result<wire::SubmitResponse> {
+    pub async fn answer_submit(&self, _context: &Context, request: wire::SubmitRequest) -> Result<wire::SubmitResponse> {
         if !self.is_manager() {
             return Err(not_discovered());
         }

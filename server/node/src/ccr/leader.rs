@@ -17,7 +17,7 @@ const CHAIN_LIMIT: Duration = Duration::from_secs(5);
 const WATCH_MAX: Duration = Duration::from_secs(60);
 
 /// Who this cluster is, and where its nodes are.
-pub fn describe_cluster(services: &Services) -> wire::DescribeClusterResponse {
+pub fn describe_cluster(services: &Services, _context: &Context) -> wire::DescribeClusterResponse {
     let state = services.cluster.state();
     wire::DescribeClusterResponse {
         cluster_uuid: state.cluster_uuid.clone(),

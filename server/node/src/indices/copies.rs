@@ -458,7 +458,7 @@ fn routing_of(state: &ClusterState, key: &ShardKey, id: &AllocationId) -> Option
 /// The copy is not open here; the primary is not the primary any more; the logs have too little in common, or this one has more of
 /// what may have been acknowledged.
 #[tandem_common::boxed]
-pub async fn match_copy(indices: &IndicesService, request: wire::MatchRequest) -> Result<wire::MatchResponse> {
+pub async fn match_copy(indices: &IndicesService, _context: &Context, request: wire::MatchRequest) -> Result<wire::MatchResponse> {
     let (key, id, primary_term) = read_ref(request.copy)?;
     let (shard, session) = indices.copy(&key, &id).ok_or_else(|| not_here(&id))?;
     let lineage = serde_json::from_slice(&request.lineage)

@@ -202,7 +202,7 @@ pub async fn answer_query(services: &Services, context: &Context, request: wire:
 /// # Errors
 /// The searcher is no longer kept; what the source says.
 #[tandem_common::boxed]
-pub async fn answer_fetch(services: &Services, request: wire::FetchRequest) -> Result<wire::FetchResponse> {
+pub async fn answer_fetch(services: &Services, _context: &Context, request: wire::FetchRequest) -> Result<wire::FetchResponse> {
     let contexts: &ReaderContexts = &services.contexts;
     let (shard, searcher) = contexts.take(request.context_id)?;
     if request.winners.is_empty() {
