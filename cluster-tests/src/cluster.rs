@@ -3,7 +3,7 @@
 use crate::disk::SmallDisk;
 use crate::link::{Link, Shape};
 use crate::network::Network;
-use crate::process::{Place, TestNode, eventually};
+use crate::process::{Placement, TestNode, eventually};
 use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;
@@ -66,7 +66,7 @@ impl TestCluster {
     pub fn start_as(program: &str, name: &str, count: usize, plan: &Plan<'_>) -> Self {
         let network =
             plan.own_network.then(|| Network::create(count).unwrap_or_else(|error| panic!("network faults cannot be made here: {error}")));
-        let places: Vec<Place> = network.iter().flat_map(|network| (0..count).map(|node| network.place(node))).collect();
+        let places: Vec<Placement> = network.iter().flat_map(|network| (0..count).map(|node| network.place(node))).collect();
         Self { network, ..Self::start_at(program, name, count, plan, &places) }
     }
 
@@ -74,7 +74,7 @@ impl TestCluster {
     ///
     /// # Panics
     /// When it does not come up.
-    pub fn start_at(program: &str, name: &str, count: usize, plan: &Plan<'_>, places: &[Place]) -> Self {
+    pub fn start_at(program: &str, name: &str, count: usize, plan: &Plan<'_>, places: &[Placement]) -> Self {
         let names: Vec<String> = LETTERS.chars().take(count).map(|letter| format!("{name}-{letter}")).collect();
         let own = || plan.settings.iter().map(|setting| (*setting).to_owned()).collect();
         let mut nodes: Vec<TestNode> = names.iter().map(|node| TestNode::new(Path::new(program), name, node, own())).collect();

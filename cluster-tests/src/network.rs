@@ -5,7 +5,7 @@
 //! Everything goes with the value that made it.
 
 use crate::delay::{self, Delay};
-use crate::process::Place;
+use crate::process::Placement;
 use std::io;
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -73,8 +73,8 @@ impl Network {
     }
 
     /// Where a node of this network runs.
-    pub fn place(&self, node: usize) -> Place {
-        Place::Namespace { name: self.namespace(node), address: self.address(node) }
+    pub fn place(&self, node: usize) -> Placement {
+        Placement::Namespace { name: self.namespace(node), address: self.address(node) }
     }
 
     /// From now on `to` hears nothing of `from`; what `to` sends arrives. With a port, only what goes to that port of `to`, or

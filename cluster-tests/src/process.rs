@@ -27,13 +27,13 @@ pub struct TestNode {
     disk: Option<SmallDisk>,
     folder: tempfile::TempDir,
     child: Option<Child>,
-    place: Place,
+    place: Placement,
     environment: Vec<(String, String)>,
 }
 
 /// Where a node runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum Placement {
     /// On this machine, at its loopback address.
     Here,
     /// In a network namespace, at an address of its own.
@@ -45,11 +45,11 @@ pub enum Place {
     },
 }
 
-impl Place {
+impl Placement {
     fn address(&self) -> &str {
         match self {
-            Place::Here => "127.0.0.1",
-            Place::Namespace { address, .. } => address,
+            Placement::Here => "127.0.0.1",
+            Placement::Namespace { address, .. } => address,
         }
     }
 }
@@ -92,7 +92,7 @@ impl TestNode {
             disk: None,
             folder,
             child: None,
-            place: Place::Here,
+            place: Placement::Here,
             environment: Vec::new(),
         }
     }
@@ -113,12 +113,12 @@ impl TestNode {
     }
 
     /// Has it run elsewhere from the next start on.
-    pub fn put(&mut self, place: Place) {
+    pub fn put(&mut self, place: Placement) {
         self.place = place;
     }
 
     /// Where it runs.
-    pub fn place(&self) -> &Place {
+    pub fn place(&self) -> &Placement {
         &self.place
     }
 
@@ -176,8 +176,8 @@ impl TestNode {
         assert!(self.child.is_none(), "the node runs");
         let log = File::options().create(true).append(true).open(self.folder.path().join("log")).expect("a log file");
         let mut command = match &self.place {
-            Place::Here => Command::new(&self.program),
-            Place::Namespace { name, .. } => {
+            Placement::Here => Command::new(&self.program),
+            Placement::Namespace { name, .. } => {
                 // This program becomes the node: the process is the same.
                 let mut command = Command::new("ip");
                 command.args(["netns", "exec", name]).arg(&self.program).env("TANDEM_INSECURE", "true");

@@ -94,7 +94,7 @@ async fn search(app: App, call: Call) -> Result<Answer> {
     let named_scores = call.params.bool("include_named_queries_score", false)?;
     source.named_queries_score = named_scores;
     source.request_cache = call.params.get("request_cache").map(|_| call.params.bool("request_cache", true)).transpose()?;
-    source.published = wants_checkpoints(call.params.text("tandem"))?;
+    source.reports_checkpoint = wants_checkpoints(call.params.text("tandem"))?;
     source.awaited = awaited(&call.params)?;
     let arrival = source.awaited.as_ref().map(|awaited| awaited.timeout).unwrap_or_default();
     let request = SearchRequest {
@@ -313,11 +313,11 @@ struct Shown<'a> {
 }
 
 /// Which state each shard was in that answered: every operation of a history up to a checkpoint, and nothing else.
-fn published_json(published: &[(String, u32, Checkpoint)]) -> Option<Value> {
-    let each = published.iter().map(|(index, shard, state)| {
+fn checkpoints_json(checkpoints: &[(String, u32, Checkpoint)]) -> Option<Value> {
+    let each = checkpoints.iter().map(|(index, shard, state)| {
         json!({"index": index, "shard": shard, "history_id": state.history.to_string(), "checkpoint": state.seq_no.0})
     });
-    (!published.is_empty()).then(|| json!({"checkpoints": each.collect::<Value>()}))
+    (!checkpoints.is_empty()).then(|| json!({"checkpoints": each.collect::<Value>()}))
 }
 
 /// What is suggested for one entry. Its text is one part, whole.
@@ -420,7 +420,7 @@ impl<'a> Shown<'a> {
             hits: Hits { total: total_json(found.total, shape), max_score: found.max_score, hits },
             suggest: found.suggestions.iter().map(|entry| (entry.name.as_str(), [ShownEntry::of(entry)])).collect(),
             aggregations: found.aggregations.as_deref().map(|part| RenderedAggregations { part, typed_keys: shape.typed_keys }),
-            tandem: published_json(&found.published),
+            tandem: checkpoints_json(&found.checkpoints),
         })
     }
 }
@@ -502,7 +502,7 @@ mod tests {
             suggestions: Vec::new(),
             aggregations: None,
             held: HeldMemory::default(),
-            published: Vec::new(),
+            checkpoints: Vec::new(),
         };
         assert_eq!(
             serde_json::to_string(&Shown::of(&found, Shape::default()).unwrap()).unwrap(),

@@ -1,4 +1,4 @@
-//! The second phase of a search: what is shown of the winners.
+//! The second phase of a search: what is shown of the top docs.
 
 use super::named::matched;
 use super::query::QueryContext;
@@ -49,15 +49,15 @@ pub struct Hit {
     pub matched_queries: Vec<(String, f32)>,
 }
 
-/// Loads what is shown of `winners`, in their order. `shard` must be the searcher that found them, and `now_millis` what `now`
+/// Loads what is shown of `top_docs`, in their order. `shard` must be the searcher that found them, and `now_millis` what `now`
 /// meant then.
 ///
 /// # Errors
-/// A winner that is not in this searcher, and formats that are none.
+/// A top doc that is not in this searcher, and formats that are none.
 pub fn fetch_phase(
     shard: &ShardSearcher,
     source: &SearchSource,
-    winners: &[TopDoc],
+    top_docs: &[TopDoc],
     now_millis: i64,
     settings: &Settings,
 ) -> Result<Vec<Hit>> {
@@ -65,9 +65,9 @@ pub fn fetch_phase(
     let context = QueryContext::of(shard, settings, now_millis, source);
     let columns =
         docvalue_fields(&context, source)?.into_iter().map(|asked| ShownColumn::find(shard, asked)).collect::<Result<Vec<_>>>()?;
-    let named = matched(&context, source.query.as_ref(), winners, source.named_queries_score)?;
-    let hits = winners.iter().zip(named).map(|(winner, matched_queries)| {
-        let hit = fetch(shard, source, winner, (&stored, columns.as_slice()))?;
+    let named = matched(&context, source.query.as_ref(), top_docs, source.named_queries_score)?;
+    let hits = top_docs.iter().zip(named).map(|(top_doc, matched_queries)| {
+        let hit = fetch(shard, source, top_doc, (&stored, columns.as_slice()))?;
         Ok(Hit { matched_queries, ..hit })
     });
     hits.collect()
@@ -101,32 +101,32 @@ pub(super) fn docvalue_fields<'s>(context: &QueryContext<'s>, source: &'s Search
 fn fetch(
     shard: &ShardSearcher,
     source: &SearchSource,
-    winner: &TopDoc,
+    top_doc: &TopDoc,
     (stored, columns): (&StoredValues<'_>, &[ShownColumn<'_>]),
 ) -> Result<Hit> {
     let schema = &shard.schema;
-    let Some(segment) = usize::try_from(winner.segment).ok().and_then(|ord| shard.searcher.segment_readers().get(ord)) else {
-        return Err(Error::internal(format!("the searcher has no segment [{}]", winner.segment)));
+    let Some(segment) = usize::try_from(top_doc.segment).ok().and_then(|ord| shard.searcher.segment_readers().get(ord)) else {
+        return Err(Error::internal(format!("the searcher has no segment [{}]", top_doc.segment)));
     };
-    if winner.doc >= segment.max_doc() {
-        return Err(Error::internal(format!("the segment has no document [{}]", winner.doc)));
+    if top_doc.doc >= segment.max_doc() {
+        return Err(Error::internal(format!("the segment has no document [{}]", top_doc.doc)));
     }
     let mut hit = Hit {
         id: String::new(),
-        score: winner.score,
+        score: top_doc.score,
         source: None,
         routing: None,
         version: None,
         seq_no: None,
         primary_term: None,
-        sort: winner.sort.iter().map(super::SortValue::to_json).collect(),
+        sort: top_doc.sort.iter().map(super::SortValue::to_json).collect(),
         ignored: Vec::new(),
         fields: None,
         matched_queries: Vec::new(),
     };
     let mut fields = Map::new();
     if source.stored_fields != Some(StoredFields::None) {
-        let document: StoredDocument = shard.searcher.doc(DocAddress::new(winner.segment, winner.doc)).map_err(index_error)?;
+        let document: StoredDocument = shard.searcher.doc(DocAddress::new(top_doc.segment, top_doc.doc)).map_err(index_error)?;
         hit.id = document.text(schema.id()).unwrap_or_default().to_owned();
         hit.routing = document.text(schema.routing()).map(str::to_owned);
         hit.ignored = document.texts(schema.ignored()).map(str::to_owned).collect();
@@ -142,14 +142,14 @@ fn fetch(
     }
     let fast = segment.fast_fields();
     if source.version {
-        hit.version = fast.i64("_version").map_err(index_error)?.first(winner.doc);
+        hit.version = fast.i64("_version").map_err(index_error)?.first(top_doc.doc);
     }
     if source.seq_no_primary_term {
-        hit.seq_no = Some(winner.seq_no);
-        hit.primary_term = fast.u64("_primary_term").map_err(index_error)?.first(winner.doc);
+        hit.seq_no = Some(top_doc.seq_no);
+        hit.primary_term = fast.u64("_primary_term").map_err(index_error)?.first(top_doc.doc);
     }
     for column in columns {
-        let values = column.values(segment, winner.doc)?;
+        let values = column.values(segment, top_doc.doc)?;
         if !values.is_empty() {
             // A field that is asked for twice shows its values twice.
             match fields.entry(column.path).or_insert_with(|| Value::Array(Vec::new())) {

@@ -43,7 +43,7 @@ fn run(shard: &ShardSearcher, body: &Value) -> Result<Value> {
     let source = SearchSource::parse(body)?;
     let found = query_phase(shard, &source, 0, &Settings::new())?;
     let reduced = reduce(vec![found], &source);
-    let hits = fetch_phase(shard, &source, &reduced.winners, 0, &Settings::new())?;
+    let hits = fetch_phase(shard, &source, &reduced.top_docs, 0, &Settings::new())?;
     let shown = hits.into_iter().map(|hit| match (hit.fields, hit.sort.as_slice()) {
         (Some(fields), _) => json!([hit.id, fields]),
         (None, [value]) => json!([hit.id, value]),
@@ -164,7 +164,7 @@ fn scores_of_nested_objects_become_one() {
         let body = json!({"query": {"bool": {"must": [{"nested": {"path": "a", "score_mode": mode, "query": query}}, {"ids": {"values": ["1"]}}]}}});
         let source = SearchSource::parse(&body).unwrap();
         let found = query_phase(&shard, &source, 0, &Settings::new()).unwrap();
-        assert_eq!(found.winners[0].score, Some(expected + 1.0), "{mode}");
+        assert_eq!(found.top_docs[0].score, Some(expected + 1.0), "{mode}");
     }
 }
 

@@ -1,6 +1,6 @@
 //! What orders the documents of one segment: a number for each, which compares as its value does.
 //!
-//! Texts become their place in the segment's dictionary, so that their keys mean nothing in another segment. Only the winners are
+//! Texts become their place in the segment's dictionary, so that their keys mean nothing in another segment. Only the top docs are
 //! turned back into values.
 
 use super::index_sort::DocNumbers;

@@ -8,7 +8,7 @@ use tandem_common::Result;
 use tantivy::query::EnableScoring;
 use tantivy::{DocId, DocSet};
 
-/// The names of each winner, in the order in which they are shown, with their scores if `with_scores` (0 otherwise); empty without
+/// The names of each top doc, in the order in which they are shown, with their scores if `with_scores` (0 otherwise); empty without
 /// named queries. A name that is given twice is that of the last query.
 ///
 /// # Errors
@@ -16,17 +16,17 @@ use tantivy::{DocId, DocSet};
 pub(super) fn matched(
     context: &QueryContext<'_>,
     query: Option<&Query>,
-    winners: &[TopDoc],
+    top_docs: &[TopDoc],
     with_scores: bool,
 ) -> Result<Vec<Vec<(String, f32)>>> {
-    let mut matched = vec![Vec::new(); winners.len()];
+    let mut matched = vec![Vec::new(); top_docs.len()];
     let mut named: Vec<(&str, &Query)> = Vec::new();
     query.into_iter().for_each(|query| query.collect_named(&mut named));
     for (position, (name, query)) in named.iter().enumerate() {
         let is_last = named.iter().skip(position + 1).all(|(later, _)| later != name);
         if is_last {
-            mark(context, query, winners, with_scores, |winner, score| {
-                if let Some(names) = matched.get_mut(winner) {
+            mark(context, query, top_docs, with_scores, |top_doc, score| {
+                if let Some(names) = matched.get_mut(top_doc) {
                     names.push(((*name).to_owned(), score));
                 }
             })?;
@@ -36,16 +36,22 @@ pub(super) fn matched(
     Ok(matched)
 }
 
-/// Calls `found` with the place and the score of each winner that the query matches.
-fn mark(context: &QueryContext<'_>, query: &Query, winners: &[TopDoc], with_scores: bool, mut found: impl FnMut(usize, f32)) -> Result<()> {
+/// Calls `found` with the place and the score of each top doc that the query matches.
+fn mark(
+    context: &QueryContext<'_>,
+    query: &Query,
+    top_docs: &[TopDoc],
+    with_scores: bool,
+    mut found: impl FnMut(usize, f32),
+) -> Result<()> {
     let searcher = &context.shard.searcher;
     let scoring =
         if with_scores { EnableScoring::enabled_from_searcher(searcher) } else { EnableScoring::disabled_from_searcher(searcher) };
     let weight = query.build(context)?.weight(scoring).map_err(index_error)?;
     // A scorer only goes forward, so the documents of a segment are asked for in their order.
     let mut segments: HashMap<u32, Vec<(DocId, usize)>> = HashMap::new();
-    for (place, winner) in winners.iter().enumerate() {
-        segments.entry(winner.segment).or_default().push((winner.doc, place));
+    for (place, top_doc) in top_docs.iter().enumerate() {
+        segments.entry(top_doc.segment).or_default().push((top_doc.doc, place));
     }
     for (segment, mut docs) in segments {
         let ord = usize::try_from(segment).unwrap_or(usize::MAX);

@@ -39,7 +39,7 @@ fn index(number: usize) -> ShardSearcher {
 fn sort_values(shards: &[ShardSearcher], body: &Value) -> Vec<Value> {
     let source = SearchSource::parse(body).unwrap();
     let results = shards.iter().map(|shard| query_phase(shard, &source, 0, &Settings::new()).unwrap()).collect();
-    reduce(results, &source).winners.iter().map(|winner| winner.sort.iter().map(SortValue::to_json).collect()).collect()
+    reduce(results, &source).top_docs.iter().map(|top_doc| top_doc.sort.iter().map(SortValue::to_json).collect()).collect()
 }
 
 fn assert_pages(shards: &[ShardSearcher], mut body: Value) {

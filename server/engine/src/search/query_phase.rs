@@ -11,7 +11,7 @@ use super::index_sort::index_sort;
 use super::key_reader::KeyReader;
 use super::patience::{Patience, Wanted};
 use super::query::{Query, QueryContext, without_nested};
-use super::scored::{Parts, Scored};
+use super::scored::{Scored, SplitQuery};
 use super::search_after::keys_after;
 use super::shard_order::best_value;
 use super::sort::{SortSpec, SortValue};
@@ -68,7 +68,8 @@ pub struct QueryResult {
     /// The best score, where scores were asked for and something matched.
     pub max_score: Option<f32>,
     /// The best, best first: `from + size` of them at most.
-    pub winners: Vec<TopDoc>,
+    #[serde(rename = "winners")]
+    pub top_docs: Vec<TopDoc>,
     /// Whether time ran out.
     pub timed_out: bool,
     /// Whether `terminate_after` was reached.
@@ -91,7 +92,7 @@ impl QueryResult {
             total: Some(0),
             relation: TotalRelation::Equal,
             max_score: None,
-            winners: Vec::new(),
+            top_docs: Vec::new(),
             timed_out: false,
             terminated_early: false,
             aggregations: None,
@@ -178,16 +179,16 @@ pub fn query_phase_while(
         ended: None,
         patience: Patience::new(wanted, source.timeout.map(|timeout| clock::now() + timeout)),
     };
-    let mut winners = match same_score {
+    let mut top_docs = match same_score {
         Some(score) if search.is_plain() && search.knows_keys() => search.unscored(&filter, score)?,
         None if search.is_plain() && by_score && source.search_after.is_none() && filter.is_known() => search.scored(&filter, &*query)?,
         _ => search.scan(&*query)?,
     };
-    sort_winners(search.keys.iter().map(SortKey::spec), &mut winners);
-    winners.truncate(limit);
-    winners.iter_mut().for_each(|winner| winner.sort.truncate(if by_score { 0 } else { specs.len() }));
+    sort_top_docs(search.keys.iter().map(SortKey::spec), &mut top_docs);
+    top_docs.truncate(limit);
+    top_docs.iter_mut().for_each(|top_doc| top_doc.sort.truncate(if by_score { 0 } else { specs.len() }));
     if !shows_scores {
-        winners.iter_mut().for_each(|winner| winner.score = None);
+        top_docs.iter_mut().for_each(|top_doc| top_doc.score = None);
     }
     let shows_max = limit > 0 && source.size() > 0 && (by_score || source.track_scores);
     let (total, relation) = counted(source.track_total_hits(), search.total);
@@ -195,7 +196,7 @@ pub fn query_phase_while(
         total,
         relation,
         max_score: search.max_score.filter(|_| shows_max),
-        winners,
+        top_docs,
         timed_out: search.ended == Some(Ended::TimedOut),
         terminated_early: search.ended == Some(Ended::Enough),
         aggregations,
@@ -231,14 +232,15 @@ pub(super) fn counted(track: TrackTotalHits, total: u64) -> (Option<u64>, TotalR
     }
 }
 
-/// Puts the winners of one shard in order.
-pub(super) fn sort_winners<'s>(specs: impl IntoIterator<Item = &'s SortSpec> + Clone, winners: &mut [TopDoc]) {
-    winners
-        .sort_by(|a, b| compare_winners(specs.clone(), a, b).then_with(|| (a.seq_no, a.segment, a.doc).cmp(&(b.seq_no, b.segment, b.doc))));
+/// Puts the top docs of one shard in order.
+pub(super) fn sort_top_docs<'s>(specs: impl IntoIterator<Item = &'s SortSpec> + Clone, top_docs: &mut [TopDoc]) {
+    top_docs.sort_by(|a, b| {
+        compare_top_docs(specs.clone(), a, b).then_with(|| (a.seq_no, a.segment, a.doc).cmp(&(b.seq_no, b.segment, b.doc)))
+    });
 }
 
 /// Compares by sort values alone.
-pub(super) fn compare_winners<'s>(specs: impl IntoIterator<Item = &'s SortSpec>, a: &TopDoc, b: &TopDoc) -> Ordering {
+pub(super) fn compare_top_docs<'s>(specs: impl IntoIterator<Item = &'s SortSpec>, a: &TopDoc, b: &TopDoc) -> Ordering {
     let mut by_values = specs.into_iter().zip(a.sort.iter().zip(&b.sort)).map(|(spec, (a, b))| spec.compare(a, b));
     by_values.find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
 }
@@ -299,7 +301,7 @@ impl Search<'_> {
         (self.by_score && self.source.search_after.is_none()) || !self.keys.iter().any(SortKey::needs_score)
     }
 
-    fn winner(&self, readers: &[KeyReader], candidate: &Candidate) -> TopDoc {
+    fn top_doc(&self, readers: &[KeyReader], candidate: &Candidate) -> TopDoc {
         TopDoc {
             shard_position: 0,
             segment: candidate.segment,
@@ -334,7 +336,7 @@ impl Search<'_> {
         if self.patience.was_over() {
             self.ended = Some(Ended::TimedOut);
         }
-        let mut winners = Vec::with_capacity(candidates.len());
+        let mut top_docs = Vec::with_capacity(candidates.len());
         for segment in &segments {
             let mut readers = None;
             for candidate in candidates.iter().filter(|candidate| candidate.segment == segment.place.ord) {
@@ -342,10 +344,10 @@ impl Search<'_> {
                     Some(readers) => readers,
                     none => none.insert(self.readers(segment.place.segment)?),
                 };
-                winners.push(self.winner(readers, &Candidate { score, ..candidate.clone() }));
+                top_docs.push(self.top_doc(readers, &Candidate { score, ..candidate.clone() }));
             }
         }
-        Ok(winners)
+        Ok(top_docs)
     }
 
     /// Looks at every match.
@@ -359,7 +361,7 @@ impl Search<'_> {
             (self.total, self.max_score) = (found.total, found.max_score);
             self.ended = found.timed_out.then_some(Ended::TimedOut);
             let candidates = found.best.into_candidates();
-            return Ok(candidates.iter().map(|candidate| self.winner(&[KeyReader::Score], candidate)).collect());
+            return Ok(candidates.iter().map(|candidate| self.top_doc(&[KeyReader::Score], candidate)).collect());
         }
         let searcher = &self.context.shard.searcher;
         let scoring = match self.needs_scores {
@@ -367,16 +369,16 @@ impl Search<'_> {
             false => EnableScoring::disabled_from_searcher(searcher),
         };
         let weight = query.weight(scoring).map_err(index_error)?;
-        let mut winners = Vec::new();
+        let mut top_docs = Vec::new();
         for place in SegmentContext::all(self.context.shard) {
             let readers = self.readers(place.segment)?;
             let best = self.every(&*weight, place, &readers)?;
-            winners.extend(best.into_candidates().iter().map(|candidate| self.winner(&readers, candidate)));
+            top_docs.extend(best.into_candidates().iter().map(|candidate| self.top_doc(&readers, candidate)));
             if self.ended.is_some() {
                 break;
             }
         }
-        Ok(winners)
+        Ok(top_docs)
     }
 
     /// The best by score where what matches is known without running the query.
@@ -384,9 +386,9 @@ impl Search<'_> {
         let shard = self.context.shard;
         let mut segments = segments(shard, filter, Order::Ascending);
         self.total = count_matches(&mut segments, self.count_limit, &self.patience)?;
-        let parts = Parts::of(shard, query)?;
-        let mut scored = Scored::new(shard, &parts, self.limit, &self.patience)?;
-        let are_filtered = parts.are_filtered(&mut segments, (self.total <= self.count_limit).then_some(self.total))?;
+        let split = SplitQuery::of(shard, query)?;
+        let mut scored = Scored::new(shard, &split, self.limit, &self.patience)?;
+        let are_filtered = split.are_filtered(&mut segments, (self.total <= self.count_limit).then_some(self.total))?;
         for segment in &mut segments {
             if are_filtered { scored.among(segment)? } else { scored.leading(segment.place)? }
         }
@@ -395,7 +397,7 @@ impl Search<'_> {
             self.ended = Some(Ended::TimedOut);
         }
         self.max_score = candidates.iter().map(|candidate| candidate.score).reduce(Score::max);
-        Ok(candidates.iter().map(|candidate| self.winner(&[KeyReader::Score], candidate)).collect())
+        Ok(candidates.iter().map(|candidate| self.top_doc(&[KeyReader::Score], candidate)).collect())
     }
 
     fn every(&mut self, weight: &dyn Weight, place: SegmentContext<'_>, readers: &[KeyReader]) -> Result<Best> {

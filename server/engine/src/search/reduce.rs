@@ -1,6 +1,6 @@
 //! The results of several shards become one.
 
-use super::query_phase::{QueryResult, TopDoc, TotalRelation, compare_winners, counted};
+use super::query_phase::{QueryResult, TopDoc, TotalRelation, compare_top_docs, counted};
 use super::source::{SearchSource, TrackTotalHits};
 
 /// What all shards found together.
@@ -13,7 +13,7 @@ pub struct Reduced {
     /// The best score, where scores were asked for and something matched.
     pub max_score: Option<f32>,
     /// Those that are shown, best first; [`TopDoc::shard_position`] says whose they are.
-    pub winners: Vec<TopDoc>,
+    pub top_docs: Vec<TopDoc>,
     /// Whether time ran out on a shard.
     pub timed_out: bool,
     /// Whether a shard reached `terminate_after`.
@@ -28,7 +28,7 @@ pub fn reduce(results: Vec<QueryResult>, source: &SearchSource) -> Reduced {
         total: None,
         relation: TotalRelation::Equal,
         max_score: None,
-        winners: Vec::new(),
+        top_docs: Vec::new(),
         timed_out: false,
         terminated_early: false,
     };
@@ -42,15 +42,15 @@ pub fn reduce(results: Vec<QueryResult>, source: &SearchSource) -> Reduced {
         reduced.timed_out |= result.timed_out;
         reduced.terminated_early |= result.terminated_early;
         let position = u32::try_from(position).unwrap_or(u32::MAX);
-        reduced.winners.extend(result.winners.into_iter().map(|winner| TopDoc { shard_position: position, ..winner }));
+        reduced.top_docs.extend(result.top_docs.into_iter().map(|top_doc| TopDoc { shard_position: position, ..top_doc }));
     }
     // The sorts are stable: equal hits stay in the order of the shards, and in that which their shard gave them.
     if source.is_by_score() {
-        reduced.winners.sort_by(|a, b| b.score.unwrap_or(0.0).total_cmp(&a.score.unwrap_or(0.0)));
+        reduced.top_docs.sort_by(|a, b| b.score.unwrap_or(0.0).total_cmp(&a.score.unwrap_or(0.0)));
     } else {
-        reduced.winners.sort_by(|a, b| compare_winners(&source.sort, a, b));
+        reduced.top_docs.sort_by(|a, b| compare_top_docs(&source.sort, a, b));
     }
-    reduced.winners = reduced.winners.into_iter().skip(source.from()).take(source.size()).collect();
+    reduced.top_docs = reduced.top_docs.into_iter().skip(source.from()).take(source.size()).collect();
     (reduced.total, reduced.relation) = counted(source.track_total_hits(), total);
     if !is_exact && source.track_total_hits() != TrackTotalHits::Exact {
         reduced.relation = TotalRelation::AtLeast;
@@ -64,17 +64,17 @@ mod tests {
     use crate::search::{SortSpec, SortValue};
     use serde_json::json;
 
-    fn winner(score: f32, seq_no: i64, sort: Vec<SortValue>) -> TopDoc {
+    fn top_doc(score: f32, seq_no: i64, sort: Vec<SortValue>) -> TopDoc {
         TopDoc { shard_position: 0, segment: 0, doc: 0, score: Some(score), sort, seq_no }
     }
 
-    fn result(total: u64, winners: Vec<TopDoc>) -> QueryResult {
-        let max_score = winners.iter().filter_map(|winner| winner.score).reduce(f32::max);
+    fn result(total: u64, top_docs: Vec<TopDoc>) -> QueryResult {
+        let max_score = top_docs.iter().filter_map(|top_doc| top_doc.score).reduce(f32::max);
         QueryResult {
             total: Some(total),
             relation: TotalRelation::Equal,
             max_score,
-            winners,
+            top_docs,
             timed_out: false,
             terminated_early: false,
             aggregations: None,
@@ -86,10 +86,10 @@ mod tests {
     #[test]
     fn the_best_of_all_shards_come_first_and_equals_in_the_order_of_shards() {
         let source = SearchSource::parse(&json!({"from": 1, "size": 3})).unwrap();
-        let first = result(2, vec![winner(3.0, 7, vec![]), winner(1.0, 9, vec![])]);
-        let second = result(3, vec![winner(5.0, 1, vec![]), winner(3.0, 2, vec![]), winner(1.0, 3, vec![])]);
+        let first = result(2, vec![top_doc(3.0, 7, vec![]), top_doc(1.0, 9, vec![])]);
+        let second = result(3, vec![top_doc(5.0, 1, vec![]), top_doc(3.0, 2, vec![]), top_doc(1.0, 3, vec![])]);
         let reduced = reduce(vec![first, second], &source);
-        let order: Vec<(u32, i64)> = reduced.winners.iter().map(|winner| (winner.shard_position, winner.seq_no)).collect();
+        let order: Vec<(u32, i64)> = reduced.top_docs.iter().map(|top_doc| (top_doc.shard_position, top_doc.seq_no)).collect();
         assert_eq!(order, [(0, 7), (1, 2), (0, 9)]);
         assert_eq!((reduced.total, reduced.relation, reduced.max_score), (Some(5), TotalRelation::Equal, Some(5.0)));
     }
@@ -116,9 +116,9 @@ mod tests {
     fn sort_values_decide_where_there_is_a_sort() {
         let source = SearchSource::parse(&json!({"sort": [{"n": "desc"}]})).unwrap();
         assert_eq!(source.sort, [SortSpec { order: crate::search::SortOrder::Desc, ..SortSpec::by("n") }]);
-        let first = result(1, vec![winner(0.0, 1, vec![SortValue::Long(3)])]);
-        let second = result(1, vec![winner(0.0, 1, vec![SortValue::Long(30)])]);
+        let first = result(1, vec![top_doc(0.0, 1, vec![SortValue::Long(3)])]);
+        let second = result(1, vec![top_doc(0.0, 1, vec![SortValue::Long(30)])]);
         let reduced = reduce(vec![first, second], &source);
-        assert_eq!(reduced.winners.iter().map(|winner| winner.shard_position).collect::<Vec<_>>(), [1, 0]);
+        assert_eq!(reduced.top_docs.iter().map(|top_doc| top_doc.shard_position).collect::<Vec<_>>(), [1, 0]);
     }
 }

@@ -23,7 +23,7 @@ use tantivy::{DocId, DocSet, Score, TERMINATED};
 const SELECTIVE: u64 = 16;
 
 /// A query in two parts.
-pub(super) struct Parts {
+pub(super) struct SplitQuery {
     scored: Box<dyn IndexQuery>,
     /// What else must be so.
     filter: Option<Filter>,
@@ -31,11 +31,11 @@ pub(super) struct Parts {
     all_scored: bool,
 }
 
-impl Parts {
+impl SplitQuery {
     /// # Errors
     /// A query that does not fit the index.
-    pub(super) fn of(shard: &ShardSearcher, query: &dyn IndexQuery) -> Result<Parts> {
-        let whole = |query: &dyn IndexQuery| Parts { scored: query.box_clone(), filter: None, all_scored: true };
+    pub(super) fn of(shard: &ShardSearcher, query: &dyn IndexQuery) -> Result<SplitQuery> {
+        let whole = |query: &dyn IndexQuery| SplitQuery { scored: query.box_clone(), filter: None, all_scored: true };
         let Some(boolean) = query.downcast_ref::<BooleanQuery>() else { return Ok(whole(query)) };
         let is_filter = |occur: Occur, clause: &dyn IndexQuery| match occur {
             Occur::MustNot => true,
@@ -60,7 +60,7 @@ impl Parts {
             1 => scored.remove(0).1,
             _ => Box::new(BooleanQuery::with_minimum_required_clauses(scored, wanted)),
         };
-        Ok(Parts { scored, filter: Some(filter), all_scored })
+        Ok(SplitQuery { scored, filter: Some(filter), all_scored })
     }
 
     /// Whether the documents that match have to be found first: those that a filter lets through, where they are few or the part
@@ -80,7 +80,7 @@ impl Parts {
 
 /// Finds the best documents of all segments.
 pub(super) struct Scored<'p> {
-    parts: &'p Parts,
+    split: &'p SplitQuery,
     weight: Box<dyn Weight>,
     words: Option<Words>,
     pub(super) best: Best,
@@ -90,10 +90,10 @@ pub(super) struct Scored<'p> {
 impl<'p> Scored<'p> {
     /// # Errors
     /// A query that does not fit the index.
-    pub(super) fn new(shard: &ShardSearcher, parts: &'p Parts, limit: usize, patience: &'p Patience<'p>) -> Result<Self> {
+    pub(super) fn new(shard: &ShardSearcher, split: &'p SplitQuery, limit: usize, patience: &'p Patience<'p>) -> Result<Self> {
         let scoring = EnableScoring::enabled_from_searcher(&shard.searcher);
-        let weight = parts.scored.weight(scoring).map_err(index_error)?;
-        Ok(Scored { parts, weight, words: Words::of(shard, &*parts.scored)?, best: Best::new(limit), patience })
+        let weight = split.scored.weight(scoring).map_err(index_error)?;
+        Ok(Scored { split, weight, words: Words::of(shard, &*split.scored)?, best: Best::new(limit), patience })
     }
 
     /// Scores what is known to match.
@@ -123,7 +123,7 @@ impl<'p> Scored<'p> {
     /// # Errors
     /// An index that cannot be read.
     pub(super) fn leading(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        let mut admitted = Admitted::new(place, self.parts.filter.as_ref())?;
+        let mut admitted = Admitted::new(place, self.split.filter.as_ref())?;
         let mut sequence = Sequence::open(place)?;
         if let Some(words) = &self.words
             && let Some(mut lists) = words.open(place.segment)?
@@ -131,7 +131,7 @@ impl<'p> Scored<'p> {
             return lists.find(place, &mut self.best, &mut sequence, &mut admitted, self.patience);
         }
         let (best, patience) = (&mut self.best, self.patience);
-        let defers_ties = sequence.runs.is_some() && matching(&*self.parts.scored).is::<TermQuery>();
+        let defers_ties = sequence.runs.is_some() && matching(&*self.split.scored).is::<TermQuery>();
         let at_first = best.score_wanted(sequence.lowest());
         let (mut wanted, mut failed, mut ties) = (at_first, None, Ties::default());
         let mut callback = |doc: DocId, score: Score| {

@@ -90,7 +90,7 @@ fn run(shard: &ShardSearcher, body: &Value) -> Result<Value> {
     let source = SearchSource::parse(body)?;
     let found = query_phase(shard, &source, NOW, &Settings::new())?;
     let reduced = reduce(vec![found], &source);
-    let hits = fetch_phase(shard, &source, &reduced.winners, NOW, &Settings::new())?;
+    let hits = fetch_phase(shard, &source, &reduced.top_docs, NOW, &Settings::new())?;
     let shown = hits.into_iter().map(|hit| {
         let mut row = vec![json!(hit.id), json!(hit.score)];
         if !hit.sort.is_empty() {
@@ -221,7 +221,7 @@ fn hits_show_what_was_asked_for() {
     let show = |body: Value| {
         let source = SearchSource::parse(&body).unwrap();
         let reduced = reduce(vec![query_phase(&shard, &source, NOW, &Settings::new()).unwrap()], &source);
-        serde_json::to_value(fetch_phase(&shard, &source, &reduced.winners, NOW, &Settings::new()).unwrap().remove(0)).unwrap()
+        serde_json::to_value(fetch_phase(&shard, &source, &reduced.top_docs, NOW, &Settings::new()).unwrap().remove(0)).unwrap()
     };
     let hit = show(json!({"query": {"ids": {"values": ["2"]}}, "version": true, "seq_no_primary_term": true, "_source": ["n", "tag"],
         "docvalue_fields": ["tag", {"field": "d", "format": "yyyy-MM-dd"}, "i", "b", "nothing"]}));
@@ -237,7 +237,7 @@ fn hits_show_what_was_asked_for() {
     assert_eq!((&hit["id"], &hit["source"], &hit["version"]), (&json!(""), &json!(null), &json!(null)));
     let error = SearchSource::parse(&json!({"docvalue_fields": ["title"]})).and_then(|source| {
         let found = query_phase(&shard, &source, NOW, &Settings::new())?;
-        fetch_phase(&shard, &source, &found.winners, NOW, &Settings::new())
+        fetch_phase(&shard, &source, &found.top_docs, NOW, &Settings::new())
     });
     assert_eq!(error.unwrap_err().type_name(), "illegal_argument_exception");
 }
@@ -247,7 +247,7 @@ fn a_shard_may_stop_early() {
     let shard = build(&json!({"properties": {"t": {"type": "text"}, "n": {"type": "long"}}}), &two_hundred());
     let source = SearchSource::parse(&json!({"terminate_after": 5, "size": 3})).unwrap();
     let found = query_phase(&shard, &source, NOW, &Settings::new()).unwrap();
-    assert_eq!((found.terminated_early, found.total, found.winners.len()), (true, Some(5), 3));
+    assert_eq!((found.terminated_early, found.total, found.top_docs.len()), (true, Some(5), 3));
     let mut settings = Settings::new();
     settings.set("index.max_result_window", "5");
     let source = SearchSource::parse(&json!({"from": 3, "size": 3})).unwrap();

@@ -66,7 +66,8 @@ pub struct SearchSource {
     /// Whether hits show the scores of the named queries that they fit.
     pub named_queries_score: bool,
     /// Whether each shard tells which state it showed.
-    pub published: bool,
+    #[serde(rename = "published")]
+    pub reports_checkpoint: bool,
     /// What each shard is to have shown before it answers.
     pub awaited: Option<Awaited>,
     /// The groups in whose name the search is counted.

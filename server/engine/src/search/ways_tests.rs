@@ -164,8 +164,8 @@ fn every_way_of_a_search_finds_what_a_plain_scan_finds() {
                 body["sort"] = sort(random);
             }
             let (found, scanned) = (search(&shard, &body), search(&shard, &with(&body, json!({"terminate_after": 1_000_000}))));
-            assert_eq!(found.winners.len(), scanned.winners.len(), "seed {seed}: {body}");
-            for (found, scanned) in found.winners.iter().zip(&scanned.winners) {
+            assert_eq!(found.top_docs.len(), scanned.top_docs.len(), "seed {seed}: {body}");
+            for (found, scanned) in found.top_docs.iter().zip(&scanned.top_docs) {
                 let is_close = |a: Option<f32>, b: Option<f32>| a.zip(b).is_none_or(|(a, b)| (a - b).abs() < 1e-5);
                 assert_eq!((found.seq_no, found.doc, found.segment), (scanned.seq_no, scanned.doc, scanned.segment), "seed {seed}: {body}");
                 assert!(is_close(found.score, scanned.score) && found.score.is_some() == scanned.score.is_some(), "seed {seed}: {body}");
@@ -183,17 +183,18 @@ fn pages_show_each_document_once() {
         let shard = shard(random, count);
         for _ in 0..12 {
             let body = json!({"query": query(random), "sort": sort(random), "track_total_hits": true});
-            let whole: Vec<i64> = search(&shard, &with(&body, json!({"size": 1_000}))).winners.iter().map(|winner| winner.seq_no).collect();
+            let whole: Vec<i64> =
+                search(&shard, &with(&body, json!({"size": 1_000}))).top_docs.iter().map(|top_doc| top_doc.seq_no).collect();
             let (mut paged, mut after) = (Vec::new(), None);
             loop {
                 let page = match &after {
                     None => json!({"size": whole.len() / 4 + 1}),
                     Some(after) => json!({"size": whole.len() / 4 + 1, "search_after": after}),
                 };
-                let found = search(&shard, &with(&body, page)).winners;
+                let found = search(&shard, &with(&body, page)).top_docs;
                 let Some(last) = found.last() else { break };
                 after = Some(last.sort.iter().map(SortValue::to_json).collect::<Value>());
-                paged.extend(found.iter().map(|winner| winner.seq_no));
+                paged.extend(found.iter().map(|top_doc| top_doc.seq_no));
                 assert!(paged.len() <= whole.len(), "seed {seed}: {body}");
             }
             assert_eq!(paged, whole, "seed {seed}: {body}");
@@ -210,7 +211,7 @@ fn a_sort_finds_its_page_in_any_group_of_blocks() {
     let shard = open(mapping, |schema, writer| {
         (0..COUNT).for_each(|number| index_document(schema, writer, number, &json!({"n": Some(number).filter(has_value)})));
     });
-    let first = |body: Value| search(&shard, &with(&body, json!({"size": 1}))).winners[0].seq_no;
+    let first = |body: Value| search(&shard, &with(&body, json!({"size": 1}))).top_docs[0].seq_no;
     for after in (50..COUNT as i64).step_by(100) {
         assert_eq!(first(json!({"sort": {"n": "asc"}, "search_after": [after]})), after + 1);
         assert_eq!(first(json!({"sort": {"n": "desc"}, "search_after": [after]})), after - 1);
@@ -224,7 +225,7 @@ fn a_range_finds_its_matches_at_the_borders_of_groups_of_blocks() {
     let shard = open(mapping, |schema, writer| (0..3_500).for_each(|number| index_document(schema, writer, number, &json!({"n": number}))));
     for (low, high) in [(0, 0), (1_023, 1_024), (1_024, 2_047), (1_600, 3_072), (3_499, 3_499)] {
         let found = search(&shard, &json!({"query": {"range": {"n": {"gte": low, "lte": high}}}, "size": 2_000}));
-        assert!(found.winners.iter().map(|top| top.seq_no).eq(low..=high), "{low} to {high}");
+        assert!(found.top_docs.iter().map(|top| top.seq_no).eq(low..=high), "{low} to {high}");
     }
 }
 
@@ -243,7 +244,7 @@ fn the_oldest_ties_win_in_a_segment_that_is_not_in_sequence_order() {
         for query in [json!({"bool": {"must": word, "filter": {"range": {"n": {"gt": 0}}}}}), word] {
             for size in [1, 4, 10, 100, 250, 500] {
                 let body = json!({"query": query, "size": size});
-                let seq_nos = |body: &Value| search(&shard, body).winners.iter().map(|top| top.seq_no).collect::<Vec<_>>();
+                let seq_nos = |body: &Value| search(&shard, body).top_docs.iter().map(|top| top.seq_no).collect::<Vec<_>>();
                 assert_eq!(seq_nos(&body), seq_nos(&with(&body, json!({"terminate_after": 1_000_000}))), "seed {seed}: {body}");
             }
         }

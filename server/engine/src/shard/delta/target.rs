@@ -13,7 +13,7 @@ use crate::shard::replicate::copied_log;
 use crate::shard::searcher::ShardSearcher;
 use crate::shard::store::directory::FilesLease;
 use crate::shard::store::generation;
-use crate::shard::store::open::{Parts, index_folder, log_folder, tombstones_file};
+use crate::shard::store::open::{OpenedStore, index_folder, log_folder, tombstones_file};
 use crate::shard::translog::Translog;
 use crate::shard::{IndexShard, Inner, LoggedKind, OpenShard, Role};
 use serde::{Deserialize, Serialize};
@@ -414,7 +414,7 @@ impl IndexShard {
             let lock = owned.folder_lock.lock().take();
             let lock = lock.ok_or_else(|| owned.closed())?;
             generation::switch(&owned.base, number)?;
-            Ok(Parts::open_locked(&open, lock)?.assemble(open))
+            Ok(OpenedStore::open_locked(&open, lock)?.assemble(open))
         })
         .await
     }

@@ -115,8 +115,8 @@ mod tests {
 
     fn lineage() -> Lineage {
         let mut lineage = Lineage::new(HistoryId("a".into()));
-        for (seq_no, term) in [(0, 1), (1, 1), (2, 4), (3, 4), (4, 9)] {
-            lineage.note(SeqNo(seq_no), PrimaryTerm(term));
+        for (seq_no, op_term) in [(0, 1), (1, 1), (2, 4), (3, 4), (4, 9)] {
+            lineage.note(SeqNo(seq_no), PrimaryTerm(op_term));
         }
         lineage
     }
@@ -124,7 +124,7 @@ mod tests {
     #[test]
     fn each_operation_has_the_term_that_sequenced_it() {
         let lineage = lineage();
-        let terms: Vec<_> = (-1..6).map(|n| lineage.op_term_at(SeqNo(n)).map(|term| term.0)).collect();
+        let terms: Vec<_> = (-1..6).map(|n| lineage.op_term_at(SeqNo(n)).map(|op_term| op_term.0)).collect();
         assert_eq!(terms, [None, Some(1), Some(1), Some(4), Some(4), Some(9), Some(9)]);
         assert_eq!(lineage.terms.len(), 3);
     }
@@ -145,7 +145,7 @@ mod tests {
         let forked = |mut lineage: Lineage, name: &str, at: i64, terms: &[(i64, u64)]| {
             lineage.truncate(SeqNo(at));
             lineage.fork(history(name), SeqNo(at));
-            terms.iter().for_each(|(seq_no, term)| lineage.note(SeqNo(*seq_no), PrimaryTerm(*term)));
+            terms.iter().for_each(|(seq_no, op_term)| lineage.note(SeqNo(*seq_no), PrimaryTerm(*op_term)));
             lineage
         };
         let leader = {

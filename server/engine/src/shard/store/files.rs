@@ -2,7 +2,7 @@
 
 use super::checksum;
 use super::directory::FilesLease;
-use super::open::{Parts, index_folder};
+use super::open::{OpenedStore, index_folder};
 use crate::shard::engine::CommitPayload;
 use crate::shard::seqno::Lineage;
 use crate::shard::{IndexShard, OpenShard};
@@ -170,7 +170,7 @@ impl IndexShard {
     pub async fn create_from_files(open: OpenShard, commit: CopiedCommit) -> Result<Arc<IndexShard>> {
         blocking::run(move || {
             let root = index_folder(&open.path);
-            let parts = Parts::adopt(&open, commit.checkpoint, &commit.lineage, || verify(&root, &commit.files))?;
+            let parts = OpenedStore::adopt(&open, commit.checkpoint, &commit.lineage, || verify(&root, &commit.files))?;
             Ok(parts.assemble(open))
         })
         .await

@@ -61,7 +61,7 @@ pub fn stored_segments(path: &Path) -> Result<u64> {
 }
 
 /// What opening has put together.
-pub(in crate::shard) struct Parts {
+pub(in crate::shard) struct OpenedStore {
     store: PathBuf,
     log: Translog,
     engine: Engine,
@@ -83,8 +83,8 @@ fn lock_folder(path: &Path, shard: &ShardId) -> Result<File> {
     }
 }
 
-impl Parts {
-    fn create(open: &OpenShard, history: HistoryId) -> Result<Parts> {
+impl OpenedStore {
+    fn create(open: &OpenShard, history: HistoryId) -> Result<OpenedStore> {
         let lock = lock_folder(&open.path, &open.shard)?;
         if Translog::exists(&log_folder(&open.path)) {
             return Err(Error::IllegalState { reason: format!("{} has a store in [{}]", open.shard, open.path.display()) });
@@ -101,7 +101,7 @@ impl Parts {
         let log = Translog::create(&log_folder(&open.path), SeqNo(0), lineage, FIRST_TERM)?;
         fs::sync_folder(&open.path)?;
         let store = open.path.clone();
-        Ok(Parts { store, log, engine, sequencer: Sequencer::new(SeqNo::NONE, open.buffer.clone()), leases: Vec::new(), lock })
+        Ok(OpenedStore { store, log, engine, sequencer: Sequencer::new(SeqNo::NONE, open.buffer.clone()), leases: Vec::new(), lock })
     }
 
     /// The index was copied from another store. So was the log, or it starts behind the index.
@@ -110,7 +110,7 @@ impl Parts {
         checkpoint: SeqNo,
         lineage: &Lineage,
         verify: impl FnOnce() -> Result<()>,
-    ) -> Result<Parts> {
+    ) -> Result<OpenedStore> {
         let lock = lock_folder(&open.path, &open.shard)?;
         if Translog::exists(&log_folder(&open.path)) {
             return Err(Error::IllegalState { reason: format!("{} has a store in [{}]", open.shard, open.path.display()) });
@@ -134,7 +134,7 @@ impl Parts {
         let mut sequencer = Sequencer::new(checkpoint, open.buffer.clone());
         sequencer.operation_ids = OperationIds::new(payload.operation_id_max);
         let store = open.path.clone();
-        Ok(Parts { store, log, engine, sequencer, leases: Vec::new(), lock })
+        Ok(OpenedStore { store, log, engine, sequencer, leases: Vec::new(), lock })
     }
 
     fn check_copied(open: &OpenShard, described: SeqNo, found: SeqNo) -> Result<()> {
@@ -144,13 +144,13 @@ impl Parts {
         Err(Error::Corrupt { reason: format!("{} copied an index up to [{found}], not [{described}]", open.shard) })
     }
 
-    fn open(open: &OpenShard) -> Result<Parts> {
+    fn open(open: &OpenShard) -> Result<OpenedStore> {
         let lock = lock_folder(&open.path, &open.shard)?;
         Self::open_locked(open, lock)
     }
 
     /// Opens the present generation; the lock on the folder is held already.
-    pub(in crate::shard) fn open_locked(open: &OpenShard, lock: File) -> Result<Parts> {
+    pub(in crate::shard) fn open_locked(open: &OpenShard, lock: File) -> Result<OpenedStore> {
         let store = generation::store(&open.path, generation::present(&open.path)?);
         if !Translog::exists(&log_folder(&store)) {
             return Err(Error::Corrupt { reason: format!("{} has no store in [{}]", open.shard, store.display()) });
@@ -183,11 +183,11 @@ impl Parts {
         // What the index holds needs no entry; the deletions in it become tombstones that age from now on.
         sequencer.versions.prune(applied, now);
         let leases = checked_file::read(&leases_file(&store))?.unwrap_or_default();
-        Ok(Parts { store, log, engine, sequencer, leases, lock })
+        Ok(OpenedStore { store, log, engine, sequencer, leases, lock })
     }
 
     pub(in crate::shard) fn assemble(self, open: OpenShard) -> Arc<IndexShard> {
-        let Parts { store, log, engine, sequencer, leases, lock } = self;
+        let OpenedStore { store, log, engine, sequencer, leases, lock } = self;
         let applied = engine.applied();
         let leases = RetentionLeases::restore(leases, log.lowest(), clock::now());
         let end = log.max_seq_no();
@@ -259,7 +259,7 @@ impl IndexShard {
     /// [`Error::IllegalState`] when there is a store already; [`Error::ShardNotReady`] when it is open elsewhere.
     #[tandem_common::boxed]
     pub async fn create(open: OpenShard, history: HistoryId) -> Result<Arc<IndexShard>> {
-        blocking::run(move || Ok(Parts::create(&open, history)?.assemble(open))).await
+        blocking::run(move || Ok(OpenedStore::create(&open, history)?.assemble(open))).await
     }
 
     /// Opens a store: the last durable commit, then the log up to the global checkpoint. What lies above waits until the
@@ -269,7 +269,7 @@ impl IndexShard {
     /// [`Error::Corrupt`] with file and offset when something is damaged; [`Error::ShardNotReady`] when it is open elsewhere.
     #[tandem_common::boxed]
     pub async fn open(open: OpenShard) -> Result<Arc<IndexShard>> {
-        let shard = blocking::run(move || Ok(Parts::open(&open)?.assemble(open))).await?;
+        let shard = blocking::run(move || Ok(OpenedStore::open(&open)?.assemble(open))).await?;
         shard.inner.catch_up(shard.inner.global()).await?;
         Ok(shard)
     }

@@ -88,7 +88,7 @@ async fn words_that_were_sorted_by_are_kept_in_memory_and_counted() {
     assert!(shard.stats().field_data.is_empty());
     let source = SearchSource::parse(&json!({"sort": [{"t": "desc"}]})).unwrap();
     let found = query_phase(&shard.searcher(), &source, 0, &Settings::new()).unwrap();
-    let sorted: Vec<Value> = found.winners.iter().flat_map(|winner| winner.sort.iter().map(|value| value.to_json())).collect();
+    let sorted: Vec<Value> = found.top_docs.iter().flat_map(|top_doc| top_doc.sort.iter().map(|value| value.to_json())).collect();
     assert_eq!(sorted, [json!("two"), json!("two"), json!(null), json!(null)]);
     assert!(shard.stats().field_data["t"] > 0);
     shard.flush().await.unwrap();

@@ -541,14 +541,14 @@ impl Translog {
     }
 
     /// Whether the checkpoint on disk names this term, or a higher one.
-    pub(super) fn stores_term(&self, term: PrimaryTerm) -> bool {
-        term <= self.queue.lock().stored_term
+    pub(super) fn stores_term(&self, primary_term: PrimaryTerm) -> bool {
+        primary_term <= self.queue.lock().stored_term
     }
 
     /// Notes a primary term; stored with the next checkpoint.
-    pub(super) fn note_term(&self, term: PrimaryTerm) {
+    pub(super) fn note_term(&self, primary_term: PrimaryTerm) {
         let mut queue = self.queue.lock();
-        queue.highest_term = queue.highest_term.max(term);
+        queue.highest_term = queue.highest_term.max(primary_term);
     }
 
     /// The last term under which the log was the beginning of the primary's, which under one term only grows.
@@ -556,11 +556,11 @@ impl Translog {
         self.queue.lock().matched_term
     }
 
-    /// Notes that the log is the beginning of that of the primary of `term`, which has this lineage; stored with the next
+    /// Notes that the log is the beginning of that of the primary of `primary_term`, which has this lineage; stored with the next
     /// checkpoint.
-    pub(super) fn note_match(&self, term: PrimaryTerm, primary: &Lineage) {
+    pub(super) fn note_match(&self, primary_term: PrimaryTerm, primary: &Lineage) {
         let mut queue = self.queue.lock();
-        queue.matched_term = Some(term);
+        queue.matched_term = Some(primary_term);
         queue.lineage.follow(primary);
     }
 

@@ -140,12 +140,12 @@ fn index_stats(services: &Services, state: &ClusterState, index: &IndexMetadata,
     let mut copies = Vec::new();
     let routing = state.shards(&index.uuid);
     for (number, shard) in (0u32..).zip(routing) {
-        let term = index.shards.get(number as usize).map_or(0, |shard| shard.primary_term.0);
+        let primary_term = index.shards.get(number as usize).map_or(0, |shard| shard.primary_term.0);
         let counted = shard.iter().filter(|copy| !copy.is_target());
         copies.extend(counted.map(|copy| ShardCopy {
             relocating_to: copy.target_in(shard).and_then(|target| target.node.clone()),
             state: if copy.target_in(shard).is_some() { "RELOCATING" } else { copy.state.as_str() },
-            ..copy_stats(figures, state, index, number, copy, term)
+            ..copy_stats(figures, state, index, number, copy, primary_term)
         }));
     }
     IndexStats {

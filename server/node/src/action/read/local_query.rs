@@ -35,7 +35,7 @@ pub(super) type Answered = (QueryResult, Vec<Vec<Suggestion>>, Option<Checkpoint
 pub(super) struct QueriedHere {
     pub(super) shard: Arc<IndexShard>,
     pub(super) searcher: ShardSearcher,
-    /// What is shown of the winners, where that was asked for.
+    /// What is shown of the top docs, where that was asked for.
     pub(super) hits: Vec<Hit>,
     pub(super) answer: Answered,
     took: Duration,
@@ -48,7 +48,7 @@ pub(super) struct LocalQuery {
     pub(super) now_millis: i64,
     pub(super) settings: Arc<Settings>,
     pub(super) limits: AggregationLimits,
-    /// Whether the winners are to be loaded at once.
+    /// Whether the top docs are to be loaded at once.
     pub(super) with_hits: bool,
 }
 
@@ -106,22 +106,22 @@ impl LocalQuery {
         }
         let suggested = suggest_phase(&searcher, &source.suggest)?;
         shard.count_query(clock::now().saturating_duration_since(began), &source.stats_groups);
-        let published = source.published.then(|| published(shard, &searcher));
+        let checkpoint = source.reports_checkpoint.then(|| checkpoint_of(shard, &searcher));
         let hits = if self.with_hits { self.fetch_all(&searcher, &mut result)? } else { Vec::new() };
         let took = clock::now().saturating_duration_since(began);
-        Ok(QueriedHere { shard: Arc::clone(shard), searcher, hits, answer: (result, suggested, published, awaited), took })
+        Ok(QueriedHere { shard: Arc::clone(shard), searcher, hits, answer: (result, suggested, checkpoint, awaited), took })
     }
 
-    /// What is shown of the winners of a shard that nobody else competes with.
+    /// What is shown of the top docs of a shard that nobody else competes with.
     fn fetch_all(&self, searcher: &ShardSearcher, result: &mut QueryResult) -> Result<Vec<Hit>> {
         let aggregations = result.aggregations.take();
-        let winners = reduce(vec![result.clone()], &self.source).winners;
+        let top_docs = reduce(vec![result.clone()], &self.source).top_docs;
         result.aggregations = aggregations;
-        if winners.is_empty() {
+        if top_docs.is_empty() {
             return Ok(Vec::new());
         }
         let began = clock::now();
-        let hits = fetch_phase(searcher, &self.source, &winners, self.now_millis, &self.settings)?;
+        let hits = fetch_phase(searcher, &self.source, &top_docs, self.now_millis, &self.settings)?;
         self.shard.count_fetch(clock::now().saturating_duration_since(began), &self.source.stats_groups);
         Ok(hits)
     }
@@ -177,7 +177,7 @@ async fn show(shard: &IndexShard, awaited: &Awaited) -> Result<usize> {
 }
 
 /// The history is looked at after the searcher was taken: a fork that came between keeps all that the searcher shows.
-fn published(shard: &IndexShard, searcher: &ShardSearcher) -> Checkpoint {
+fn checkpoint_of(shard: &IndexShard, searcher: &ShardSearcher) -> Checkpoint {
     let history = shard.history();
     let seq_no = if planted::is(Bug::CheckpointAhead) { history.global_checkpoint } else { searcher.checkpoint };
     Checkpoint { history: history.history, seq_no }

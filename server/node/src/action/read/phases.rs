@@ -21,14 +21,14 @@ use tandem_proto::shard as wire;
 pub(super) struct Found {
     pub(super) snapshot: Snapshot,
     /// The state that it was answered from, when that was asked for.
-    pub(super) published: Option<Checkpoint>,
+    pub(super) checkpoint: Option<Checkpoint>,
     /// How many of the awaited operations are of this shard. It shows them.
     pub(super) awaited: usize,
     pub(super) result: QueryResult,
     pub(super) suggested: Vec<Vec<Suggestion>>,
 }
 
-/// A searcher that is held until the winners were loaded from it.
+/// A searcher that is held until the top docs were loaded from it.
 pub(super) enum Snapshot {
     Here {
         shard: Arc<IndexShard>,
@@ -38,7 +38,7 @@ pub(super) enum Snapshot {
         calls: ShardCalls,
         context_id: u64,
     },
-    /// The winners were loaded at once.
+    /// The top docs were loaded at once.
     Fetched(Vec<Hit>),
     /// Nothing was to be kept.
     None,
@@ -48,9 +48,9 @@ pub(super) enum Snapshot {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Keep {
     Nothing,
-    /// Its searcher, from which the winners are loaded.
+    /// Its searcher, from which the top docs are loaded.
     Searcher,
-    /// The same of the only shard that is searched: nobody else has winners, so it may load them at once.
+    /// The same of the only shard that is searched: nobody else has top docs, so it may load them at once.
     Hits,
 }
 
@@ -102,19 +102,19 @@ async fn query(asking: &Asking<'_>, (index, number): (&IndexMetadata, u32), copy
             with_hits: keep == Keep::Hits,
         };
         let may_be_light = asking.is_single.then_some(&*services.light_searches);
-        let QueriedHere { shard, searcher, hits, answer: (result, suggested, published, awaited), .. } = query.run(may_be_light).await?;
+        let QueriedHere { shard, searcher, hits, answer: (result, suggested, checkpoint, awaited), .. } = query.run(may_be_light).await?;
         let snapshot = match keep {
             Keep::Nothing => Snapshot::None,
             Keep::Searcher => Snapshot::Here { shard, searcher },
             Keep::Hits => Snapshot::Fetched(hits),
         };
-        return Ok(Found { snapshot, published, awaited, result, suggested });
+        return Ok(Found { snapshot, checkpoint, awaited, result, suggested });
     };
     let keep = keep != Keep::Nothing;
     let request = wire::QueryRequest { index_uuid: index.uuid.to_string(), shard: number, source: to_bytes(&**source)?, now_millis, keep };
     let calls = services.cluster.peers().shards(address);
     let answer = services.cluster.while_member(address, calls.query(request, context.remaining())).await?;
-    let (mut result, suggested, published, awaited): Answered = decode(&answer.result)?;
+    let (mut result, suggested, checkpoint, awaited): Answered = decode(&answer.result)?;
     if source.aggregations.is_some() {
         if answer.aggregations.is_empty() {
             return Err(Error::ShardNotReady { reason: "the node is of a release without aggregations".to_owned() });
@@ -122,22 +122,22 @@ async fn query(asking: &Asking<'_>, (index, number): (&IndexMetadata, u32), copy
         result.aggregations = Some(from_wire(&answer.aggregations)?);
     }
     let snapshot = if keep { Snapshot::There { calls, context_id: answer.context_id } } else { Snapshot::None };
-    Ok(Found { snapshot, published, awaited, result, suggested })
+    Ok(Found { snapshot, checkpoint, awaited, result, suggested })
 }
 
-/// Loads the winners from the searcher that found them, in their order.
+/// Loads the top docs from the searcher that found them, in their order.
 pub(super) async fn fetch(
     services: &Services,
     context: &Context,
     snapshot: Snapshot,
     source: &Arc<SearchSource>,
-    winners: Vec<TopDoc>,
+    top_docs: Vec<TopDoc>,
     now_millis: i64,
 ) -> Result<Vec<Hit>> {
     match snapshot {
-        Snapshot::Here { shard, searcher } => fetch_here(services, shard, searcher, Arc::clone(source), winners, now_millis).await,
+        Snapshot::Here { shard, searcher } => fetch_here(services, shard, searcher, Arc::clone(source), top_docs, now_millis).await,
         Snapshot::There { calls, context_id } => {
-            let request = wire::FetchRequest { context_id, winners: to_bytes(&winners)?, source: to_bytes(&**source)?, now_millis };
+            let request = wire::FetchRequest { context_id, top_docs: to_bytes(&top_docs)?, source: to_bytes(&**source)?, now_millis };
             let fetched = services.cluster.while_member(calls.address(), calls.fetch(request, context.remaining())).await?;
             decode(&fetched.hits)
         }
@@ -151,14 +151,14 @@ async fn fetch_here(
     shard: Arc<IndexShard>,
     searcher: ShardSearcher,
     source: Arc<SearchSource>,
-    winners: Vec<TopDoc>,
+    top_docs: Vec<TopDoc>,
     now_millis: i64,
 ) -> Result<Vec<Hit>> {
     let state = services.cluster.state();
     let settings = state.indices.get(&searcher.shard.index).map(|index| Arc::clone(&index.settings)).unwrap_or_default();
     blocking::run(move || {
         let began = clock::now();
-        let found = fetch_phase(&searcher, &source, &winners, now_millis, &settings)?;
+        let found = fetch_phase(&searcher, &source, &top_docs, now_millis, &settings)?;
         shard.count_fetch(clock::now().saturating_duration_since(began), &source.stats_groups);
         Ok(found)
     })
@@ -205,10 +205,10 @@ pub async fn answer_query(services: &Services, context: &Context, request: wire:
 pub async fn answer_fetch(services: &Services, _context: &Context, request: wire::FetchRequest) -> Result<wire::FetchResponse> {
     let contexts: &ReaderContexts = &services.contexts;
     let (shard, searcher) = contexts.take(request.context_id)?;
-    if request.winners.is_empty() {
+    if request.top_docs.is_empty() {
         return Ok(wire::FetchResponse::default());
     }
     let source: Arc<SearchSource> = Arc::new(decode(&request.source)?);
-    let hits = fetch_here(services, shard, searcher, source, decode(&request.winners)?, request.now_millis).await?;
+    let hits = fetch_here(services, shard, searcher, source, decode(&request.top_docs)?, request.now_millis).await?;
     Ok(wire::FetchResponse { hits: to_bytes(&hits)? })
 }

@@ -1,7 +1,7 @@
 //! `indices:data/read/search`: a query over shards.
 //!
 //! Two rounds: each shard finds its best documents on a searcher that is held, the results are merged, and only the shards
-//! of winners are asked for what is shown of them, on the same searcher.
+//! of top docs are asked for what is shown of them, on the same searcher.
 
 use super::copies::{self, Preference};
 use super::phases::{self, Asking, Found, Keep, Snapshot};
@@ -71,7 +71,7 @@ pub struct SearchResponse {
     /// The memory that they take until they are sent.
     pub held: HeldMemory,
     /// (index, shard, state) of each shard that answered, when that was asked for.
-    pub published: Vec<(String, u32, Checkpoint)>,
+    pub checkpoints: Vec<(String, u32, Checkpoint)>,
 }
 
 /// What is suggested for one entry of `suggest`.
@@ -103,7 +103,7 @@ struct Answered {
     found: Found,
 }
 
-/// A shard that found winners, and the searcher that found them.
+/// A shard that found top docs, and the searcher that found them.
 struct FetchTarget {
     index: String,
     number: u32,
@@ -136,7 +136,7 @@ pub async fn execute(services: &Services, context: &Context, request: SearchRequ
 /// How a search on one choice of copies ends.
 enum Searched {
     Whole(SearchResponse),
-    /// A copy that had found winners went away before they were loaded.
+    /// A copy that had found top docs went away before they were loaded.
     Interrupted(Error),
 }
 
@@ -183,9 +183,9 @@ async fn once(services: &Services, context: &Context, request: &SearchRequest, i
     }
     let nothing_asked = answered.is_empty();
     answered.sort_by(|a, b| compare_shards(&request.source.sort, a.found.result.best_value.as_ref(), b.found.result.best_value.as_ref()));
-    let (mut places, mut results, mut suggested, mut published) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let (mut places, mut results, mut suggested, mut checkpoints) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for Answered { index, number, found } in answered {
-        published.extend(found.published.map(|state| (index.name.clone(), number, state)));
+        checkpoints.extend(found.checkpoint.map(|state| (index.name.clone(), number, state)));
         places.push(FetchTarget { index: index.name.clone(), number, snapshot: found.snapshot });
         results.push(found.result);
         suggested.push(found.suggested);
@@ -194,15 +194,15 @@ async fn once(services: &Services, context: &Context, request: &SearchRequest, i
     let aggregations = aggregated(services, &request.source, &mut results)?;
     let reduced = reduce(results, &request.source);
     let mut response = empty_response(&request.source, &reduced, shards);
-    response.published = published;
+    response.checkpoints = checkpoints;
     (response.aggregations, response.held) = aggregations;
     if nothing_asked {
         response.max_score = Some(0.0);
     }
     // One shard answers both phases at once, and then fails in the first.
     let phase = if places.len() == 1 { "query" } else { "fetch" };
-    let winners: Vec<TopDoc> = reduced.winners.iter().cloned().chain(suggested.iter().flatten().map(as_winner)).collect();
-    let (mut hits, failures) = fetch(services, context, &request.source, places, &winners, now_millis).await;
+    let top_docs: Vec<TopDoc> = reduced.top_docs.iter().cloned().chain(suggested.iter().flatten().map(as_top_doc)).collect();
+    let (mut hits, failures) = fetch(services, context, &request.source, places, &top_docs, now_millis).await;
     let gone = failures.iter().any(|failure| failure.reason.is_absence());
     let failed = u32::try_from(failures.len()).unwrap_or(u32::MAX);
     if gone && !is_last {
@@ -214,7 +214,7 @@ async fn once(services: &Services, context: &Context, request: &SearchRequest, i
     response.shards.failed += failed;
     response.shards.successful -= failed;
     response.shards.failures.extend(failures);
-    let mut of_suggestions = hits.split_off(reduced.winners.len().min(hits.len())).into_iter();
+    let mut of_suggestions = hits.split_off(reduced.top_docs.len().min(hits.len())).into_iter();
     response.hits = hits.into_iter().flatten().collect();
     response.suggestions = entries(&request.source.suggest, suggested, &mut of_suggestions);
     Ok(Searched::Whole(response))
@@ -233,7 +233,7 @@ fn aggregated(services: &Services, source: &SearchSource, results: &mut [QueryRe
 }
 
 /// A suggestion's document, to be loaded like a hit.
-fn as_winner(suggestion: &Suggestion) -> TopDoc {
+fn as_top_doc(suggestion: &Suggestion) -> TopDoc {
     TopDoc {
         shard_position: suggestion.shard_position,
         segment: suggestion.segment,
@@ -279,7 +279,7 @@ fn empty_response(source: &SearchSource, reduced: &Reduced, shards: ShardsHeader
         suggestions: Vec::new(),
         aggregations: None,
         held: HeldMemory::default(),
-        published: Vec::new(),
+        checkpoints: Vec::new(),
     }
 }
 
@@ -291,20 +291,20 @@ async fn query(asking: &Asking<'_>, target: Target) -> Result<Answered, ShardFai
 /// The hits with their indices, none where its shard failed, and the shards that did.
 type Fetched = (Vec<Option<(String, Hit)>>, Vec<ShardFailure>);
 
-/// Loads the winners from the searchers that found them, and brings them back into their order.
+/// Loads the top docs from the searchers that found them, and brings them back into their order.
 async fn fetch(
     services: &Services,
     context: &Context,
     source: &SearchSource,
     places: Vec<FetchTarget>,
-    winners: &[TopDoc],
+    top_docs: &[TopDoc],
     now_millis: i64,
 ) -> Fetched {
     let source = Arc::new(source.clone());
     let mut running = Vec::new();
     for (position, FetchTarget { index, number, snapshot }) in (0u32..).zip(places) {
-        let of_shard = winners.iter().enumerate().filter(|(_, winner)| winner.shard_position == position);
-        let (ranks, mine): (Vec<usize>, Vec<TopDoc>) = of_shard.map(|(rank, winner)| (rank, winner.clone())).unzip();
+        let of_shard = top_docs.iter().enumerate().filter(|(_, top_doc)| top_doc.shard_position == position);
+        let (ranks, mine): (Vec<usize>, Vec<TopDoc>) = of_shard.map(|(rank, top_doc)| (rank, top_doc.clone())).unzip();
         if mine.is_empty() {
             phases::release(services, snapshot);
             continue;
@@ -317,7 +317,7 @@ async fn fetch(
             }
         });
     }
-    let mut hits: Vec<Option<(String, Hit)>> = winners.iter().map(|_| None).collect();
+    let mut hits: Vec<Option<(String, Hit)>> = top_docs.iter().map(|_| None).collect();
     let mut failures = Vec::new();
     for fetched in futures::future::join_all(running).await {
         let (index, ranks, found) = match fetched {

@@ -12,7 +12,7 @@ use crate::search::fetch::{Hit, fetch_phase};
 use crate::search::filter::SegmentContext;
 use crate::search::key_reader::KeyReader;
 use crate::search::query::QueryContext;
-use crate::search::query_phase::{TopDoc, sort_winners};
+use crate::search::query_phase::{TopDoc, sort_top_docs};
 use crate::search::sort::{SortSpec, SortValue};
 use crate::search::sort_keys::SortKey;
 use crate::search::source::SearchSource;
@@ -172,7 +172,7 @@ struct ShownHit<'h> {
 struct Found {
     total: u64,
     max_score: Option<f32>,
-    winners: Vec<TopDoc>,
+    top_docs: Vec<TopDoc>,
 }
 
 struct TopHitsCollector<'s> {
@@ -194,7 +194,7 @@ impl TopHitsCollector<'_> {
         for (best, found) in self.open.iter_mut().zip(&mut self.found) {
             let Some(best) = best.take() else { continue };
             for candidate in best.into_candidates() {
-                found.winners.push(TopDoc {
+                found.top_docs.push(TopDoc {
                     shard_position: 0,
                     segment: self.segment,
                     doc: candidate.doc,
@@ -203,26 +203,26 @@ impl TopHitsCollector<'_> {
                     seq_no: candidate.seq_no,
                 });
             }
-            sort_winners(&self.asked.sort, &mut found.winners);
-            found.winners.truncate(self.asked.limit());
+            sort_top_docs(&self.asked.sort, &mut found.top_docs);
+            found.top_docs.truncate(self.asked.limit());
         }
     }
 
-    /// Which objects the winners are, where they are nested ones.
-    fn locate(&self, winners: &[TopDoc]) -> Result<Vec<Option<Located>>> {
+    /// Which objects the top docs are, where they are nested ones.
+    fn locate(&self, top_docs: &[TopDoc]) -> Result<Vec<Option<Located>>> {
         let mut opened = HashMap::new();
-        let mut located = Vec::with_capacity(winners.len());
-        for winner in winners {
-            let segment = self.context.shard.searcher.segment_reader(winner.segment);
-            if let Entry::Vacant(entry) = opened.entry(winner.segment) {
+        let mut located = Vec::with_capacity(top_docs.len());
+        for top_doc in top_docs {
+            let segment = self.context.shard.searcher.segment_reader(top_doc.segment);
+            if let Entry::Vacant(entry) = opened.entry(top_doc.segment) {
                 entry.insert(NestedHits::open(&self.context, segment)?);
             }
-            located.push(opened.get(&winner.segment).and_then(|hits| hits.as_ref()).map(|hits| hits.locate(winner.doc)));
+            located.push(opened.get(&top_doc.segment).and_then(|hits| hits.as_ref()).map(|hits| hits.locate(top_doc.doc)));
         }
         Ok(located)
     }
 
-    fn shown(&self, hit: &Hit, winner: &TopDoc, nested: Option<&Located>) -> Result<String> {
+    fn shown(&self, hit: &Hit, top_doc: &TopDoc, nested: Option<&Located>) -> Result<String> {
         let mut out = Map::new();
         out.insert("_index".to_owned(), self.context.shard.shard.index.as_str().into());
         if !hit.id.is_empty() {
@@ -233,7 +233,7 @@ impl TopHitsCollector<'_> {
         put("_seq_no", hit.seq_no.map(Value::from));
         put("_primary_term", hit.primary_term.map(Value::from));
         put("_nested", nested.map(Located::to_json));
-        put("_score", Some(score_json(winner.score.filter(|_| self.asked.shows_scores()))));
+        put("_score", Some(score_json(top_doc.score.filter(|_| self.asked.shows_scores()))));
         put("_routing", hit.routing.clone().map(Value::from));
         let part = nested.zip(hit.source.as_deref()).map(|(nested, source)| nested.source_in(source)).transpose()?;
         let shown = ShownHit {
@@ -281,24 +281,24 @@ impl Collector for TopHitsCollector<'_> {
     fn take(&mut self, owning: u32) -> Result<Partial> {
         self.close();
         let Some(found) = self.found.get_mut(owning as usize).map(std::mem::take) else { return Ok(Partial::Empty) };
-        let nested = self.locate(&found.winners)?;
-        let whole = |(winner, nested): (&TopDoc, &Option<Located>)| match nested {
-            Some(nested) => TopDoc { doc: nested.document, ..winner.clone() },
-            None => winner.clone(),
+        let nested = self.locate(&found.top_docs)?;
+        let whole = |(top_doc, nested): (&TopDoc, &Option<Located>)| match nested {
+            Some(nested) => TopDoc { doc: nested.document, ..top_doc.clone() },
+            None => top_doc.clone(),
         };
-        let documents: Vec<TopDoc> = found.winners.iter().zip(&nested).map(whole).collect();
+        let documents: Vec<TopDoc> = found.top_docs.iter().zip(&nested).map(whole).collect();
         let hits = fetch_phase(self.context.shard, &self.asked.source, &documents, self.context.now_millis, self.context.settings)?;
         let shard = &self.context.shard.shard;
-        let top = |((rank, hit), (winner, nested)): ((u32, &Hit), (&TopDoc, &Option<Located>))| {
+        let top = |((rank, hit), (top_doc, nested)): ((u32, &Hit), (&TopDoc, &Option<Located>))| {
             Ok(TopHit {
-                sort: winner.sort.clone(),
-                score: winner.score.unwrap_or_default(),
+                sort: top_doc.sort.clone(),
+                score: top_doc.score.unwrap_or_default(),
                 shard: (shard.index.clone(), shard.shard),
                 rank,
-                json: self.shown(hit, winner, nested.as_ref())?,
+                json: self.shown(hit, top_doc, nested.as_ref())?,
             })
         };
-        let list: Vec<TopHit> = (0..).zip(&hits).zip(found.winners.iter().zip(&nested)).map(top).collect::<Result<_>>()?;
+        let list: Vec<TopHit> = (0..).zip(&hits).zip(found.top_docs.iter().zip(&nested)).map(top).collect::<Result<_>>()?;
         self.memory.take(list.iter().map(|hit| hit.json.len() + 2 * size_of::<TopHit>()).sum())?;
         Ok(Partial::Hits(Hits { total: found.total, max_score: found.max_score, list }))
     }
