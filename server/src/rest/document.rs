@@ -16,21 +16,11 @@ use tandem_node::action::write::single::{self, SingleWriteRequest};
 use tandem_node::action::write::versioning::{VersionType, Versioning};
 use tandem_node::action::write::{DocumentAction, DocumentWrite, WriteResponse, WriteResult};
 
-const WRITE: &[&[&str]] = &[&[
-    "op_type",
-    "refresh",
-    "routing",
-    "if_seq_no",
-    "if_primary_term",
-    "version",
-    "version_type",
-    "pipeline",
-    "require_alias",
-    "timeout",
-    "wait_for_active_shards",
-]];
-const DELETE: &[&[&str]] =
-    &[&["refresh", "routing", "if_seq_no", "if_primary_term", "version", "version_type", "timeout", "wait_for_active_shards"]];
+/// The parameters of every write of one document.
+pub(super) const DOCUMENT: &[&str] =
+    &["refresh", "routing", "if_seq_no", "if_primary_term", "version", "version_type", "timeout", "wait_for_active_shards"];
+const WRITE: &[&[&str]] = &[DOCUMENT, &["op_type", "pipeline", "require_alias"]];
+const DELETE: &[&[&str]] = &[DOCUMENT];
 
 /// The routes of this family.
 pub(super) fn routes() -> Vec<Route> {

@@ -12,22 +12,7 @@ use tandem_common::{Action, Error, Result, json};
 use tandem_node::action::write::versioning::INTERNAL_VERSIONING;
 use tandem_node::action::write::{DocumentAction, UpdateBody};
 
-const UPDATE: &[&[&str]] = &[
-    SOURCE,
-    &[
-        "refresh",
-        "routing",
-        "if_seq_no",
-        "if_primary_term",
-        "version",
-        "version_type",
-        "retry_on_conflict",
-        "doc_as_upsert",
-        "require_alias",
-        "timeout",
-        "wait_for_active_shards",
-    ],
-];
+const UPDATE: &[&[&str]] = &[SOURCE, document::DOCUMENT, &["retry_on_conflict", "doc_as_upsert", "require_alias"]];
 
 /// The routes of this family.
 pub(super) fn routes() -> Vec<Route> {

@@ -18,11 +18,8 @@ use serde_json::{Map, Value};
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// How deep the objects or arrays of a document may nest (`index.mapping.depth.limit`'s default).
-pub const DEPTH_LIMIT: usize = 20;
-
-/// How often new fields may lead to more new fields before the document is refused.
-const DYNAMIC_ROUNDS_MAX: usize = DEPTH_LIMIT + 4;
+/// How often new fields may lead to more new fields before the document is refused: a few more than the default depth limit.
+const DYNAMIC_ROUNDS_MAX: usize = 24;
 
 /// What stands in for an object that the mapping does not know.
 static UNKNOWN_OBJECT: LazyLock<ObjectNode> = LazyLock::new(ObjectNode::default);

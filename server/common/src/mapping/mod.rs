@@ -21,7 +21,7 @@ mod render;
 mod rules;
 
 pub use crate::json::java_double;
-pub use document::{DEPTH_LIMIT, DocumentLimits};
+pub use document::DocumentLimits;
 pub use field_types::{FieldType, RangeBounds};
 pub use leaf::{IndexOptions, LeafField, LeafOptions};
 pub use rules::{ANALYSIS_LANGUAGES, MappingRules};

@@ -1,6 +1,6 @@
 //! The ordinals of buckets: small numbers that stand for an owning bucket and a key, and under which everything is counted.
 
-use super::collector::Building;
+use super::collector::{Batch, Building};
 use super::memory::Memory;
 use foldhash::fast::RandomState;
 use std::collections::HashMap;
@@ -80,6 +80,17 @@ impl BucketTable {
         }
         let ordinal = self.add(owning, key)?;
         self.ordinals.insert((owning, key), ordinal);
+        Ok(ordinal)
+    }
+
+    /// Counts the document at index `at` of a batch in the bucket of `key`, and returns that bucket's ordinal.
+    ///
+    /// # Errors
+    /// As [`BucketTable::ordinal`].
+    #[inline]
+    pub(super) fn collect(&mut self, batch: &Batch<'_>, at: usize, key: u64) -> Result<u32> {
+        let ordinal = self.ordinal(batch.owning.of(at), key)?;
+        self.count(ordinal, batch.weight(at));
         Ok(ordinal)
     }
 

@@ -33,6 +33,15 @@ pub(super) struct MatchOptions {
     pub(super) fuzzy: FuzzyOptions,
 }
 
+/// Parses `operator` or `default_operator`.
+pub(super) fn is_and_operator(value: &Node<'_>) -> Result<bool> {
+    match text(value)?.to_uppercase().as_str() {
+        "AND" => Ok(true),
+        "OR" => Ok(false),
+        other => Err(Error::illegal_argument(format!("No enum constant org.opensearch.index.query.Operator.{other}"))),
+    }
+}
+
 impl MatchOptions {
     /// What stands for a text without terms.
     pub(super) fn zero_terms_query(&self) -> Built {
@@ -42,15 +51,7 @@ impl MatchOptions {
     /// Whether the key was one of them.
     pub(super) fn take(&mut self, key: &str, value: &Node<'_>) -> Result<bool> {
         match key {
-            "operator" => {
-                self.all_words = match text(value)?.to_uppercase().as_str() {
-                    "AND" => true,
-                    "OR" => false,
-                    other => {
-                        return Err(Error::illegal_argument(format!("No enum constant org.opensearch.index.query.Operator.{other}")));
-                    }
-                }
-            }
+            "operator" => self.all_words = is_and_operator(value)?,
             "minimum_should_match" => self.minimum_should_match = Some(MinimumShouldMatch(text(value)?)),
             "analyzer" => self.analyzer = Some(text(value)?),
             "lenient" => self.lenient = flag(value)?,

@@ -2,7 +2,7 @@
 
 use super::excluded::excluded;
 use super::fuzzy::{Fuzziness, FuzzyOptions};
-use super::match_::{MatchOptions, build_match, is_text};
+use super::match_::{MatchOptions, build_match, is_and_operator, is_text};
 use super::match_bool_prefix::build_bool_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
@@ -75,11 +75,7 @@ pub(super) fn parse(body: &json::Node<'_>) -> Result<Query> {
                 }
                 query.fields = texts("query_string", key, value)?.iter().map(|field| field_and_boost(field)).collect::<Result<_>>()?;
             }
-            "default_operator" => {
-                let mut options = MatchOptions::default();
-                options.take("operator", value)?;
-                query.all_words = options.all_words;
-            }
+            "default_operator" => query.all_words = is_and_operator(value)?,
             "lenient" => query.lenient = Some(flag(value)?),
             "analyzer" => query.analyzer = Some(shown(value)?),
             "phrase_slop" => query.phrase_slop = u32::try_from(super::whole(value)?).unwrap_or(0),

@@ -3,7 +3,7 @@
 use super::excluded::excluded;
 use super::field::FieldTarget;
 use super::fuzzy::{Fuzziness, FuzzyOptions, fuzzy_query};
-use super::match_::{MatchOptions, build_match, is_text};
+use super::match_::{MatchOptions, build_match, is_and_operator, is_text};
 use super::match_bool_prefix::build_bool_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
@@ -58,11 +58,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             _ if value.is_object() || value.is_array() => return Err(unsupported(name, key, value)),
             "query" => text = Some(shown(value)?),
             "flags" => query.flags = read_flags(value)?,
-            "default_operator" => {
-                let mut options = MatchOptions::default();
-                options.take("operator", value)?;
-                query.all_words = options.all_words;
-            }
+            "default_operator" => query.all_words = is_and_operator(value)?,
             "lenient" => query.lenient = Some(flag(value)?),
             "analyzer" => query.analyzer = Some(shown(value)?),
             "quote_field_suffix" => query.quote_field_suffix = Some(shown(value)?),

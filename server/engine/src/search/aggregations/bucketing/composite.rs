@@ -349,8 +349,7 @@ impl Collector for CompositeCollector<'_> {
         self.chosen.clear();
         let (table, chosen) = (&mut self.table, &mut self.chosen);
         self.combinations.each(batch.docs, &mut |at, number| {
-            let ordinal = table.ordinal(batch.owning.of(at), number)?;
-            table.count(ordinal, batch.weight(at));
+            let ordinal = table.collect(batch, at, number)?;
             chosen.push(batch, at, ordinal);
             Ok(())
         })?;

@@ -173,8 +173,7 @@ impl Collector for GeoGridCollector<'_> {
                 continue;
             }
             self.found.push(cell);
-            let ordinal = self.table.ordinal(batch.owning.of(at), cell)?;
-            self.table.count(ordinal, batch.weight(at));
+            let ordinal = self.table.collect(batch, at, cell)?;
             if !self.subs.is_empty() {
                 self.chosen.push(batch, at, ordinal);
             }

@@ -209,8 +209,7 @@ impl Collector for HistogramCollector<'_> {
             let at = *at as usize;
             let code = code_of_long(number as i64);
             self.table.begin_at(code.saturating_sub(1 << 12));
-            let ordinal = self.table.ordinal(batch.owning.of(at), code)?;
-            self.table.count(ordinal, batch.weight(at));
+            let ordinal = self.table.collect(batch, at, code)?;
             if !self.subs.is_empty() {
                 self.chosen.push(batch, at, ordinal);
             }

@@ -1,6 +1,6 @@
 //! `multi_terms`: a bucket for each combination of the values of several fields.
 
-use super::terms::{Thresholds, check_collect_mode, shown_error};
+use super::terms::{Thresholds, check_collect_mode, finish_terms};
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
 use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs, each_list};
@@ -81,27 +81,11 @@ impl Aggregation for MultiTermsAggregation {
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let mut buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
-        buckets.list.retain(|bucket| bucket.doc_count >= self.thresholds.min_doc_count);
-        let others = self.order.apply(&mut buckets.list, self.thresholds.size, subs) + buckets.others;
-        let is_single = buckets.lists <= 1;
-        let error = if is_single { Some(0) } else { buckets.error };
-        reducing.add_buckets(buckets.list.len())?;
+        let buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
         let printers = buckets.format.printers(self.terms.len());
-        let mut rows = Vec::with_capacity(buckets.list.len());
-        for bucket in buckets.list {
-            let mut row = row(&printers, &bucket);
-            if self.shows_error {
-                let own = error.map(|error| if is_single { 0 } else { error.saturating_sub(bucket.known_error) });
-                row.fields.insert("doc_count_error_upper_bound".to_owned(), shown_error(own));
-            }
-            row.subs = subs.finish(bucket.subs, reducing)?;
-            rows.push(row);
-        }
-        let mut fields = Map::new();
-        fields.insert("doc_count_error_upper_bound".to_owned(), shown_error(error));
-        fields.insert("sum_other_doc_count".to_owned(), others.into());
-        Ok(Body::Buckets(BucketList { typed: "multi_terms", fields, rows, keyed: false }))
+        let list =
+            finish_terms(buckets, (&self.thresholds, &self.order), self.shows_error, subs, reducing, &|bucket| row(&printers, bucket))?;
+        Ok(Body::Buckets(BucketList { typed: "multi_terms", ..list }))
     }
 }
 
@@ -152,8 +136,7 @@ impl Collector for MultiTermsCollector<'_> {
         self.chosen.clear();
         let (table, chosen) = (&mut self.table, &mut self.chosen);
         self.combinations.each(batch.docs, &mut |at, number| {
-            let ordinal = table.ordinal(batch.owning.of(at), number)?;
-            table.count(ordinal, batch.weight(at));
+            let ordinal = table.collect(batch, at, number)?;
             chosen.push(batch, at, ordinal);
             Ok(())
         })?;

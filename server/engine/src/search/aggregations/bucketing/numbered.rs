@@ -44,8 +44,7 @@ impl<'s> Numbered<'s> {
             Some(last) => *last = at + 1,
             None => {}
         }
-        let ordinal = self.table.ordinal(batch.owning.of(at), number as u64)?;
-        self.table.count(ordinal, batch.weight(at));
+        let ordinal = self.table.collect(batch, at, number as u64)?;
         if !self.subs.is_empty() {
             self.chosen.push(batch, at, ordinal);
         }

@@ -166,8 +166,7 @@ impl Collector for RangeHistogramCollector<'_> {
                 self.touch(*range, &mut touched)?;
             }
             for start in &touched {
-                let ordinal = self.table.ordinal(batch.owning.of(at), code_of_long(*start))?;
-                self.table.count(ordinal, batch.weight(at));
+                let ordinal = self.table.collect(batch, at, code_of_long(*start))?;
                 if !self.subs.is_empty() {
                     self.chosen.push(batch, at, ordinal);
                 }

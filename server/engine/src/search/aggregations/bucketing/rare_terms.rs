@@ -119,8 +119,7 @@ impl Collector for RareTermsCollector<'_> {
                 continue;
             }
             let at = *at as usize;
-            let ordinal = self.table.ordinal(batch.owning.of(at), *code)?;
-            self.table.count(ordinal, batch.weight(at));
+            let ordinal = self.table.collect(batch, at, *code)?;
             if !self.subs.is_empty() {
                 self.chosen.push(batch, at, ordinal);
             }

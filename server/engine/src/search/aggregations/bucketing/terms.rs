@@ -153,28 +153,41 @@ impl Aggregation for TermsAggregation {
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let mut buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
-        buckets.list.retain(|bucket| bucket.doc_count >= self.thresholds.min_doc_count);
-        let others = self.order.apply(&mut buckets.list, self.thresholds.size, subs) + buckets.others;
-        // One list has no error: what it left out is no further up anywhere else.
-        let error = if buckets.lists <= 1 { Some(0) } else { buckets.error };
-        reducing.add_buckets(buckets.list.len())?;
+        let buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
         let printer = buckets.format.printer();
-        let mut rows = Vec::with_capacity(buckets.list.len());
-        for bucket in buckets.list {
-            let own = error.map(|error| if buckets.lists <= 1 { 0 } else { error.saturating_sub(bucket.known_error) });
-            let mut row = keyed_row(&printer, &bucket);
-            if self.shows_error {
-                row.fields.insert("doc_count_error_upper_bound".to_owned(), shown_error(own));
-            }
-            row.subs = subs.finish(bucket.subs, reducing)?;
-            rows.push(row);
-        }
-        let mut fields = Map::new();
-        fields.insert("doc_count_error_upper_bound".to_owned(), shown_error(error));
-        fields.insert("sum_other_doc_count".to_owned(), others.into());
-        Ok(Body::Buckets(BucketList { typed: buckets.format.terms_type(), fields, rows, keyed: false }))
+        finish_terms(buckets, (&self.thresholds, &self.order), self.shows_error, subs, reducing, &|bucket| keyed_row(&printer, bucket))
+            .map(Body::Buckets)
     }
+}
+
+/// The final reduce of `terms` and `multi_terms`: keeps the top buckets and computes their error bounds.
+pub(super) fn finish_terms(
+    mut buckets: Buckets,
+    (thresholds, order): (&Thresholds, &Order),
+    shows_error: bool,
+    subs: &Tree,
+    reducing: &Reducing,
+    row_of: &dyn Fn(&Bucket) -> Row,
+) -> Result<BucketList> {
+    buckets.list.retain(|bucket| bucket.doc_count >= thresholds.min_doc_count);
+    let others = order.apply(&mut buckets.list, thresholds.size, subs) + buckets.others;
+    // One list has no error: what it left out is no further up anywhere else.
+    let error = if buckets.lists <= 1 { Some(0) } else { buckets.error };
+    reducing.add_buckets(buckets.list.len())?;
+    let mut rows = Vec::with_capacity(buckets.list.len());
+    for bucket in buckets.list {
+        let own = error.map(|error| if buckets.lists <= 1 { 0 } else { error.saturating_sub(bucket.known_error) });
+        let mut row = row_of(&bucket);
+        if shows_error {
+            row.fields.insert("doc_count_error_upper_bound".to_owned(), shown_error(own));
+        }
+        row.subs = subs.finish(bucket.subs, reducing)?;
+        rows.push(row);
+    }
+    let mut fields = Map::new();
+    fields.insert("doc_count_error_upper_bound".to_owned(), shown_error(error));
+    fields.insert("sum_other_doc_count".to_owned(), others.into());
+    Ok(BucketList { typed: buckets.format.terms_type(), fields, rows, keyed: false })
 }
 
 /// An upper bound of errors; -1 where nothing can be said.
@@ -303,8 +316,7 @@ impl Collector for TermsCollector<'_> {
                 continue;
             }
             let at = *at as usize;
-            let ordinal = self.table.ordinal(batch.owning.of(at), *code)?;
-            self.table.count(ordinal, batch.weight(at));
+            let ordinal = self.table.collect(batch, at, *code)?;
             if !self.subs.is_empty() {
                 self.chosen.push(batch, at, ordinal);
             }
