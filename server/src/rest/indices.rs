@@ -127,7 +127,7 @@ async fn get(app: App, call: Call) -> Result<Answer> {
         let mut parts = Map::new();
         parts.insert("aliases".into(), index.aliases.clone());
         parts.insert("mappings".into(), index.mappings.clone());
-        parts.extend(super::settings::parts(index, flat, with_defaults));
+        parts.extend(super::settings::parts(&index.settings, with_defaults.then(|| index.defaults()), flat));
         Value::Object(parts)
     };
     Answer::ok(&found.iter().map(|index| (index.index.clone(), shown(index))).collect::<Map<_, _>>())

@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 use tandem_common::pattern::matches;
 use tandem_common::{Action, Result, Settings};
 use tandem_node::action::IndicesOptions;
-use tandem_node::action::admin::get_index::{self, IndexDescription};
+use tandem_node::action::admin::get_index;
 use tandem_node::action::admin::put_settings;
 
 const READ: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "include_defaults", "local"]];
@@ -31,11 +31,11 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 /// `settings` and, where asked for, `defaults` of one index.
-pub(super) fn parts(index: &IndexDescription, flat: bool, with_defaults: bool) -> Map<String, Value> {
+pub(super) fn parts(settings: &Settings, defaults: Option<Settings>, flat: bool) -> Map<String, Value> {
     let mut parts = Map::new();
-    parts.insert("settings".into(), shown(&index.settings, flat));
-    if with_defaults {
-        parts.insert("defaults".into(), shown(&index.defaults, flat));
+    parts.insert("settings".into(), shown(settings, flat));
+    if let Some(defaults) = defaults {
+        parts.insert("defaults".into(), shown(&defaults, flat));
     }
     parts
 }
@@ -46,17 +46,18 @@ pub(super) fn shown(settings: &Settings, flat: bool) -> Value {
 }
 
 async fn get(app: App, call: Call) -> Result<Answer> {
-    let mut found = get_index::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?).await?;
+    let found = get_index::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?).await?;
     let names = split_list(call.value("name"));
-    for index in &mut found {
-        index.settings = named(&index.settings, &names);
-        index.defaults = named(&index.defaults, &names);
-    }
     let flat = call.params.bool("flat_settings", false)?;
     let with_defaults = call.params.bool("include_defaults", false)?;
-    // An index that has none of the named settings is left out, as OpenSearch does.
-    let kept = found.iter().filter(|index| names.is_empty() || !index.settings.is_empty() || (with_defaults && !index.defaults.is_empty()));
-    Answer::ok(&kept.map(|index| (index.index.clone(), Value::Object(parts(index, flat, with_defaults)))).collect::<Map<_, _>>())
+    let kept = found.iter().filter_map(|index| {
+        let settings = named(&index.settings, &names);
+        let defaults = with_defaults.then(|| named(&index.defaults(), &names));
+        // An index that has none of the named settings is left out, as OpenSearch does.
+        let is_kept = names.is_empty() || !settings.is_empty() || defaults.as_ref().is_some_and(|defaults| !defaults.is_empty());
+        is_kept.then(|| (index.index.clone(), Value::Object(parts(&settings, defaults, flat))))
+    });
+    Answer::ok(&kept.collect::<Map<_, _>>())
 }
 
 fn named(settings: &Settings, names: &[String]) -> Settings {

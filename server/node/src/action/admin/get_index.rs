@@ -18,8 +18,13 @@ pub struct IndexDescription {
     pub mappings: Value,
     /// Every explicit setting, flat `index.…` keys.
     pub settings: Settings,
-    /// The defaults of the settings that are not explicit (for `include_defaults`).
-    pub defaults: Settings,
+}
+
+impl IndexDescription {
+    /// The defaults of the settings that are not explicit, for `include_defaults`.
+    pub fn defaults(&self) -> Settings {
+        super::defaults::of(of_index(), Settings::new(), &[&self.settings])
+    }
 }
 
 /// Describes the indices that the expression names, in the order of their names.
@@ -38,7 +43,6 @@ fn describe(index: &IndexMetadata) -> IndexDescription {
         aliases: index.aliases_json(),
         mappings: index.mapping.to_json(),
         settings: Settings::clone(&index.settings),
-        defaults: super::defaults::of(of_index(), Settings::new(), &[&index.settings]),
     }
 }
 
