@@ -12,6 +12,7 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// What went wrong, in OpenSearch's words.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, thiserror::Error)]
+#[serde(remote = "Self")]
 pub enum Error {
     /// A value that cannot be used, with the full reason.
     #[error("{reason}")]
@@ -951,6 +952,29 @@ impl Error {
             _ => Vec::new(),
         }
     }
+}
+
+// The derived code is large. By way of a `Value` it is compiled once, here, and not for every serializer in every crate.
+impl Serialize for Error {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        to_value(self).map_err(serde::ser::Error::custom)?.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Error {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        from_value(&serde_json::Value::deserialize(deserializer)?).map_err(serde::de::Error::custom)
+    }
+}
+
+#[inline(never)]
+fn to_value(error: &Error) -> serde_json::Result<serde_json::Value> {
+    Error::serialize(error, serde_json::value::Serializer)
+}
+
+#[inline(never)]
+fn from_value(value: &serde_json::Value) -> serde_json::Result<Error> {
+    Error::deserialize(value)
 }
 
 impl From<std::io::Error> for Error {
