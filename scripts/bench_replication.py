@@ -263,9 +263,10 @@ def measure_pickup(options, folder, table):
 
 def measure_lag(options, folder, table):
     """How far behind the follower is at shares of what a pair can do, each with a pair of its own: the one before leaves much to merge."""
-    with Pair(options, folder, "full") as pair:
-        full = saturation(pair, options.seconds)
-    table.add("a pair keeps up with, docs/s", f"{full:,.0f}")
+    if not (full := options.full_rate):
+        with Pair(options, folder, "full") as pair:
+            full = saturation(pair, options.seconds)
+        table.add("a pair keeps up with, docs/s", f"{full:,.0f}")
     for share in SHARES:
         index = f"lag-{share * 100:.0f}"
         with Pair(options, folder, index) as pair:
@@ -388,6 +389,7 @@ def main():
     parser.add_argument("--tandem", required=True, help="the binary")
     parser.add_argument("--only", default=",".join(PARTS), help=f"some of {','.join(PARTS)}")
     parser.add_argument("--seconds", type=float, default=180, help="how long each rate is held (180)")
+    parser.add_argument("--full-rate", type=float, help="docs/s that lag takes as full load, to compare binaries (measured)")
     parser.add_argument("--rounds", type=int, default=3, help="counted rounds of leader and bootstrap (3)")
     parser.add_argument("--documents", type=int, default=10_000_000, help="what bootstrap and failback begin with (10000000)")
     options, parts = read_options(parser, PARTS)
