@@ -9,11 +9,21 @@ if [[ ${1:-} == --fix ]]; then
   cargo fmt --all
   exit
 fi
-cargo fmt --all --check
-cargo clippy --workspace --all-targets --locked -- -D warnings
-cargo test --workspace --locked
+
+# step NAME COMMAND...: runs the command and reports its time.
+step() {
+  local began=$SECONDS
+  "${@:2}"
+  echo "check: $1 took $((SECONDS - began)) s"
+}
+
+step format cargo fmt --all --check
+step lints cargo clippy --workspace --all-targets --locked -- -D warnings
+step documentation env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --quiet
+step build cargo test --workspace --locked --no-run
+step tests cargo test --workspace --locked
 part=$(scripts/share.sh power-cuts 4)
-if [[ $part == all ]]; then scripts/power-cuts.sh 100; else scripts/power-cuts.sh 25 $((20 + part)); fi
-scripts/chaos.sh --share
-if [[ ${TANDEM_ROUNDS:-} == full ]]; then scripts/upgrade-check.sh; fi
-RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --quiet
+if [[ $part == all ]]; then cuts=(100); else cuts=(25 $((20 + part))); fi
+step "power cuts" scripts/power-cuts.sh "${cuts[@]}"
+step chaos scripts/chaos.sh --share
+if [[ ${TANDEM_ROUNDS:-} == full ]]; then step upgrade scripts/upgrade-check.sh; fi
