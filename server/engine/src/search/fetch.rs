@@ -1,4 +1,4 @@
-//! The second phase of a search: what is shown of the top docs.
+//! The fetch phase: loads the hits for the top docs.
 
 use super::named::matched;
 use super::query::QueryContext;
@@ -21,39 +21,38 @@ use tandem_common::{Error, Result, Settings, pattern};
 use tantivy::DocAddress;
 use tantivy::columnar::{Column, DynamicColumn, HasAssociatedColumnType};
 
-/// One document as a search shows it.
+/// A search hit.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Hit {
-    /// Its id; empty under `stored_fields: _none_`.
+    /// The document id; empty with `stored_fields: _none_`.
     pub id: String,
-    /// Its score, where scores were asked for.
+    /// The score, if requested.
     pub score: Option<f32>,
-    /// Its source, as far as it is shown.
+    /// `_source`, after source filtering.
     pub source: Option<Box<RawValue>>,
-    /// Its routing, if it was given one.
+    /// The custom routing value, if any.
     pub routing: Option<String>,
-    /// Its version, if asked for.
+    /// The version, if requested.
     pub version: Option<i64>,
-    /// The sequence number of its last change, if asked for.
+    /// The sequence number of the document's last change, if requested.
     pub seq_no: Option<i64>,
-    /// The primary term of its last change, if asked for.
+    /// The primary term of the document's last change, if requested.
     pub primary_term: Option<u64>,
-    /// What it is ordered by; empty when by score alone.
+    /// The sort values; empty when sorting by score alone.
     pub sort: Vec<Value>,
-    /// The fields whose values were left out when it was indexed.
+    /// `_ignored`: the fields whose values were skipped at index time.
     pub ignored: Vec<String>,
-    /// The stored fields and the columns that were asked for, by field.
+    /// The requested stored fields and doc values, by field name.
     pub fields: Option<Map<String, Value>>,
-    /// The names of the queries that it fits, with their scores where those were asked for and 0 elsewhere.
+    /// The named queries that match the hit, each with its score, or with 0 if scores were not requested.
     #[serde(default)]
     pub matched_queries: Vec<(String, f32)>,
 }
 
-/// Loads what is shown of `top_docs`, in their order. `shard` must be the searcher that found them, and `now_millis` what `now`
-/// meant then.
+/// Loads the hits for `top_docs`, in the same order. `shard` and `now_millis` must be those used in the query phase.
 ///
 /// # Errors
-/// A top doc that is not in this searcher, and formats that are none.
+/// A top doc that is not in this searcher, or an invalid format.
 pub fn fetch_phase(
     shard: &ShardSearcher,
     source: &SearchSource,
@@ -73,10 +72,10 @@ pub fn fetch_phase(
     hits.collect()
 }
 
-/// The fields of `docvalue_fields` with their formats; a pattern stands for those that have doc values.
+/// Returns the `docvalue_fields` with their formats. A wildcard pattern expands to the matching fields that have doc values.
 ///
 /// # Errors
-/// More of them than the index allows.
+/// More fields than `index.max_docvalue_fields_search` allows.
 pub(super) fn docvalue_fields<'s>(context: &QueryContext<'s>, source: &'s SearchSource) -> Result<Vec<(&'s str, Option<&'s str>)>> {
     let mut fields = Vec::new();
     for (name, format) in &source.docvalue_fields {
@@ -151,7 +150,7 @@ fn fetch(
     for column in columns {
         let values = column.values(segment, top_doc.doc)?;
         if !values.is_empty() {
-            // A field that is asked for twice shows its values twice.
+            // A field requested twice returns its values twice.
             match fields.entry(column.path).or_insert_with(|| Value::Array(Vec::new())) {
                 Value::Array(shown) => shown.extend(values),
                 other => *other = values.into(),
@@ -166,12 +165,12 @@ fn raw_json(bytes: &[u8]) -> Result<Box<RawValue>> {
     serde_json::from_slice(bytes).map_err(|error| Error::Corrupt { reason: format!("a stored source is no JSON: {error}") })
 }
 
-/// A column that is shown.
+/// A resolved entry of `docvalue_fields`.
 struct ShownColumn<'s> {
     path: &'s str,
     leaf: Option<&'s LeafField>,
     format: Option<DateFormat>,
-    /// The column of the entries of a flat object, and the path below it.
+    /// For a subfield of a flat object: the column of the object's entries, and the subfield's path.
     below: Option<(String, &'s str)>,
     index: &'s str,
 }
@@ -199,7 +198,7 @@ impl<'s> ShownColumn<'s> {
         }
         let Some(leaf) = self.leaf else { return Ok(Vec::new()) };
         let options = leaf.options();
-        // Queries find an alias under its own name; its column is that of the field.
+        // An alias is requested by its own name, but its doc values are stored under the target field.
         let path = &*leaf.path;
         let format = || self.format.as_ref().unwrap_or_else(|| options.print_format.as_deref().unwrap_or(&options.date_format));
         Ok(match leaf.field_type {
@@ -226,7 +225,7 @@ impl<'s> ShownColumn<'s> {
     }
 }
 
-/// The numbers of a column, in their order.
+/// Returns a document's numeric doc values in ascending order.
 fn numbers<T>(segment: &tantivy::SegmentReader, path: &str, doc: u32) -> Result<impl Iterator<Item = T>>
 where
     T: PartialOrd + Copy + HasAssociatedColumnType + Send + Sync + std::fmt::Debug + 'static,
@@ -238,11 +237,11 @@ where
     Ok(values.into_iter())
 }
 
-/// The texts of a column.
+/// Returns a document's string doc values in term order.
 fn texts(segment: &tantivy::SegmentReader, path: &str, doc: u32) -> Result<Vec<String>> {
     let Some(column) = segment.fast_fields().str(path).map_err(index_error)? else { return Ok(Vec::new()) };
     let mut ords: Vec<u64> = column.term_ords(doc).collect();
-    // A text that occurs twice is shown once.
+    // Duplicate terms are returned once.
     ords.sort_unstable();
     ords.dedup();
     let mut found = Vec::with_capacity(ords.len());

@@ -1,4 +1,4 @@
-//! Searches on the rarer field types, over two segments: which documents OpenSearch 3.1 finds, and in which order.
+//! Tests searches on the less common field types, over two segments. The expected hits and their order are those of OpenSearch 3.1.
 
 use super::search_tests::{index_document, open};
 use super::*;
@@ -38,7 +38,7 @@ fn shard() -> ShardSearcher {
     })
 }
 
-/// The ids that are found, in their order, and what they are sorted by.
+/// Runs a search and returns the hit ids in order, each with its fields or sort value.
 fn run(shard: &ShardSearcher, body: &Value) -> Result<Value> {
     let source = SearchSource::parse(body)?;
     let found = query_phase(shard, &source, 0, &Settings::new())?;

@@ -1,7 +1,7 @@
 //! `index.sort.*`: the order of an index's documents.
 //!
-//! Segments are written in the order of sequence numbers, which replication and top docs count on. The index sort is applied where
-//! that order would show: among equal hits, and in a sort by `_doc`.
+//! Segments are written in sequence number order, which replication and top docs collection rely on. The index sort is applied at search
+//! time, wherever document order is visible: in tie-breaks and when sorting by `_doc`.
 
 use super::filter::SegmentContext;
 use super::query::QueryContext;
@@ -14,10 +14,10 @@ use tandem_common::settings::catalogue::INDEX_SORT;
 use tandem_common::{Error, Result, Settings};
 use tantivy::{DocId, SegmentReader};
 
-/// Checks the sort of a new index.
+/// Validates the sort settings of a new index.
 ///
 /// # Errors
-/// Options that are none or do not go with the fields; a field that is not mapped or has no doc values.
+/// An option is invalid or does not have one value per field, or a field is unmapped, unsortable or has no doc values.
 pub fn check_index_sort(settings: &Settings, mapping: &Mapping) -> Result<()> {
     for SortSpec { field, .. } in read(settings)?.iter().filter(|spec| spec.field != "_seq_no") {
         let Some((_, leaf)) = mapping.field(field) else {
@@ -71,7 +71,7 @@ fn take(spec: &mut SortSpec, option: &str, value: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// The sort of an index. Earlier releases and templates take any; what cannot order documents is left out.
+/// Returns the index sort. Templates and earlier releases accept it unvalidated, so unusable sort fields are skipped.
 pub(super) fn index_sort(context: &QueryContext<'_>) -> Vec<SortSpec> {
     if !context.settings.has_below("index.sort") {
         return Vec::new();
@@ -81,7 +81,7 @@ pub(super) fn index_sort(context: &QueryContext<'_>) -> Vec<SortSpec> {
     specs
 }
 
-/// The numbers that the documents of a segment would have in Lucene: the oldest segment first, each in the order of the index sort.
+/// The doc ids that a segment's documents would have in Lucene: oldest segment first, each segment in index sort order.
 pub(super) struct DocNumbers {
     base: i64,
     ranks: Arc<Vec<u32>>,
@@ -89,7 +89,7 @@ pub(super) struct DocNumbers {
 
 impl DocNumbers {
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn open(context: &QueryContext<'_>, segment: &SegmentReader, sort: &[SortSpec]) -> Result<Self> {
         let mut by_age = Vec::new();
         for place in SegmentContext::all(context.shard) {
@@ -111,7 +111,7 @@ impl DocNumbers {
 fn ranks(context: &QueryContext<'_>, segment: &SegmentReader, sort: &[SortSpec]) -> Result<Vec<u32>> {
     let seq_nos = context.shard.view(segment).numbers(segment, "_seq_no")?;
     let mut docs: Vec<DocId> = (0..segment.max_doc()).collect();
-    // Stable sorts from the last key to the first hold one key in memory at a time.
+    // One stable sort per key, from last to first, keeps only one key in memory at a time.
     docs.sort_by_cached_key(|doc| seq_no_of(seq_nos.as_deref(), *doc));
     for spec in sort.iter().rev() {
         let key = SortKey::resolve(context, spec)?;

@@ -1,7 +1,6 @@
-//! What orders the documents of one segment: a number for each, which compares as its value does.
+//! Per-segment sort keys: a `u64` for each document that compares like its sort value.
 //!
-//! Texts become their place in the segment's dictionary, so that their keys mean nothing in another segment. Only the top docs are
-//! turned back into values.
+//! String keys are derived from term ordinals, so they are not comparable across segments. Sort values are resolved only for the top docs.
 
 use super::index_sort::DocNumbers;
 use super::sort::{SortMode, SortValue};
@@ -16,69 +15,69 @@ use tandem_common::mapping::field_types::{round_to_float, split_flat_entry};
 use tantivy::columnar::{Cardinality, StrColumn};
 use tantivy::{DocId, Score};
 
-/// The columns of one segment.
+/// Reads the keys of one sort field in one segment.
 pub(super) enum KeyReader {
     Score,
     Number(Numbers),
-    /// `entries`: only the texts with these places count, without what stands before their values.
+    /// Keyword doc values. For a flat object subfield, `entries` selects its term ordinals, and the path prefix is stripped from values.
     Text {
         texts: Option<(Arc<NumberColumn>, StrColumn)>,
         mode: SortMode,
         missing: MissingText,
         entries: Option<Entries>,
     },
-    /// The words of a text, which has no column.
+    /// The fielddata of a text field, which has no doc values.
     Words {
         data: Arc<FieldData>,
         mode: SortMode,
         missing: MissingText,
     },
-    /// Addresses, as the numbers that stand for them in this segment.
+    /// IP addresses, by their segment-local compact values.
     Ip {
         column: Option<Arc<NumberColumn>>,
         mode: SortMode,
         missing: u64,
     },
     Ids(IdOrder),
-    /// `_doc` in an index with a sort.
+    /// `_doc` in a sorted index.
     Docs(DocNumbers),
     Same(String),
-    /// The values of the nested objects before a document stand for its own.
+    /// A nested sort: uses the values of the nested documents, which precede their parent.
     Nested(Box<KeyReader>, Children),
 }
 
-/// A column of numbers.
+/// A numeric sort field.
 pub(super) struct Numbers {
     pub(super) column: Option<Arc<NumberColumn>>,
     pub(super) kind: NumberKind,
     pub(super) mode: SortMode,
-    /// The key of documents without one.
+    /// The key of documents without a value.
     pub(super) missing: u64,
 }
 
-/// What the numbers of a column are.
+/// How to interpret a column's raw values.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum NumberKind {
     Long,
     Bool,
     Unsigned,
     Double,
-    /// Doubles that are shown in 32 bits.
+    /// Stored as doubles, returned as 32-bit floats.
     Float,
-    /// Whole numbers that are divided by a factor.
+    /// `scaled_float`: integers to be divided by the scaling factor.
     Scaled {
         inverse: f64,
     },
 }
 
-/// What stands for a missing text, if there is something, and the key of documents without one.
+/// The sort key of documents without a string value, and the custom `missing` string, if any.
 pub(super) struct MissingText {
     pub(super) key: u64,
     pub(super) text: Option<String>,
 }
 
 impl MissingText {
-    /// How a text compares with it.
+    /// Compares `text` with the `missing` string. Returns `Less` if there is none.
     pub(super) fn compared(&self, text: &str) -> Ordering {
         self.text.as_deref().map_or(Ordering::Less, |missing| text.cmp(missing))
     }
@@ -97,7 +96,7 @@ pub(super) fn key_of_score(score: Score) -> u64 {
 }
 
 impl Numbers {
-    /// The key of a single number of the column.
+    /// Returns the key of one raw doc value.
     fn key_of(&self, number: u64) -> u64 {
         match self.kind {
             NumberKind::Long | NumberKind::Unsigned | NumberKind::Double | NumberKind::Float => number,
@@ -116,7 +115,7 @@ impl Numbers {
             NumberKind::Long => pick_long(numbers.map(tantivy::u64_to_i64), self.mode).map(key_of_long),
             NumberKind::Bool => pick_long(numbers.map(|number| i64::from(number > 0)), self.mode).map(key_of_long),
             NumberKind::Double => pick_double(numbers.map(tantivy::u64_to_f64), self.mode).map(key_of_double),
-            // A sum is ordered as precisely as it is shown, or `search_after` would not find its place again.
+            // Sort sums at the precision of the response, or `search_after` could not resume from the returned value.
             NumberKind::Float => pick_double(numbers.map(tantivy::u64_to_f64), self.mode).map(round_to_float).map(key_of_double),
             NumberKind::Scaled { inverse } => {
                 pick_double(numbers.map(|number| tantivy::u64_to_i64(number) as f64 * inverse), self.mode).map(key_of_double)
@@ -141,14 +140,14 @@ fn text_ord(column: &NumberColumn, mode: SortMode, entries: Option<&Entries>, do
     pick_end(ords, mode)
 }
 
-/// The place of the first or the last word of documents.
+/// Returns the lowest or highest term ordinal of `docs`, depending on `mode`.
 fn word_ord(data: &FieldData, mode: SortMode, docs: &[DocId]) -> Option<u64> {
     let ends = docs.iter().filter_map(|doc| data.ends(*doc));
     pick_end(ends.map(|(first, last)| if mode == SortMode::Max { last } else { first }), mode)
 }
 
 impl KeyReader {
-    /// The key of a document, ascending.
+    /// Returns a document's key for an ascending sort.
     pub(super) fn key(&self, doc: DocId, score: Score) -> u64 {
         match self {
             KeyReader::Nested(inner, children) => inner.key_of(&children.before(doc, |child| inner.has_value(child)), (doc, score)),
@@ -156,7 +155,7 @@ impl KeyReader {
         }
     }
 
-    /// The key of a document from the values of `docs`.
+    /// Returns the key of `doc`, computed from the values of `docs`.
     fn key_of(&self, docs: &[DocId], (doc, score): (DocId, Score)) -> u64 {
         match self {
             KeyReader::Nested(..) => 0,
@@ -179,7 +178,7 @@ impl KeyReader {
         }
     }
 
-    /// The key of a name where all documents have `own`.
+    /// Returns the key of `name` in a field where every document has the value `own`.
     pub(super) fn key_beside(own: &str, name: &str) -> u64 {
         match name.cmp(own) {
             Ordering::Less => SAME - 1,
@@ -188,7 +187,7 @@ impl KeyReader {
         }
     }
 
-    /// The value of a document, as hits show it.
+    /// Returns a document's sort value for the response.
     pub(super) fn value(&self, doc: DocId, score: Score) -> SortValue {
         match self {
             KeyReader::Nested(inner, children) => inner.value_of(&children.before(doc, |child| inner.has_value(child)), (doc, score)),
@@ -227,7 +226,7 @@ impl KeyReader {
         }
     }
 
-    /// Whether a document has a value of its own to be ordered by.
+    /// Whether a document has a value in the sort field.
     fn has_value(&self, doc: DocId) -> bool {
         let has = |column: Option<&Arc<NumberColumn>>| column.is_some_and(|column| column.first(doc).is_some());
         match self {
@@ -242,10 +241,10 @@ impl KeyReader {
     }
 }
 
-/// The key of what is the same for all.
+/// The key of a field whose value is the same for all documents.
 const SAME: u64 = 1;
 
-/// The keys of a segment, a block of documents at a time.
+/// Reads a segment's sort keys one block of documents at a time.
 pub(super) struct BlockKeys<'r> {
     column: Option<&'r NumberColumn>,
     of: KeyOf<'r>,
@@ -253,16 +252,16 @@ pub(super) struct BlockKeys<'r> {
     is_ascending: bool,
 }
 
-/// From the number of a column to a key.
+/// How a raw doc value maps to a key.
 #[derive(Clone, Copy)]
 enum KeyOf<'r> {
     Number(&'r Numbers),
-    /// The place in a dictionary.
+    /// The raw value is a segment-local ordinal.
     SegmentContext,
 }
 
 impl<'r> BlockKeys<'r> {
-    /// `None` where keys follow from more than one number.
+    /// Returns `None` unless each key derives from at most one doc value.
     pub(super) fn new(reader: &'r KeyReader, is_ascending: bool) -> Option<Self> {
         let (column, of, mode, missing) = match reader {
             KeyReader::Number(numbers) => (numbers.column.as_deref(), KeyOf::Number(numbers), numbers.mode, numbers.missing),
@@ -293,12 +292,12 @@ impl<'r> BlockKeys<'r> {
         })
     }
 
-    /// The lowest and the highest key that a document of a block may have.
+    /// Returns lower and upper bounds on the keys in a block.
     pub(super) fn bounds(&self, block: usize) -> (u64, u64) {
         self.keys_between(self.column.map(|column| column.document_bounds(block)))
     }
 
-    /// The same for a group of blocks.
+    /// Returns lower and upper bounds on the keys in a group of blocks.
     pub(super) fn group_bounds(&self, group: usize) -> (u64, u64) {
         self.keys_between(self.column.map(|column| column.group_bounds(group)))
     }
@@ -311,14 +310,14 @@ impl<'r> BlockKeys<'r> {
         if all_present { (low, high) } else { (low.min(missing), high.max(missing)) }
     }
 
-    /// The keys of the documents of a block.
+    /// Reads the keys of a block's documents into `keys`.
     pub(super) fn read(&self, block: usize, keys: &mut [u64; BLOCK]) {
         let missing = self.turned(self.missing);
         let Some(column) = self.column else {
             keys.fill(missing);
             return;
         };
-        // What documents without a value had in another block is no number of this column.
+        // Documents without a value would otherwise keep keys from the previous block, which are not valid input for `key_of`.
         keys.fill(0);
         let present = column.read_documents(block, keys);
         match self.of {

@@ -6,7 +6,7 @@
 //! - **Invariants**: the phases are synchronous and run on the blocking pool; only [`reduce`] and searches that [`Wanted`] keeps short
 //!   run inline. A [`TopDoc`] is valid only for the searcher that found it, so both phases use the same one. Ties are broken by shard,
 //!   then by index sort, then by sequence number.
-//! - *How it fails*: a bad body with OpenSearch's parsing errors; a query that does not fit the mapping with
+//! - *How it fails*: an invalid request body gives OpenSearch's parsing errors. A query that does not fit the mapping gives
 //!   [`tandem_common::Error::QueryShard`].
 //! - *How it is tested*: `search_tests.rs` holds the hits and scores of OpenSearch 3.1 for the same documents.
 

@@ -1,4 +1,4 @@
-//! Which of the named queries a hit fits, and how well.
+//! `matched_queries`: the named queries that match each hit, and their scores.
 
 use super::query::{Query, QueryContext};
 use super::query_phase::TopDoc;
@@ -8,8 +8,8 @@ use tandem_common::Result;
 use tantivy::query::EnableScoring;
 use tantivy::{DocId, DocSet};
 
-/// The names of each top doc, in the order in which they are shown, with their scores if `with_scores` (0 otherwise); empty without
-/// named queries. A name that is given twice is that of the last query.
+/// Returns the names of the matching named queries for each top doc, in response order. Scores are 0 unless `with_scores` is set. If
+/// several queries share a name, the last one wins.
 ///
 /// # Errors
 /// A named query that does not fit the mapping.
@@ -36,7 +36,7 @@ pub(super) fn matched(
     Ok(matched)
 }
 
-/// Calls `found` with the place and the score of each top doc that the query matches.
+/// Calls `found` with the index and score of each top doc that the query matches.
 fn mark(
     context: &QueryContext<'_>,
     query: &Query,
@@ -48,7 +48,7 @@ fn mark(
     let scoring =
         if with_scores { EnableScoring::enabled_from_searcher(searcher) } else { EnableScoring::disabled_from_searcher(searcher) };
     let weight = query.build(context)?.weight(scoring).map_err(index_error)?;
-    // A scorer only goes forward, so the documents of a segment are asked for in their order.
+    // A scorer only advances, so visit each segment's documents in doc id order.
     let mut segments: HashMap<u32, Vec<(DocId, usize)>> = HashMap::new();
     for (place, top_doc) in top_docs.iter().enumerate() {
         segments.entry(top_doc.segment).or_default().push((top_doc.doc, place));
@@ -68,7 +68,7 @@ fn mark(
     Ok(())
 }
 
-/// The order in which Java's hash table of these texts lists them.
+/// Sorts the names into the iteration order of a Java `HashMap`, as OpenSearch returns them.
 fn order(names: &mut [(String, f32)]) {
     let mut buckets = 16_u32;
     while names.len() as f64 > f64::from(buckets) * 0.75 {

@@ -1,4 +1,4 @@
-//! The ordinals of buckets: small numbers that stand for an owning bucket and a key, and under which everything is counted.
+//! Bucket ordinals: dense numbers that identify an (owning bucket, key) pair. Doc counts and sub-aggregation state are indexed by them.
 
 use super::collector::{Batch, Building};
 use super::memory::Memory;
@@ -7,16 +7,16 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// Keys below this are found without hashing, in the first owning buckets.
+/// In the first `DIRECT_OWNING` owning buckets, this many keys from `base` up are looked up in an array, without hashing.
 const DIRECT_KEYS: u64 = 1 << 16;
 const DIRECT_OWNING: u32 = 64;
-/// About what a bucket takes: its entry in a table that has just grown, its key, and its count.
+/// Estimated memory per bucket: its key, its count, and its entry in a hash table that has just grown.
 const BUCKET_BYTES: usize = 96;
 
 /// Buckets by owning bucket and key.
 pub(super) struct BucketTable {
     ordinals: HashMap<(u32, u64), u32, RandomState>,
-    /// Ordinals plus one by owning bucket and key, for keys a little above `base`.
+    /// Bucket ordinal plus one, indexed by owning bucket and `key - base`. 0 means no bucket.
     direct: Vec<Vec<u32>>,
     base: u64,
     keys: Vec<u64>,
@@ -24,12 +24,13 @@ pub(super) struct BucketTable {
     /// The buckets of each owning bucket.
     owned: Vec<Vec<u32>>,
     memory: Arc<Memory>,
-    /// How many there may be.
+    /// The maximum number of buckets.
     limit: usize,
 }
 
 impl BucketTable {
-    /// For buckets that are all shown unless they are too empty: more than an answer may have are refused while they are made.
+    /// Creates a table for an aggregation that returns every bucket with `min_doc_count` documents. If no bucket can be pruned later,
+    /// `search.max_buckets` is enforced during collection.
     pub(super) fn limited(building: &Building<'_>, min_doc_count: u64) -> Self {
         let all_shown = !building.is_cut && min_doc_count <= 1;
         let limit = if all_shown { building.memory.buckets_max() } else { usize::MAX };
@@ -49,22 +50,22 @@ impl BucketTable {
         }
     }
 
-    /// Says about where keys begin. It has an effect before the first of them.
+    /// Sets the approximate lowest key, for array lookups. Has no effect once a bucket exists.
     pub(super) fn begin_at(&mut self, key: u64) {
         if self.keys.is_empty() {
             self.base = key;
         }
     }
 
-    /// How many buckets there are.
+    /// Returns the number of buckets.
     pub(super) fn len(&self) -> usize {
         self.keys.len()
     }
 
-    /// The ordinal of a bucket, which is made if it is new.
+    /// Returns the ordinal of a bucket, creating the bucket if needed.
     ///
     /// # Errors
-    /// More memory than is allowed.
+    /// The memory limit or the bucket limit is exceeded.
     pub(super) fn ordinal(&mut self, owning: u32, key: u64) -> Result<u32> {
         let above = key.wrapping_sub(self.base);
         if owning < DIRECT_OWNING && above < DIRECT_KEYS {
@@ -94,14 +95,14 @@ impl BucketTable {
         Ok(ordinal)
     }
 
-    /// Counts a document for each key of an owning bucket, and adds the ordinals of their buckets to a list.
+    /// Counts one document for each of `keys` under `owning`, and appends the bucket ordinals to `ordinals`.
     ///
     /// # Errors
     /// As [`BucketTable::ordinal`].
     pub(super) fn count_all(&mut self, owning: u32, keys: &[u64], ordinals: &mut Vec<u32>) -> Result<()> {
         let mut rest = keys;
         while !rest.is_empty() {
-            // Buckets that are there already, until one is new.
+            // Fast loop, until a key is not in the lookup array.
             let table = if owning < DIRECT_OWNING { self.direct.get(owning as usize).map_or(&[][..], Vec::as_slice) } else { &[] };
             let mut known = 0;
             for key in rest {
@@ -158,14 +159,14 @@ impl BucketTable {
         Ok(ordinal)
     }
 
-    /// Counts documents of a bucket.
+    /// Adds to a bucket's doc count.
     pub(super) fn count(&mut self, ordinal: u32, documents: u64) {
         if let Some(count) = self.counts.get_mut(ordinal as usize) {
             *count += documents;
         }
     }
 
-    /// The buckets of an owning bucket: key, ordinal and number of documents, in the order in which they were made.
+    /// Takes the buckets under `owning` as (key, ordinal, doc count), in creation order.
     pub(super) fn take(&mut self, owning: u32) -> Vec<(u64, u32, u64)> {
         let owned = self.owned.get_mut(owning as usize).map(std::mem::take).unwrap_or_default();
         let bucket = |ordinal: u32| Some((*self.keys.get(ordinal as usize)?, ordinal, *self.counts.get(ordinal as usize)?));
@@ -173,7 +174,7 @@ impl BucketTable {
     }
 }
 
-/// Numbers of documents by owning bucket.
+/// Doc counts by owning bucket.
 #[derive(Default)]
 pub(super) struct Counts(Vec<u64>);
 

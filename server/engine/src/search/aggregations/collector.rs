@@ -1,4 +1,4 @@
-//! What looks at the documents of a shard, and the batches in which it gets them.
+//! Aggregation collectors, and the batches of documents that they receive on a shard.
 
 use super::memory::{Held, Limits, Memory};
 use super::partial::{Bucket, Key, Partial};
@@ -12,10 +12,10 @@ use std::sync::Arc;
 use tandem_common::Result;
 use tantivy::{DocId, Score};
 
-/// Which bucket of the aggregation around this one each document of a batch belongs to, by its ordinal.
+/// For each document of a batch, the ordinal of its owning bucket in the parent aggregation.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::search) enum Owning<'b> {
-    /// All to the same.
+    /// All documents have the same owning bucket.
     One(u32),
     Each(&'b [u32]),
 }
@@ -29,39 +29,39 @@ impl Owning<'_> {
     }
 }
 
-/// Documents of a segment, in ascending order; one comes more than once where it belongs to several buckets.
+/// Documents of one segment, in ascending order. A document is repeated if it belongs to several owning buckets.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::search) struct Batch<'b> {
     pub(super) docs: &'b [DocId],
     pub(super) owning: Owning<'b>,
     /// Empty unless some aggregation needs scores.
     pub(super) scores: &'b [Score],
-    /// For how many each document stands (`_doc_count`); empty where each stands for itself.
+    /// Each document's `_doc_count`. If empty, every document counts as 1.
     pub(super) weights: &'b [u32],
 }
 
 impl Batch<'_> {
-    /// For how many the document at a place stands.
+    /// Returns the `_doc_count` of the document at index `at`.
     pub(super) fn weight(&self, at: usize) -> u64 {
         self.weights.get(at).map_or(1, |weight| u64::from(*weight))
     }
 }
 
-/// Collects what an aggregation wants to know.
+/// Computes one aggregation on one shard.
 pub(in crate::search) trait Collector {
-    /// Goes on to the next segment.
+    /// Advances to the next segment.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()>;
 
-    /// Takes documents of the open place.segment.
+    /// Collects a batch of documents from the current segment.
     ///
     /// # Errors
-    /// More memory or buckets than are allowed.
+    /// The memory limit or the bucket limit is exceeded.
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()>;
 
-    /// Takes all documents of the open segment in a range. They belong to one bucket.
+    /// Collects a contiguous range of documents from the current segment, all under one owning bucket.
     ///
     /// # Errors
     /// As [`Collector::collect`].
@@ -69,7 +69,7 @@ pub(in crate::search) trait Collector {
         self.collect_lists(docs, owning)
     }
 
-    /// The same by lists, for collectors that know a better way for some ranges only.
+    /// Collects a range batch by batch. The fallback for collectors whose `collect_run` has a fast path for only some ranges.
     ///
     /// # Errors
     /// As [`Collector::collect`].
@@ -77,19 +77,19 @@ pub(in crate::search) trait Collector {
         each_list(docs, &mut |docs| self.collect(&Batch { docs, owning: Owning::One(owning), scores: &[], weights: &[] }))
     }
 
-    /// The result of one owning bucket, which is asked for once.
+    /// Takes the result for one owning bucket. Called at most once per bucket.
     ///
     /// # Errors
-    /// More buckets than are allowed.
+    /// The memory limit or the bucket limit is exceeded.
     fn take(&mut self, owning: u32) -> Result<Partial>;
 }
 
-/// A range as lists of consecutive documents.
+/// Splits a range into lists of consecutive doc ids and calls `take` with each.
 pub(super) fn each_list(docs: Range<DocId>, take: &mut dyn FnMut(&[DocId]) -> Result<()>) -> Result<()> {
     let mut list = Vec::with_capacity(BLOCK);
     let mut from = docs.start;
     while from < docs.end {
-        // A list does not reach over the border of a block of a column.
+        // A list never crosses a doc values block boundary.
         let border = (from / BLOCK as DocId + 1).saturating_mul(BLOCK as DocId);
         let to = border.min(docs.end);
         list.clear();
@@ -100,39 +100,39 @@ pub(super) fn each_list(docs: Range<DocId>, take: &mut dyn FnMut(&[DocId]) -> Re
     Ok(())
 }
 
-/// What collectors are made with.
+/// The context for creating a collector.
 #[derive(Clone)]
 pub(in crate::search) struct Building<'s> {
     pub(super) query: QueryContext<'s>,
     pub(super) memory: Arc<Memory>,
-    /// Whether an aggregation around this one may leave buckets out.
+    /// Whether an ancestor aggregation may prune buckets.
     pub(super) is_cut: bool,
     /// The name of the aggregation.
     pub(super) name: &'s str,
     /// The aggregation itself.
     pub(super) entry: Option<&'s Entry>,
-    /// The one that it stands in; none at the top level, where one bucket owns all.
+    /// The parent aggregation. `None` at the top level, where one bucket owns all documents.
     pub(super) parent: Option<&'s Entry>,
-    /// Whether all aggregations around it have one bucket.
+    /// Whether all ancestors are single-bucket aggregations.
     pub(super) is_single: bool,
-    /// Whether documents may stand for several.
+    /// Whether any document in the shard has a `_doc_count`.
     pub(super) has_weights: bool,
 }
 
 impl<'s> Building<'s> {
-    /// For an aggregation that stands in the one that this is for.
+    /// Returns the context for the sub-aggregation `entry`.
     fn below(&self, entry: &'s Entry) -> Building<'s> {
         let is_single = self.is_single && self.entry.is_none_or(|parent| parent.aggregation.sorts() == Sorts::Single);
         Building { name: &entry.name, parent: self.entry, entry: Some(entry), is_single, ..self.clone() }
     }
 
-    /// For the sub-aggregations of buckets that may be left out.
+    /// Returns the context for the sub-aggregations of buckets that may be pruned.
     pub(super) fn cut(&self) -> Building<'s> {
         Building { is_cut: true, ..self.clone() }
     }
 }
 
-/// The collectors of the aggregations below another one.
+/// The collectors of an aggregation's sub-aggregations.
 pub(in crate::search) struct Subs<'s> {
     collectors: Vec<Box<dyn Collector + 's>>,
     memory: Arc<Memory>,
@@ -165,22 +165,22 @@ impl<'s> Subs<'s> {
         self.collectors.iter_mut().try_for_each(|collector| collector.collect_run(docs.clone(), owning))
     }
 
-    /// A bucket with what its sub-aggregations found.
+    /// Builds a bucket with its sub-aggregation results.
     ///
     /// # Errors
-    /// More memory than is allowed, and what they say.
+    /// The memory limit is exceeded, or a sub-aggregation fails.
     pub(super) fn bucket(&mut self, key: Key, (ordinal, doc_count): (u32, u64)) -> Result<Bucket> {
         self.memory.take(key.bytes() + size_of::<Bucket>() + self.collectors.len() * size_of::<Partial>())?;
         Ok(Bucket { key, doc_count, known_error: 0, subs: self.take(ordinal)? })
     }
 
-    /// The results of one owning bucket.
+    /// Takes the results for one owning bucket.
     pub(super) fn take(&mut self, owning: u32) -> Result<Vec<Partial>> {
         self.collectors.iter_mut().map(|collector| collector.take(owning)).collect()
     }
 }
 
-/// Documents chosen from batches, with the buckets that they go to.
+/// Builds a batch for sub-aggregations: the selected documents and their bucket ordinals.
 #[derive(Default)]
 pub(in crate::search) struct Chosen {
     docs: Vec<DocId>,
@@ -197,7 +197,7 @@ impl Chosen {
         self.weights.clear();
     }
 
-    /// Adds the document at a place of a batch.
+    /// Adds the document at index `at` of `batch`.
     pub(super) fn push(&mut self, batch: &Batch<'_>, at: usize, bucket: u32) {
         let Some(doc) = batch.docs.get(at) else { return };
         self.docs.push(*doc);
@@ -206,7 +206,7 @@ impl Chosen {
         self.weights.extend(batch.weights.get(at));
     }
 
-    /// Adds a document that no batch has, such as a nested one.
+    /// Adds a document that does not come from a batch, such as a nested document.
     pub(super) fn push_doc(&mut self, doc: DocId, bucket: u32, score: Option<Score>) {
         self.docs.push(doc);
         self.owning.push(bucket);
@@ -218,18 +218,18 @@ impl Chosen {
     }
 }
 
-/// The aggregations of a search at work on one shard.
+/// Runs a search's aggregations on one shard.
 pub(in crate::search) struct Aggregating<'s> {
     tree: &'s Tree,
-    /// For each aggregation of the top level; `true` where it looks at all documents.
+    /// The collector of each top-level aggregation, and whether it is `global`.
     collectors: Vec<(Box<dyn Collector + 's>, bool)>,
     memory: Arc<Memory>,
     has_weights: bool,
-    /// For how many each document of the open segment stands.
+    /// The `_doc_count` doc values of the current segment.
     doc_counts: Option<Arc<NumberColumn>>,
 }
 
-/// The field of documents that stand for several.
+/// The field that makes a pre-aggregated document count as several.
 const DOC_COUNT: &str = "_doc_count";
 
 impl<'s> Aggregating<'s> {
@@ -237,7 +237,7 @@ impl<'s> Aggregating<'s> {
     /// Parameters that do not fit the mapping.
     pub(in crate::search) fn new(aggregations: &'s Aggregations, query: QueryContext<'s>, limits: Limits) -> Result<Self> {
         let tree = &*aggregations.tree;
-        // The column is there as soon as the schema has the field.
+        // The column exists whenever the schema has the field, so check that it has values.
         let has_counts = |place: SegmentContext<'_>| {
             place.view.numbers(place.segment, DOC_COUNT).map(|column| column.is_some_and(|column| column.rows() > 0))
         };
@@ -259,17 +259,17 @@ impl<'s> Aggregating<'s> {
         Ok(Aggregating { tree, collectors, memory, has_weights, doc_counts: None })
     }
 
-    /// Whether matches must come with scores.
+    /// Whether any aggregation needs scores.
     pub(in crate::search) fn needs_scores(&self) -> bool {
         self.tree.needs_scores()
     }
 
-    /// Whether some look at all documents, and some at those of the query.
+    /// Returns whether there are `global` aggregations, and whether there are non-global ones.
     pub(in crate::search) fn looks_at(&self) -> (bool, bool) {
         (self.collectors.iter().any(|(_, is_global)| *is_global), self.collectors.iter().any(|(_, is_global)| !is_global))
     }
 
-    /// Goes on to the next segment, with the aggregations that look at all documents or with the others.
+    /// Advances collectors to the next segment: the `global` ones if `all` is set, otherwise the rest.
     pub(in crate::search) fn open(&mut self, place: SegmentContext<'_>, all: bool) -> Result<()> {
         if self.has_weights {
             self.doc_counts = place.view.numbers(place.segment, DOC_COUNT)?;
@@ -278,7 +278,7 @@ impl<'s> Aggregating<'s> {
         asked.into_iter().try_for_each(|(collector, _)| collector.open(place))
     }
 
-    /// Takes matches of the open segment; with `all`, documents that need not match.
+    /// Collects documents from the current segment. If `all` is set, they go to the `global` collectors and need not match the query.
     pub(in crate::search) fn collect(&mut self, matches: &Matches<'_>, all: bool) -> Result<()> {
         if matches!(&matches.docs, Docs::Run(docs) if docs.is_empty()) {
             return Ok(());
@@ -304,7 +304,7 @@ impl<'s> Aggregating<'s> {
         Ok(())
     }
 
-    /// What was found, in the order of the request, and the memory that it takes.
+    /// Returns the shard's results in request order, and their memory reservation.
     pub(in crate::search) fn finish(mut self) -> Result<(Vec<Partial>, Held)> {
         let found = self.collectors.iter_mut().map(|(collector, _)| collector.take(0)).collect::<Result<_>>()?;
         Ok((found, Held::new(self.memory)))

@@ -1,4 +1,4 @@
-//! Several fields together: each combination of their values in a document is one key.
+//! Multi-field keys: each combination of a document's values in several fields is one key.
 
 use super::cells::Cells;
 use super::keys::{Keys, code_of_long};
@@ -13,25 +13,25 @@ use tandem_common::mapping::field_types::DateRounding;
 use tandem_common::{Error, Result};
 use tantivy::DocId;
 
-/// The values of one field, as they are or rounded.
+/// The values of one field, raw or rounded.
 pub(super) enum Part {
-    /// Nothing has the field.
+    /// The field is unmapped.
     Absent,
     Values(Box<Keys>),
-    /// Numbers in intervals of this size.
+    /// Numbers, rounded down to this interval.
     Histogram(Doubles, f64),
-    /// Moments in intervals.
+    /// Dates, rounded down to an interval.
     Dates(Longs, DateRounding),
-    /// Places in tiles of a map.
+    /// Geo points, mapped to tiles.
     Tiles(Points, Cells),
 }
 
 /// One field of a combination.
 pub(super) struct Field {
     pub(super) part: Part,
-    /// Whether a document without a value has `null` instead of no key.
+    /// Whether a document without a value gets a `null` key instead of being skipped.
     pub(super) with_missing: bool,
-    /// Whether a number that a document has twice, or two in one interval, count twice.
+    /// Whether a document's duplicate numbers, or its numbers in the same interval, each count.
     pub(super) with_repeats: bool,
 }
 
@@ -46,7 +46,7 @@ impl Field {
         }
     }
 
-    /// The codes of each document, in the order of the list.
+    /// Reads each document's codes into `out`, in the order of `docs`.
     fn read(&mut self, docs: &[DocId], out: &mut Vec<Vec<Option<u64>>>) -> Result<()> {
         out.iter_mut().for_each(Vec::clear);
         out.resize_with(docs.len(), Vec::new);
@@ -114,7 +114,7 @@ impl Field {
     }
 }
 
-/// Numbers the combinations of a shard.
+/// Assigns a number to each distinct combination in a shard.
 pub(super) struct Combinations {
     fields: Vec<Field>,
     read: Vec<Vec<Vec<Option<u64>>>>,
@@ -133,10 +133,10 @@ impl Combinations {
         self.fields.iter_mut().try_for_each(|field| field.open(place))
     }
 
-    /// Gives the combinations of documents to `take`: the place in the list, and the number of the combination.
+    /// Calls `take` for each combination of each document, with the index in `docs` and the combination's number.
     ///
     /// # Errors
-    /// More memory than is allowed, and what `take` says.
+    /// The memory limit is exceeded, or `take` fails.
     pub(super) fn each(&mut self, docs: &[DocId], take: &mut dyn FnMut(usize, u64) -> Result<()>) -> Result<()> {
         for (field, read) in self.fields.iter_mut().zip(&mut self.read) {
             field.read(docs, read)?;
@@ -169,7 +169,7 @@ impl Combinations {
         Ok(())
     }
 
-    /// The values of a combination.
+    /// Returns the values of a combination.
     pub(super) fn key(&self, number: u64) -> Key {
         let codes = self.known.get(number as usize).into_iter().flat_map(|codes| codes.iter());
         Key::Several(self.fields.iter().zip(codes).map(|(field, code)| field.key(*code)).collect())

@@ -7,7 +7,7 @@ use tandem_common::Result;
 use tantivy::query::{EnableScoring, Weight};
 use tantivy::{DocId, DocSet as _, TERMINATED};
 
-/// Which documents match, a segment at a time.
+/// A query with a bitset of its matches in the current segment.
 pub(super) struct Filter {
     weight: Box<dyn Weight>,
     matching: Bits,

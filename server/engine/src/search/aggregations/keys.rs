@@ -1,4 +1,4 @@
-//! Values of any type as codes: numbers that stand for them on the whole shard, whatever segment they come from.
+//! Maps field values of any type to codes: `u64`s that identify a value across all segments of a shard.
 
 use super::collector::each_list;
 use super::format::{Format, Printer};
@@ -22,13 +22,13 @@ use tandem_common::{Error, Result};
 use tantivy::DocId;
 use tantivy::columnar::StrColumn;
 
-/// Reads the values of a field as codes. Those of numbers are in the order of the numbers.
+/// Reads a field's values as codes. The codes of numbers preserve numeric order.
 pub(super) struct Keys {
     source: Source,
-    /// What was read last: places in the list of documents, and codes. Each document has a code once.
+    /// The last batch read: document indexes and codes. The `read` method deduplicates each document's codes.
     pub(super) read: Read<u64>,
     pub(super) format: Format,
-    /// Prints numbers that are taken for texts.
+    /// Formats numbers that are aggregated as strings.
     printer: Option<Printer>,
 }
 
@@ -42,7 +42,7 @@ enum Source {
 
 const SIGN: u64 = 1 << 63;
 
-/// The code of a whole number.
+/// Returns the order-preserving code of an integer.
 pub(super) fn code_of_long(value: i64) -> u64 {
     value as u64 ^ SIGN
 }
@@ -58,12 +58,12 @@ fn double_of(code: u64) -> f64 {
 
 impl Keys {
     /// # Errors
-    /// A `missing` that is no value of the field.
+    /// `missing` is not a valid value for the field.
     pub(super) fn new(field: ValuesField, now_millis: i64, memory: &Arc<Memory>) -> Result<Self> {
         let printer = field.as_text.then(|| field.format.printer());
         let format = if field.as_text { Format::Text } else { field.format.clone() };
         let source = match field.kind {
-            // Ranges have two columns, and no values to tell apart.
+            // Range fields have no case here: they have two columns and no single value to use as a key.
             ValuesKind::Long | ValuesKind::Date | ValuesKind::Nanos | ValuesKind::Boolean => Source::Long(Longs::new(field, now_millis)?),
             ValuesKind::Unsigned | ValuesKind::Point => Source::Unsigned(Longs::new(field, now_millis)?),
             ValuesKind::Double | ValuesKind::Scaled(_) => Source::Double(Doubles::new(field, now_millis)?),
@@ -82,7 +82,7 @@ impl Keys {
         }
     }
 
-    /// About the lowest code of the open segment, where that is known.
+    /// Returns the approximate lowest code in the current segment, if known.
     pub(super) fn lowest(&self) -> Option<u64> {
         match &self.source {
             Source::Long(values) => values.bounds().map(|(low, _)| code_of_long(low)),
@@ -94,17 +94,17 @@ impl Keys {
     /// Reads the values of documents into [`Keys::read`].
     ///
     /// # Errors
-    /// A dictionary that cannot be read, or more memory than is allowed.
+    /// The term dictionary cannot be read, or the memory limit is exceeded.
     pub(super) fn read(&mut self, docs: &[DocId]) -> Result<()> {
         self.read_all(docs)?;
         self.read.dedup_each();
         Ok(())
     }
 
-    /// As [`Keys::read`], with what a document has more than once.
+    /// Like [`Keys::read`], but keeps a document's duplicate values.
     ///
     /// # Errors
-    /// The same.
+    /// As `read`.
     pub(super) fn read_all(&mut self, docs: &[DocId]) -> Result<()> {
         match &mut self.source {
             Source::Long(values) => {
@@ -125,10 +125,10 @@ impl Keys {
         Ok(())
     }
 
-    /// How many documents have each value, where the range is the whole open segment and its dictionary tells that sooner.
+    /// Returns each code's doc frequency from the term dictionary, if `docs` is the whole segment and that is faster than counting.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn frequencies(&self, docs: &Range<DocId>) -> Result<Option<Vec<(u64, u64)>>> {
         match &self.source {
             Source::Long(values) | Source::Unsigned(values) => values.frequencies(docs, |value| match &self.source {
@@ -139,7 +139,7 @@ impl Keys {
         }
     }
 
-    /// Whether codes are counted from 0 on.
+    /// Whether codes are assigned densely from 0, and so can index an array.
     pub(super) fn has_small_codes(&self) -> bool {
         matches!(self.source, Source::Text(_) | Source::Ip(_))
     }
@@ -153,7 +153,7 @@ impl Keys {
         }
     }
 
-    /// The hash of a value, as OpenSearch computes it.
+    /// Returns the hash of a value, as OpenSearch computes it.
     pub(super) fn hash(&self, code: u64) -> u64 {
         match self.key(code) {
             Key::Long(value) => mix64(value as u64),
@@ -165,7 +165,7 @@ impl Keys {
         }
     }
 
-    /// The column that all values come from, where nothing else has a say.
+    /// Returns the name of the doc values column if its values are used unchanged: no `missing`, flat object path or string conversion.
     pub(super) fn plain_column(&self) -> Option<&str> {
         let field = match &self.source {
             Source::Long(values) | Source::Unsigned(values) => values.field(),
@@ -176,10 +176,10 @@ impl Keys {
         field.column.as_deref().filter(|_| field.missing.is_none() && field.flat_path.is_none() && !field.as_text)
     }
 
-    /// Gives the hashes of all values of the open segment, whose documents these are, to `take`. Some may come more than once.
+    /// Calls `take` with the hash of every value in the current segment, possibly with duplicates. `docs` must cover the whole segment.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn hash_all(&mut self, docs: Range<DocId>, take: &mut dyn FnMut(u64)) -> Result<()> {
         match &self.source {
             Source::Text(texts) => {
@@ -213,7 +213,7 @@ impl Keys {
         Ok(())
     }
 
-    /// The value that a code stands for.
+    /// Returns the value of a code.
     pub(super) fn key(&self, code: u64) -> Key {
         let key = self.own_key(code);
         self.printer.as_ref().map_or_else(|| key.clone(), |printer| Key::Text(printer.text(&key)))
@@ -230,7 +230,7 @@ impl Keys {
     }
 }
 
-/// Values that were seen, numbered in the order of their first appearance.
+/// Interned values, numbered in order of first appearance.
 struct Names<T> {
     numbers: HashMap<T, u32, RandomState>,
     values: Vec<T>,
@@ -246,7 +246,7 @@ impl<T: Clone + Eq + std::hash::Hash> Names<T> {
         if let Some(known) = self.numbers.get(&value) {
             return Ok(*known);
         }
-        // The value twice, and a table that has just grown.
+        // Account for two copies of the value, and for hash table growth.
         self.memory.take(3 * size_of::<T>() + 2 * (bytes + ALLOCATION_BYTES) + 16)?;
         let number = u32::try_from(self.values.len()).map_err(|_| Error::internal("too many different values"))?;
         self.values.push(value.clone());
@@ -259,21 +259,21 @@ impl<T: Clone + Eq + std::hash::Hash> Names<T> {
     }
 }
 
-/// Keywords.
+/// Reads strings as codes.
 struct Texts {
     field: ValuesField,
     missing: Option<String>,
     column: Option<StrColumn>,
     ords: Option<Arc<NumberColumn>>,
-    /// What stands for the column of a field that has none.
+    /// Fielddata, for a field without doc values.
     words: Option<Words>,
     entries: Option<Entries>,
-    /// The numbers of the open segment's texts, plus one, by their places in its dictionary.
+    /// Maps the current segment's term ordinals to code plus one. 0 means not yet looked up.
     known: Vec<u32>,
     names: Names<String>,
 }
 
-/// A text that does not count: an entry of another path.
+/// Marks a term to skip: a flat object entry under another path.
 const LEFT_OUT: u32 = u32::MAX;
 
 impl Texts {
@@ -354,7 +354,7 @@ impl Texts {
     }
 }
 
-/// Addresses. Reading one takes long, so each is read once for a segment and known by the number that stands for it there.
+/// Reads IP addresses as codes. Decoding an address is slow, so its code is cached per segment under its compact value.
 struct Ips {
     field: ValuesField,
     missing: Option<Ipv6Addr>,

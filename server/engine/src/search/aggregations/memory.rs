@@ -1,11 +1,11 @@
-//! The memory that aggregations take, from the first bucket to the last line of an answer.
+//! Memory accounting for aggregations, from collection until the response is rendered.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tandem_common::settings::catalogue::{MAX_INNER_RESULT_WINDOW, MAX_REGEX_LENGTH};
 use tandem_common::{Error, Result, Settings};
 
-/// The memory that all aggregations of a node take.
+/// The memory used by all aggregations on a node.
 #[derive(Debug, Default)]
 pub struct AggregationMemory {
     used: AtomicU64,
@@ -13,13 +13,13 @@ pub struct AggregationMemory {
 }
 
 impl AggregationMemory {
-    /// How many bytes are in use, and how many searches were refused for lack of them.
+    /// Returns the bytes in use and the number of times the circuit breaker has tripped.
     pub fn figures(&self) -> (u64, u64) {
         (self.used.load(Ordering::Relaxed), self.refused.load(Ordering::Relaxed))
     }
 }
 
-/// What aggregations of a node may take together. Cheap to clone.
+/// The resource limits for aggregations on a node. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Limits {
     /// `search.max_buckets`
@@ -29,12 +29,12 @@ pub struct Limits {
     /// `index.max_inner_result_window`
     pub(super) hits_max: usize,
     shared: Arc<AggregationMemory>,
-    /// How many bytes all aggregations of the node may take.
+    /// The memory limit for all aggregations on the node together.
     bytes_max: u64,
 }
 
 impl Limits {
-    /// `shared` counts the bytes of everybody who shares a limit.
+    /// Creates limits. `shared` tracks the memory of all searches that count against `bytes_max`.
     pub fn new(buckets_max: usize, shared: Arc<AggregationMemory>, bytes_max: u64) -> Self {
         Limits {
             buckets_max,
@@ -45,33 +45,33 @@ impl Limits {
         }
     }
 
-    /// With what the settings of an index say.
+    /// Returns a copy with the index-level limits from `settings`.
     pub(in crate::search) fn of_index(&self, settings: &Settings) -> Self {
         Limits { regex_length_max: MAX_REGEX_LENGTH.get(settings), hits_max: MAX_INNER_RESULT_WINDOW.get(settings), ..self.clone() }
     }
 
-    /// The usual number of buckets, and no limit of bytes.
+    /// Returns the default bucket limit with no memory limit.
     pub fn usual() -> Self {
         Limits::new(65_535, Arc::default(), u64::MAX)
     }
 }
 
-/// The memory that one search takes for its aggregations; given back when it is dropped.
+/// The memory reserved for one search's aggregations. Released on drop.
 #[derive(Debug)]
 pub(in crate::search) struct Memory {
     limits: Limits,
     taken: AtomicU64,
-    /// Taken from the node's account ahead of what is needed, so that the account is asked seldom.
+    /// Bytes charged to the node's counter. They are reserved ahead of use, so that the shared counter is rarely updated.
     reserved: AtomicU64,
 }
 
-/// Memory that results take, counted until the last of them is gone.
+/// Keeps the memory of results reserved until the last clone is dropped.
 #[derive(Clone, Debug, Default)]
 pub struct Held {
     _memory: Option<Arc<Memory>>,
 }
 
-/// Results are equal whatever memory they take.
+/// Reservations are ignored when results are compared.
 impl PartialEq for Held {
     fn eq(&self, _other: &Self) -> bool {
         true
@@ -84,7 +84,7 @@ impl Held {
     }
 }
 
-/// How much is taken from the node's account at a time.
+/// Memory is reserved from the node in multiples of this size.
 const RESERVE: u64 = 64 << 10;
 
 impl Memory {
@@ -92,7 +92,7 @@ impl Memory {
         Arc::new(Memory { limits, taken: AtomicU64::new(0), reserved: AtomicU64::new(0) })
     }
 
-    /// Takes memory before it is used.
+    /// Reserves `bytes`. Call it before allocating them.
     ///
     /// # Errors
     /// `circuit_breaking_exception`
@@ -113,12 +113,12 @@ impl Memory {
         Err(too_much(used, self.limits.bytes_max))
     }
 
-    /// How many buckets an answer may have.
+    /// Returns the maximum number of buckets in a response.
     pub(super) fn buckets_max(&self) -> usize {
         self.limits.buckets_max
     }
 
-    /// What else is limited.
+    /// Returns the limits of this search.
     pub(super) fn limits(&self) -> &Limits {
         &self.limits
     }

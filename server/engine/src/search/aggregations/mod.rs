@@ -1,9 +1,9 @@
-//! Aggregations: from JSON to a tree, over the matches of each segment to partial results, and from those of all shards to an answer.
+//! Aggregations: parses the request into a tree, collects partial results on each shard, and reduces them to the response.
 //!
-//! An aggregation is a file with a type that implements [`Aggregation`](tree::Aggregation), and a line in [`catalogue`]. It makes a
-//! [`Collector`](collector::Collector) for a shard, which takes documents in batches, each with the ordinal of the bucket that owns
-//! it, and gives back a [`Partial`] for each owning bucket. Partial results merge in any order and grouping. What all shards found
-//! becomes a [`Body`](answer::Body); pipeline aggregations then work on the finished tree.
+//! Each aggregation has a file with a type that implements [`Aggregation`](tree::Aggregation), and a line in [`catalogue`]. It creates one
+//! [`Collector`](collector::Collector) per shard. The collector receives batches of documents with their owning bucket ordinals, and
+//! returns a [`Partial`] for each owning bucket. Partial results merge in any order and grouping. The final reduce turns the merged result
+//! into a [`Body`](answer::Body); pipeline aggregations then run on the reduced tree.
 
 mod answer;
 mod bucketing;

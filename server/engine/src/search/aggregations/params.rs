@@ -1,4 +1,4 @@
-//! Reads the parameters of an aggregation, and refuses those that it does not have.
+//! Parses the parameters of an aggregation and rejects unknown ones.
 
 use crate::search::query::{failed_at, unknown_field, wrong_kind};
 use serde_json::Value;
@@ -7,15 +7,15 @@ use std::rc::Rc;
 use tandem_common::json::{Location, Node, NodeValue};
 use tandem_common::{Error, Result};
 
-/// The body of an aggregation. Whatever is read of it is known; [`Params::finish`] refuses the rest.
+/// The JSON body of an aggregation. Reading a parameter marks it as known; [`Params::finish`] rejects the rest.
 pub(super) struct Params<'n> {
-    /// What the request calls the aggregation.
+    /// The aggregation's name in the request.
     pub(super) name: &'n str,
-    /// The aggregation as errors call it.
+    /// The aggregation's type, for error messages.
     pub(super) kind: &'n str,
     pub(super) node: &'n Node<'n>,
     known: RefCell<Vec<&'static str>>,
-    /// How far a parser would have come that reads from the beginning to the end, where something inside was wrong.
+    /// Where a streaming parser would have stopped at an error in an inner object. Enclosing errors report this location.
     reached: Rc<Cell<Option<Location>>>,
 }
 
@@ -24,10 +24,10 @@ impl<'n> Params<'n> {
         Params { name, kind, node, known: RefCell::default(), reached: Rc::default() }
     }
 
-    /// The parameters of an object that stands in these.
+    /// Returns the parameters of an inner object.
     ///
     /// # Errors
-    /// Anything but an object.
+    /// `node` is not an object.
     pub(super) fn inner<'i>(&'i self, kind: &'i str, node: &'i Node<'i>) -> Result<Params<'i>> {
         if !node.is_object() {
             let (line, column) = node.place;
@@ -38,7 +38,7 @@ impl<'n> Params<'n> {
         Ok(Params { name: self.name, kind, node, known: RefCell::default(), reached: Rc::clone(&self.reached) })
     }
 
-    /// The value of a parameter.
+    /// Returns the value of a parameter and marks it as known.
     pub(super) fn get(&self, key: &'static str) -> Result<Option<&'n Node<'n>>> {
         self.known.borrow_mut().push(key);
         for field in self.node.fields() {
@@ -50,7 +50,7 @@ impl<'n> Params<'n> {
         Ok(None)
     }
 
-    /// Refuses what was not read, in the order of the text.
+    /// Rejects the first parameter, in request order, that was never read.
     ///
     /// # Errors
     /// `[1:30] [terms] unknown field [x]`
@@ -58,10 +58,10 @@ impl<'n> Params<'n> {
         self.check_known()
     }
 
-    /// As [`Params::finish`], where parameters are still to be judged.
+    /// Like [`Params::finish`], but keeps `self` for further validation.
     ///
     /// # Errors
-    /// The same.
+    /// An unknown parameter.
     pub(super) fn check_known(&self) -> Result<()> {
         let known = self.known.borrow();
         for field in self.node.fields() {
@@ -79,17 +79,17 @@ impl<'n> Params<'n> {
         failed_at(self.kind, key, self.reached.get().unwrap_or(value.place), cause)
     }
 
-    /// Refuses parameters that can be read and make no sense.
+    /// Returns the error for parameters that parse but are invalid.
     pub(super) fn not_built(&self, reason: impl Into<String>) -> Error {
         let cause = Some(Box::new(Error::illegal_argument(reason)));
         Error::XContentParse { reason: format!("Failed to build [{}] after last required field arrived", self.kind), cause }
     }
 
-    /// As [`Params::failed`], for a value that was read and cannot be used.
+    /// Like [`Params::failed`], for a value that parsed but is invalid.
     pub(super) fn refused(&self, key: &'static str, cause: Error) -> Error {
         match self.get(key) {
             Ok(Some(value)) => {
-                // A parser would have stopped here.
+                // A streaming parser would have stopped here.
                 self.reached.set(Some(value.place));
                 self.failed(key, value, cause)
             }
@@ -97,7 +97,7 @@ impl<'n> Params<'n> {
         }
     }
 
-    /// A value that is neither `null`, an object nor a list.
+    /// Reads a scalar. Rejects `null`, objects and arrays.
     fn scalar(&self, key: &'static str) -> Result<Option<&'n Node<'n>>> {
         match self.get(key)? {
             Some(value) if value.is_object() || value.is_array() || value.is_null() => Err(self.wrong(key, value)),
@@ -118,7 +118,7 @@ impl<'n> Params<'n> {
         }
     }
 
-    /// A text, or a number as one.
+    /// Reads a string or a number, as a string.
     pub(super) fn text_or_number(&self, key: &'static str) -> Result<Option<String>> {
         match self.scalar(key)? {
             Some(value) if matches!(value.value, NodeValue::Bool(_)) => Err(self.wrong(key, value)),
@@ -148,7 +148,7 @@ impl<'n> Params<'n> {
         self.number_node(key)?.map(read).transpose()
     }
 
-    /// A whole number of 32 bits.
+    /// Reads a 32-bit integer.
     pub(super) fn int(&self, key: &'static str) -> Result<Option<i32>> {
         let read = |value: &Node<'_>| {
             let number = long_of(value).map_err(|cause| self.failed(key, value, cause))?;
@@ -158,7 +158,7 @@ impl<'n> Params<'n> {
         self.number_node(key)?.map(read).transpose()
     }
 
-    /// A list of numbers.
+    /// Reads an array of numbers, or a single number.
     pub(super) fn doubles(&self, key: &'static str) -> Result<Option<Vec<f64>>> {
         let Some(value) = self.get(key)? else { return Ok(None) };
         if value.is_object() || value.is_null() {
@@ -171,7 +171,7 @@ impl<'n> Params<'n> {
         items.collect::<Result<_>>().map(Some)
     }
 
-    /// A text, a number or a boolean.
+    /// Reads a string, number or boolean.
     pub(super) fn value(&self, key: &'static str) -> Result<Option<Value>> {
         match self.get(key)? {
             Some(value) if value.is_null() => {
@@ -182,12 +182,12 @@ impl<'n> Params<'n> {
         }
     }
 
-    /// The same, and `null` for none.
+    /// Like `value`, but treats `null` as absent.
     pub(super) fn scalar_or_null(&self, key: &'static str) -> Result<Option<Value>> {
         if self.get(key)?.is_some_and(Node::is_null) { Ok(None) } else { self.value(key) }
     }
 
-    /// A value that is an object.
+    /// Reads an object.
     pub(super) fn object(&self, key: &'static str) -> Result<Option<&'n Node<'n>>> {
         match self.get(key)? {
             Some(value) if !value.is_object() => Err(self.wrong(key, value)),
@@ -195,7 +195,7 @@ impl<'n> Params<'n> {
         }
     }
 
-    /// An array, or one value in place of it.
+    /// Reads an array. A single value counts as an array of one.
     pub(super) fn list(&self, key: &'static str) -> Result<Option<Vec<&'n Node<'n>>>> {
         match self.get(key)? {
             Some(value) if value.is_array() => value.items().collect::<Result<_>>().map(Some),
@@ -203,13 +203,13 @@ impl<'n> Params<'n> {
         }
     }
 
-    /// Where the body closes, which is where what it lacks is noticed.
+    /// Returns the location of the closing brace, where missing parameters are reported.
     pub(super) fn close(&self) -> Location {
         self.node.close
     }
 }
 
-/// A scalar as text.
+/// Converts a scalar to a string.
 pub(super) fn text_of(node: &Node<'_>) -> Result<String> {
     Ok(match &node.value {
         NodeValue::Number(text) => (*text).to_owned(),
@@ -224,7 +224,7 @@ pub(super) fn double_of(node: &Node<'_>) -> Result<f64> {
     text.parse().map_err(|_| Error::NumberFormat { input: text })
 }
 
-/// A whole number, which may also be written with a point.
+/// Parses an integer, truncating any fraction.
 pub(super) fn long_of(node: &Node<'_>) -> Result<i64> {
     let text = text_of(node)?;
     if let Ok(number) = text.parse() {

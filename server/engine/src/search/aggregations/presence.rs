@@ -1,4 +1,4 @@
-//! How many values documents have, without reading them.
+//! Counts each document's values without decoding them.
 
 use super::memory::Memory;
 use super::reading::Read;
@@ -22,10 +22,10 @@ pub(super) struct Presence {
 
 enum Values {
     None,
-    /// Every document has one.
+    /// Every document has exactly one value.
     Constant,
     Column(Arc<NumberColumn>),
-    /// Texts and addresses, of which a document has each once.
+    /// Keywords and IP addresses. Duplicates within a document count once.
     Distinct(Arc<NumberColumn>, Option<Entries>),
     Words(Words),
 }
@@ -59,7 +59,7 @@ impl Presence {
         Ok(())
     }
 
-    /// Whether all documents of the open segment have one value.
+    /// Whether every document in the current segment has exactly one value.
     pub(super) fn is_full(&self) -> bool {
         match &self.column {
             Values::Constant => true,
@@ -68,7 +68,7 @@ impl Presence {
         }
     }
 
-    /// Gives the number of values of each document to `take`, with its place in the list.
+    /// Calls `take` with each document's index in `docs` and its value count.
     pub(super) fn each(&mut self, docs: &[DocId], take: &mut dyn FnMut(usize, u64)) {
         let stands_for_missing = u64::from(self.field.missing.is_some());
         match &self.column {

@@ -1,4 +1,4 @@
-//! The values of documents, read from the columns of a segment a batch at a time.
+//! Reads a segment's doc values in batches.
 
 use super::values::{ValuesField, ValuesKind};
 use crate::search::filter::SegmentContext;
@@ -12,15 +12,15 @@ use tandem_common::mapping::field_types::{GeoPoint, Moment};
 use tantivy::columnar::Cardinality;
 use tantivy::{DocId, InvertedIndexReader};
 
-/// Reading all values of a block costs as much as this many single ones.
+/// Decoding a whole block costs as much as this many single-value lookups.
 const SINGLE_MAX: usize = 64;
 
-/// Reading a term of a dictionary costs as much as counting this many documents by their column.
+/// Reading one dictionary term costs as much as counting this many documents from doc values.
 const DOCUMENTS_PER_TERM: usize = 500;
 
-/// Values of documents side by side: those of one document follow each other in ascending order.
+/// The values of a batch, as parallel arrays. Each document's values are adjacent and in ascending order.
 pub(super) struct Read<T> {
-    /// The place of each value's document in the list that was asked for.
+    /// For each value, the index of its document in the batch.
     pub(super) at: Vec<u32>,
     pub(super) values: Vec<T>,
 }
@@ -32,7 +32,7 @@ impl<T> Default for Read<T> {
 }
 
 impl Read<u64> {
-    /// Reads the numbers of documents, which are in ascending order.
+    /// Reads the raw doc values of `docs`, which must be in ascending order.
     pub(super) fn read(&mut self, column: Option<&NumberColumn>, docs: &[DocId]) {
         self.at.clear();
         self.values.clear();
@@ -100,7 +100,7 @@ impl<T: Copy + PartialOrd> Read<T> {
         self.values.resize(documents, value);
     }
 
-    /// Leaves values out.
+    /// Keeps only the values that satisfy `keeps`.
     pub(super) fn retain(&mut self, keeps: impl Fn(T) -> bool) {
         let kept = self.at.iter().copied().zip(self.values.iter().copied()).filter(|(_, value)| keeps(*value));
         let (at, values) = kept.unzip();
@@ -108,7 +108,7 @@ impl<T: Copy + PartialOrd> Read<T> {
         self.values = values;
     }
 
-    /// Leaves out what a document has more than once.
+    /// Removes duplicate values within each document.
     pub(super) fn dedup_each(&mut self) {
         if !has_repeats(&self.at) {
             return;
@@ -118,7 +118,7 @@ impl<T: Copy + PartialOrd> Read<T> {
         (self.at, self.values) = pairs.into_iter().unzip();
     }
 
-    /// Gives a value to the documents that have none.
+    /// Assigns `missing` to the documents without a value.
     pub(super) fn fill(&mut self, documents: usize, missing: T) {
         if documents == 0 || (self.at.len() >= documents && !has_repeats(&self.at)) {
             return;
@@ -142,7 +142,7 @@ impl<T: Copy + PartialOrd> Read<T> {
 }
 
 impl<T> Read<T> {
-    /// Takes over what was read as another type.
+    /// Replaces the contents with the converted values of `other`, and takes its document indexes.
     pub(super) fn take_over<U: Copy>(&mut self, other: &mut Read<U>, convert: impl Fn(U) -> T) {
         std::mem::swap(&mut self.at, &mut other.at);
         self.values.clear();
@@ -150,15 +150,15 @@ impl<T> Read<T> {
     }
 }
 
-/// Whether a place comes more than once in an ascending list. Looks at all of them, which is faster than to stop at the first.
+/// Whether a sorted list has duplicates. Scans the whole list, which is faster than exiting early.
 pub(super) fn has_repeats(places: &[u32]) -> bool {
     places.iter().zip(places.iter().skip(1)).fold(false, |found, (a, b)| found | (a == b))
 }
 
-/// Whether documents follow each other without gaps.
+/// Whether the doc ids are consecutive.
 fn is_run(docs: &[DocId]) -> bool {
     match (docs.first(), docs.last()) {
-        // One that comes twice leaves a gap elsewhere, or the list is longer than its ends say.
+        // The length check alone is not enough: a duplicate can hide a gap.
         (Some(first), Some(last)) => (last - first) as usize + 1 == docs.len() && !has_repeats(docs),
         _ => true,
     }
@@ -175,7 +175,7 @@ fn millis_of(nanos: i64) -> i64 {
     Moment::of_nanos(nanos).millis
 }
 
-/// Reads any number as a double.
+/// Reads any numeric field as doubles.
 pub(super) struct Doubles {
     field: ValuesField,
     missing: Option<f64>,
@@ -190,7 +190,7 @@ impl Doubles {
     }
 
     /// # Errors
-    /// A `missing` that is no number.
+    /// `missing` is not a number.
     pub(super) fn new(field: ValuesField, now_millis: i64) -> Result<Self> {
         let missing = field.missing.as_ref().map(|value| field.number_of(value, now_millis, field.format.zone())).transpose()?;
         Ok(Doubles { field, missing, column: None, numbers: Read::default(), read: Read::default() })
@@ -201,7 +201,7 @@ impl Doubles {
         Ok(())
     }
 
-    /// Whether the sum of a batch is the same in whatever order its values are added: whole numbers that are not too large.
+    /// Whether a batch's sum is exact in any order of addition, which holds for small enough integers.
     pub(super) fn has_exact_sums(&self) -> bool {
         const EXACT: u64 = (1 << f64::MANTISSA_DIGITS) / BLOCK as u64;
         let is_small = |number: u64| tantivy::u64_to_i64(number).unsigned_abs() < EXACT;
@@ -228,12 +228,12 @@ impl Doubles {
     }
 }
 
-/// Reads whole numbers, dates and booleans as they are.
+/// Reads integers, dates and booleans as `i64`.
 pub(super) struct Longs {
     field: ValuesField,
     missing: Option<i64>,
     column: Option<Arc<NumberColumn>>,
-    /// The terms of the open segment, where the field has them.
+    /// The current segment's inverted index, if the field is indexed.
     index: Option<Arc<InvertedIndexReader>>,
     documents: DocId,
     numbers: Read<u64>,
@@ -246,7 +246,7 @@ impl Longs {
     }
 
     /// # Errors
-    /// A `missing` that is no number.
+    /// `missing` is not a number.
     pub(super) fn new(field: ValuesField, now_millis: i64) -> Result<Self> {
         let missing = match &field.missing {
             Some(Value::Number(number)) if number.is_i64() => number.as_i64(),
@@ -270,13 +270,13 @@ impl Longs {
         value_of(self.field.kind, number)
     }
 
-    /// The least and the greatest value of the open segment, where it has values.
+    /// Returns the minimum and maximum value in the current segment, if it has values.
     pub(super) fn bounds(&self) -> Option<(i64, i64)> {
         let column = self.column.as_deref().filter(|column| column.rows() > 0)?;
         Some((self.value(column.least()), self.value(column.most())))
     }
 
-    /// Between which values those of a block's documents lie, where each has one of its own; without reading them.
+    /// Returns bounds on a block's values without decoding them, if each of its documents has exactly one value.
     pub(super) fn block_bounds(&self, block: usize) -> Option<(i64, i64)> {
         let column = self.column.as_deref().filter(|column| column.cardinality() != Cardinality::Multivalued)?;
         match column.document_bounds(block) {
@@ -285,11 +285,11 @@ impl Longs {
         }
     }
 
-    /// How many documents have each value, by the `code` of the value: from the dictionary, if the range is the whole open segment
-    /// and has many documents for each value.
+    /// Returns each value's `code` and doc frequency from the term dictionary. Returns `None` unless `docs` is the whole segment and there
+    /// are many documents per term.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn frequencies(&self, docs: &Range<DocId>, code: impl Fn(i64) -> u64) -> Result<Option<Vec<(u64, u64)>>> {
         let kind = self.field.kind;
         let is_whole = docs.start == 0 && docs.end == self.documents;
@@ -315,7 +315,7 @@ impl Longs {
         self.numbers.read(self.column.as_deref(), docs);
         let (read, numbers) = (&mut self.read, &mut self.numbers);
         match self.field.kind {
-            // The usual ones in a loop of their own.
+            // The common types get a specialized loop.
             ValuesKind::Long | ValuesKind::Date => read.take_over(numbers, tantivy::u64_to_i64),
             kind => read.take_over(numbers, |number| value_of(kind, number)),
         }
@@ -325,7 +325,7 @@ impl Longs {
     }
 }
 
-/// The value that a number of a column stands for, without what is behind the decimal point.
+/// Decodes a raw doc value to an integer. Doubles are truncated; scaled floats stay multiplied by their scaling factor.
 fn value_of(kind: ValuesKind, number: u64) -> i64 {
     match kind {
         ValuesKind::Long | ValuesKind::Date | ValuesKind::Scaled(_) => tantivy::u64_to_i64(number),
@@ -335,7 +335,7 @@ fn value_of(kind: ValuesKind, number: u64) -> i64 {
     }
 }
 
-/// Reads places.
+/// Reads geo points.
 pub(super) struct Points {
     field: ValuesField,
     missing: Option<u64>,
@@ -345,7 +345,7 @@ pub(super) struct Points {
 
 impl Points {
     /// # Errors
-    /// A `missing` that is no place.
+    /// `missing` is not a geo point.
     pub(super) fn new(field: ValuesField) -> Result<Self> {
         let missing = field.missing.as_ref().map(|value| GeoPoint::read(value, true).map(GeoPoint::encode)).transpose()?;
         Ok(Points { field, missing, column: None, read: Read::default() })
@@ -363,7 +363,7 @@ impl Points {
         }
     }
 
-    /// The places that were read last, each with the place of its document in the list.
+    /// Returns the points last read, each with the index of its document in the batch.
     pub(super) fn each(&self) -> impl Iterator<Item = (usize, GeoPoint)> + '_ {
         self.read.at.iter().zip(&self.read.values).map(|(at, bits)| (*at as usize, GeoPoint::decode(*bits)))
     }

@@ -1,4 +1,4 @@
-//! The results of aggregations as JSON. They are serialized directly, so that the sources of `top_hits` stay the text that they are.
+//! Renders aggregation results as JSON. They are serialized directly, so that `_source` in `top_hits` is passed through verbatim.
 
 use super::answer::{AggregationResult, Body, BucketList, Row, TopHits};
 use serde::ser::{Error as _, Serialize, SerializeMap, Serializer};
@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 use std::borrow::Cow;
 use std::collections::HashMap;
 
-/// Results, or a part of them, for `serde_json`.
+/// A serializable view of aggregation results, or of a part of them.
 pub struct Rendered<'a, T: ?Sized = [AggregationResult]> {
-    /// What is shown.
+    /// The results to serialize.
     pub part: &'a T,
-    /// Whether the names of aggregations tell their types.
+    /// Whether aggregation names are prefixed with their types.
     pub typed_keys: bool,
 }
 
@@ -30,7 +30,7 @@ impl<T: ?Sized> Rendered<'_, T> {
         if self.typed_keys { format!("{typed}#{}", answer.name).into() } else { answer.name.as_str().into() }
     }
 
-    /// The fields of a bucket and its sub-aggregations, which replace fields of their name.
+    /// Serializes a bucket's fields and sub-aggregations. A sub-aggregation replaces a field of the same name.
     fn bucket<'f, S: Serializer>(
         &self,
         fields: impl Iterator<Item = (&'f str, &'f Value)>,
@@ -79,7 +79,7 @@ impl Serialize for Rendered<'_, AggregationResult> {
                 let before = buckets.fields.iter().map(entry).filter(|(key, _)| *key != "interval");
                 meta.chain(before).try_for_each(|(key, value)| map.serialize_entry(key, value))?;
                 map.serialize_entry("buckets", &self.of(buckets))?;
-                // The interval that was chosen comes last.
+                // The `interval` of `auto_date_histogram` comes after the buckets.
                 if let Some(interval) = buckets.fields.get("interval") {
                     map.serialize_entry("interval", interval)?;
                 }
@@ -95,7 +95,7 @@ impl Serialize for Rendered<'_, BucketList> {
         if !self.part.keyed {
             return serializer.collect_seq(rows.iter().map(|row| self.of(row)));
         }
-        // Of buckets with one name the last is shown.
+        // If several buckets have the same name, the last one wins.
         let mut last: HashMap<_, _> = rows.iter().map(|row| (&row.name, self.of(row))).collect();
         serializer.collect_map(rows.iter().filter_map(|row| last.remove_entry(&row.name)))
     }

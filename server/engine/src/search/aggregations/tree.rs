@@ -1,4 +1,4 @@
-//! `aggs` of a search: what was asked for, as a tree.
+//! The parsed `aggs` tree of a search request.
 
 use super::answer::{AggregationResult, Body};
 use super::catalogue;
@@ -18,117 +18,117 @@ use tandem_common::{Error, Result};
 /// How deep aggregations may nest, which bounds recursion.
 const DEPTH_MAX: usize = 100;
 
-/// In which way buckets can be ordered by an aggregation.
+/// How an aggregation can be used in a bucket `order`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::search) enum Sorts {
-    /// By the documents of its only bucket, or something below it.
+    /// A single-bucket aggregation: order by its doc count or by a sub-aggregation.
     Single,
-    /// By its number.
+    /// A single-value metric: order by its value.
     Number,
-    /// By one of its numbers.
+    /// A multi-value metric: order by one named value.
     Numbers,
-    /// Not at all.
+    /// Cannot be used for ordering.
     Never,
 }
 
 /// One kind of aggregation with its parameters.
 pub(in crate::search) trait Aggregation: Debug + Send + Sync {
-    /// Collects on a shard.
+    /// Creates the collector for one shard.
     ///
     /// # Errors
     /// Parameters that do not fit the mapping.
     fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>>;
 
-    /// Adds what another shard found.
+    /// Merges another shard's result into `into`.
     ///
     /// # Errors
-    /// Results of different kinds, as of a field that is a number in one index and a keyword in another.
+    /// The results have incompatible types, as when a field is numeric in one index and a keyword in another.
     fn merge(&self, into: &mut Partial, other: Partial, subs: &Tree) -> Result<()> {
         into.merge(other, subs)
     }
 
-    /// What all shards found, as it is shown.
+    /// The final reduce: converts the merged result of all shards to its response form.
     ///
     /// # Errors
-    /// Too many buckets, and what a sub-aggregation says.
+    /// Too many buckets, or a sub-aggregation fails.
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body>;
 
-    /// A number that buckets can be ordered by before all shards have answered: `None` where it has none of this name.
+    /// Returns the metric `name` from a partial result, to order buckets before the final reduce. `None` if there is no such metric.
     fn number(&self, _partial: &Partial, _name: &str) -> Option<f64> {
         None
     }
 
-    /// In which way buckets can be ordered by it.
+    /// Returns how this aggregation can be used in a bucket `order`.
     fn sorts(&self) -> Sorts {
         Sorts::Never
     }
 
-    /// Whether documents need scores.
+    /// Whether the collector needs scores.
     fn needs_scores(&self) -> bool {
         false
     }
 
-    /// Whether it looks at all documents, whatever the query is.
+    /// Whether this aggregation collects all documents, regardless of the query.
     fn is_global(&self) -> bool {
         false
     }
 
-    /// Whether other aggregations may stand in it.
+    /// Whether this aggregation accepts sub-aggregations.
     fn takes_subs(&self) -> bool {
         true
     }
 
-    /// Whether it has any number of buckets.
+    /// Whether this is a multi-bucket aggregation.
     fn has_buckets(&self) -> bool {
         self.takes_subs() && self.sorts() != Sorts::Single
     }
 
-    /// The least number of documents of its buckets, for histograms.
+    /// Returns `min_doc_count` if this is a histogram.
     fn histogram_min_doc_count(&self) -> Option<u64> {
         None
     }
 }
 
-/// What a reduction has to keep to.
+/// Enforces the bucket and memory limits during the final reduce.
 #[derive(Debug)]
 pub(in crate::search) struct Reducing {
     buckets: std::cell::Cell<usize>,
     memory: Arc<Memory>,
 }
 
-/// About what a bucket takes as it is shown.
+/// Estimated memory per response bucket.
 const ROW_BYTES: usize = 800;
 
-/// About what a number with its name takes there.
+/// Estimated memory per named metric value in the response.
 const NUMBER_BYTES: usize = 240;
 
 impl Reducing {
-    /// A reduction within limits.
+    /// Starts a reduce under `limits`.
     pub(in crate::search) fn new(limits: Limits) -> Self {
         Reducing { buckets: std::cell::Cell::new(0), memory: Memory::new(limits) }
     }
 
-    /// Counts buckets of the answer.
+    /// Counts `count` response buckets against the limits.
     ///
     /// # Errors
-    /// `too_many_buckets_exception`, and more memory than is allowed.
+    /// The bucket limit (`too_many_buckets_exception`) or the memory limit is exceeded.
     pub(in crate::search) fn add_buckets(&self, count: usize) -> Result<()> {
         self.check_buckets(count)?;
         self.buckets.set(self.buckets.get().saturating_add(count));
         self.take(count * ROW_BYTES)
     }
 
-    /// Takes memory for what is shown.
+    /// Reserves memory for the response.
     ///
     /// # Errors
-    /// More than is allowed.
+    /// The memory limit is exceeded.
     pub(in crate::search) fn take(&self, bytes: usize) -> Result<()> {
         self.memory.take(bytes)
     }
 }
 
 impl Reducing {
-    /// Refuses a list of so many buckets before they are made.
+    /// Checks that `count` more buckets are within the limit, before they are created.
     ///
     /// # Errors
     /// `too_many_buckets_exception`
@@ -139,18 +139,18 @@ impl Reducing {
     }
 }
 
-/// An aggregation under its name.
+/// A named aggregation.
 #[derive(Debug)]
 pub(in crate::search) struct Entry {
     pub(super) name: String,
-    /// What the request calls its type.
+    /// The aggregation type, as written in the request.
     pub(super) kind: String,
     pub(super) aggregation: Box<dyn Aggregation>,
     pub(super) meta: Option<Value>,
     pub(super) subs: Tree,
 }
 
-/// A pipeline aggregation under its name.
+/// A named pipeline aggregation.
 #[derive(Debug)]
 pub(in crate::search) struct PipelineEntry {
     pub(super) name: String,
@@ -158,15 +158,15 @@ pub(in crate::search) struct PipelineEntry {
     pub(super) meta: Option<Value>,
 }
 
-/// Aggregations of one level. Partial results stand in the order of `entries`.
+/// The aggregations at one level. Partial results are in the order of `entries`.
 #[derive(Debug, Default)]
 pub(in crate::search) struct Tree {
     pub(super) entries: Vec<Entry>,
-    /// Each behind those whose results it reads.
+    /// In dependency order.
     pub(super) pipelines: Vec<PipelineEntry>,
 }
 
-/// What a search wants to know of all its matches. It travels as the JSON that it was read from.
+/// The aggregations of a search request. Serialized as the JSON they were parsed from.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(into = "Value", try_from = "Value")]
 pub struct Aggregations {
@@ -189,30 +189,30 @@ impl TryFrom<Value> for Aggregations {
 }
 
 impl Aggregations {
-    /// Reads `aggs` of a search.
+    /// Parses the `aggs` of a search request.
     ///
     /// # Errors
-    /// An aggregation that does not exist or has the wrong shape.
+    /// An unknown or invalid aggregation.
     pub(in crate::search) fn read(node: &Node<'_>) -> Result<Self> {
         let tree = Tree::read(node, 0)?;
         tree.check(None)?;
         Ok(Aggregations { tree: Arc::new(tree), json: Arc::new(node.to_value()?) })
     }
 
-    /// Whether nothing was asked for.
+    /// Whether the request has no aggregations.
     pub(in crate::search) fn is_empty(&self) -> bool {
         self.tree.is_empty()
     }
 
-    /// The JSON that it was read from.
+    /// Returns the original JSON.
     pub fn to_json(&self) -> Value {
         Value::clone(&self.json)
     }
 
-    /// Merges what shards found, in any order.
+    /// Merges shard results, which may come in any order.
     ///
     /// # Errors
-    /// Results of different kinds.
+    /// The results have incompatible types.
     pub fn merge(&self, results: impl IntoIterator<Item = Vec<Partial>>) -> Result<Vec<Partial>> {
         let mut results = results.into_iter();
         let mut all = results.next().unwrap_or_else(|| self.tree.nothing());
@@ -222,10 +222,10 @@ impl Aggregations {
         Ok(all)
     }
 
-    /// What all shards found, as it is shown, and the memory that it takes.
+    /// Runs the final reduce. Returns the results and their memory reservation.
     ///
     /// # Errors
-    /// More buckets or memory than are allowed; a pipeline aggregation that does not fit what it reads.
+    /// The bucket limit or the memory limit is exceeded, or a pipeline aggregation has invalid input.
     pub fn finish(&self, partials: Vec<Partial>, limits: Limits) -> Result<(Vec<AggregationResult>, Held)> {
         let reducing = Reducing::new(limits);
         let answers = self.tree.finish(partials, &reducing)?;
@@ -299,7 +299,7 @@ impl Tree {
         }
     }
 
-    /// Whether the aggregations fit those that they stand in and look at.
+    /// Validates the nesting of aggregations and the paths of pipeline aggregations.
     fn check(&self, parent: Option<&Entry>) -> Result<()> {
         let mut reasons = Vec::new();
         for entry in &self.pipelines {
@@ -318,30 +318,30 @@ impl Tree {
         Ok(())
     }
 
-    /// Whether there is an aggregation of this name, or a pipeline aggregation.
+    /// Whether this level has an aggregation or pipeline aggregation called `name`.
     pub(super) fn has(&self, name: &str) -> bool {
         self.entries.iter().any(|entry| entry.name == name) || self.pipelines.iter().any(|entry| entry.name == name)
     }
 
-    /// Whether nothing was asked for.
+    /// Whether this level has no aggregations.
     pub(super) fn is_empty(&self) -> bool {
         self.entries.is_empty() && self.pipelines.is_empty()
     }
 
-    /// Whether any of them needs scores.
+    /// Whether any aggregation in the tree needs scores.
     pub(super) fn needs_scores(&self) -> bool {
         self.entries.iter().any(|entry| entry.aggregation.needs_scores() || entry.subs.needs_scores())
     }
 
-    /// What a shard finds that has no matches.
+    /// Returns an empty result for each aggregation.
     pub(super) fn nothing(&self) -> Vec<Partial> {
         self.entries.iter().map(|_| Partial::Empty).collect()
     }
 
-    /// Adds the results of another shard or bucket.
+    /// Merges the results of another shard or bucket into `into`.
     ///
     /// # Errors
-    /// Results of different kinds.
+    /// The results have incompatible types.
     pub(super) fn merge(&self, into: &mut [Partial], other: Vec<Partial>) -> Result<()> {
         for (entry, (into, other)) in self.entries.iter().zip(into.iter_mut().zip(other)) {
             match (&mut *into, other) {
@@ -359,13 +359,13 @@ impl Tree {
         Ok(())
     }
 
-    /// What was found, as it is shown.
+    /// Runs the final reduce for this level, including pipeline aggregations.
     ///
     /// # Errors
-    /// Too many buckets; a pipeline aggregation that does not fit what it reads.
+    /// Too many buckets, or a pipeline aggregation has invalid input.
     pub(super) fn finish(&self, partials: Vec<Partial>, reducing: &Reducing) -> Result<Vec<AggregationResult>> {
         let mut answers = Vec::with_capacity(self.entries.len() + self.pipelines.len());
-        // A node that knows fewer aggregations than were asked for has none of their results.
+        // A node returns no results for aggregations that it does not know. Treat those as empty.
         let partials = partials.into_iter().chain(std::iter::repeat(Partial::Empty));
         for (entry, partial) in self.entries.iter().zip(partials) {
             let mut body = entry.aggregation.finish(partial, &entry.subs, reducing)?;
@@ -387,7 +387,7 @@ impl Tree {
         Ok(answers)
     }
 
-    /// The number that a path such as `sales>price.avg` leads to in the partial results of one bucket.
+    /// Resolves a path such as `sales>price.avg` against the partial results of one bucket.
     pub(super) fn number(&self, partials: &[Partial], path: &str) -> Option<f64> {
         let (first, rest) = path.split_once('>').map_or((path, None), |(first, rest)| (first, Some(rest)));
         let (name, property) = match rest {
@@ -406,10 +406,10 @@ impl Tree {
         }
     }
 
-    /// Whether buckets can be ordered by what a path leads to.
+    /// Checks that buckets can be ordered by `path`.
     ///
     /// # Errors
-    /// An aggregation that is not there, or has no such number.
+    /// The path names an unknown aggregation or metric.
     pub(super) fn check_path(&self, path: &str) -> Result<()> {
         self.check_step(path).map_err(|reason| invalid_path(path, &reason))
     }
@@ -453,7 +453,7 @@ impl Tree {
         }
     }
 
-    /// `price.avg` as the name of an aggregation and one of its numbers; names may have dots themselves.
+    /// Splits `price.avg` into an aggregation name and a metric name, unless the whole text names an aggregation: names may contain dots.
     pub(super) fn split_property<'p>(&self, text: &'p str) -> (&'p str, &'p str) {
         if self.entries.iter().any(|entry| entry.name == text) {
             return (text, "");
@@ -462,7 +462,7 @@ impl Tree {
     }
 }
 
-/// Names take letters, digits, blanks and most signs, but none of a path.
+/// Rejects a name that is empty or contains bucket path syntax: `[`, `]` or `>`.
 fn check_name(name: &str, node: &Node<'_>) -> Result<()> {
     if !name.is_empty() && !name.contains(['[', ']', '>']) {
         return Ok(());

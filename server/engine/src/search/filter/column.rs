@@ -1,4 +1,4 @@
-//! The documents whose value in a column lies between two numbers.
+//! Matchers that filter on doc values, by numeric range or by a set of term ordinals.
 
 use super::matcher::{Matcher, NO_BLOCK, count};
 use crate::shard::columns::{BLOCK, BlockBits, GROUP, NumberColumn, Steps, places};
@@ -6,15 +6,15 @@ use std::sync::Arc;
 use tandem_common::Result;
 use tantivy::columnar::Cardinality;
 
-/// Reading a whole block costs as much as this many single numbers.
+/// Decoding a whole block costs as much as this many single-value lookups.
 const SINGLE_MAX: u32 = 32;
 
-/// For a column whose documents have no more than one value each.
+/// Matches the range `low..=high` in a single-valued column.
 pub(super) struct InColumn {
     column: Arc<NumberColumn>,
     low: u64,
     high: u64,
-    /// The same in steps; none where the column has no such number.
+    /// The range in the column's 32-bit `Steps` encoding. `None` if the column lacks that encoding or can hold no value in the range.
     steps: Option<(u32, u32)>,
     is_full: bool,
     blocks: usize,
@@ -43,7 +43,7 @@ impl InColumn {
         matcher
     }
 
-    /// The blocks from `first` on that may have a match. Groups of blocks outside the range are skipped whole.
+    /// Returns the blocks from `first` on that may have a match. Skips whole groups of blocks that are outside the range.
     fn candidates(&self, first: usize) -> impl Iterator<Item = usize> {
         let overlaps = |group: &usize| self.column.group_bounds(*group).0.is_some_and(|(low, high)| high >= self.low && low <= self.high);
         let groups = (first / GROUP..self.blocks.div_ceil(GROUP)).filter(overlaps);
@@ -55,7 +55,7 @@ impl InColumn {
         (self.low..=self.high).contains(&number)
     }
 
-    /// Whether all of a block lie inside, or none, where its head says so.
+    /// Checks the block's bounds: `Some(true)` if all its values match, `Some(false)` if none do, `None` if they must be read.
     fn known(&self, block: usize) -> Option<bool> {
         let (low, high) = self.column.bounds(block);
         if high < self.low || low > self.high {
@@ -65,15 +65,15 @@ impl InColumn {
     }
 }
 
-/// A bit for each flag that is 1; all must be 0 or 1.
+/// Packs 64 flags into a bitmask. Each flag must be 0 or 1.
 fn word_of(flags: &[u8; 64]) -> u64 {
     let (bytes, _) = flags.as_chunks::<8>();
-    // The factor moves the flag of the byte i to the bit i of the highest byte.
+    // The multiplication moves the flag in byte i to bit i of the highest byte.
     let packed = bytes.iter().map(|bytes| u64::from_le_bytes(*bytes).wrapping_mul(0x0102_0408_1020_4080) >> 56);
     packed.rev().fold(0, |word, byte| word << 8 | byte)
 }
 
-/// Unsets the bits of what does not fit.
+/// Clears the bits of the values that fail `fits`.
 fn keep_fitting<T: Copy>(bits: &mut BlockBits, values: &[T; BLOCK], fits: impl Fn(T) -> bool) {
     let (parts, _) = values.as_chunks::<64>();
     for (word, part) in bits.iter_mut().zip(parts) {
@@ -140,10 +140,10 @@ impl Matcher for InColumn {
     }
 }
 
-/// The documents whose text has one of some places in the dictionary, for a column whose documents have no more than one each.
+/// Matches a set of term ordinals in a single-valued column.
 pub(super) struct AmongTexts {
     column: Arc<NumberColumn>,
-    /// A bit for each place.
+    /// A bitset of the matching ordinals.
     chosen: Vec<u64>,
     documents: u32,
     numbers: Box<[u64; BLOCK]>,

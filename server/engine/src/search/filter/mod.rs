@@ -1,8 +1,7 @@
-//! What a query matches, found without running it wherever columns, dictionaries and postings know.
+//! Finds a query's matches directly from doc values, term dictionaries and postings, without a scorer where possible.
 //!
-//! A [`Filter`] is a query without its scores, for one shard; [`Filter::open`] makes [`Matches`] of it for one segment, which tell
-//! the matching documents of any block of 512. Whatever is not known here is asked of the index library, which finds documents one
-//! by one.
+//! A [`Filter`] is a non-scoring query for one shard. [`Filter::open`] returns its [`Matches`] in one segment, which give random access to
+//! blocks of 512 documents. Unsupported queries fall back to a tantivy scorer, which finds documents one by one.
 
 mod column;
 mod matcher;
@@ -29,26 +28,26 @@ use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Q
 use tantivy::schema::Type;
 use tantivy::{SegmentReader, Term};
 
-/// In smaller segments matches are found too fast to be worth keeping.
+/// The minimum segment size for the filter cache. Smaller segments are too fast to search for caching to pay off.
 const LARGE: u32 = 10_000;
 
-/// A term that is so many times as frequent as another part of a filter is looked up in the column.
+/// In a conjunction, a term more than this many times as frequent as the rarest clause is checked against doc values.
 const FREQUENT: u32 = 4;
 
-/// A query without its scores.
+/// A non-scoring query.
 pub(super) enum Filter {
-    /// All documents, or none.
+    /// Matches all documents (`true`) or none (`false`).
     Same(bool),
     Term(Term),
-    /// Numbers of a column from the first to the second.
+    /// An inclusive numeric range over doc values.
     Numbers(String, (u64, u64), Between),
-    /// Texts of a column.
+    /// A term range over doc values.
     Texts(String, Between),
-    /// Addresses of a column, the ends included.
+    /// An inclusive IP range over doc values.
     Addresses(String, (Ipv6Addr, Ipv6Addr), Between),
-    /// Texts of a column that fit a pattern, and the same as a query of the library.
+    /// A wildcard pattern over doc values, with the equivalent tantivy query as a fallback.
     Fitting(String, Glob, Arc<dyn IndexQuery>),
-    /// A part that may come again in other searches, under its key.
+    /// A cacheable filter with its cache key.
     Recurring(Box<Filter>, Box<str>),
     Every(Vec<Filter>),
     Any(Vec<Filter>),
@@ -56,27 +55,27 @@ pub(super) enum Filter {
     Library(Box<dyn Weight>),
 }
 
-/// How the blocks of a segment will be asked for.
+/// The order in which a segment's blocks will be accessed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Order {
-    /// From the first to the last.
+    /// Sequential access.
     Ascending,
-    /// Here and there.
+    /// Random access.
     Any,
 }
 
-/// A segment of a searcher with what is kept open of it.
+/// A segment of a searcher, with its cached readers.
 #[derive(Clone, Copy)]
 pub(super) struct SegmentContext<'s> {
     pub(super) shard: &'s ShardSearcher,
     pub(super) segment: &'s SegmentReader,
     pub(super) view: &'s SegmentView,
-    /// Its number in the searcher.
+    /// The segment's ordinal in the searcher.
     pub(super) ord: u32,
 }
 
 impl<'s> SegmentContext<'s> {
-    /// All segments.
+    /// Returns all segments of the searcher.
     pub(super) fn all(shard: &'s ShardSearcher) -> impl Iterator<Item = SegmentContext<'s>> {
         let segments = shard.searcher.segment_readers().iter().zip(shard.views());
         (0..).zip(segments).map(|(ord, (segment, view))| SegmentContext { shard, segment, view, ord })
@@ -87,14 +86,14 @@ impl<'s> SegmentContext<'s> {
     }
 }
 
-/// The number that a column has for a value of a numeric field.
+/// Returns the raw doc value of a numeric term.
 fn number_of(term: &Term) -> Option<u64> {
     let value = term.value();
     let whole = value.as_u64().or_else(|| value.as_i64().map(tantivy::i64_to_u64));
     whole.or_else(|| value.as_f64().map(tantivy::f64_to_u64))
 }
 
-/// The first and the last number between bounds; the first is the higher one where there are none.
+/// Converts bounds to an inclusive `(low, high)`. An empty range has `low > high`.
 fn number_bounds(lower: Bound<u64>, upper: Bound<u64>) -> (u64, u64) {
     let none = (1, 0);
     let low = match lower {
@@ -113,7 +112,7 @@ fn number_bounds(lower: Bound<u64>, upper: Bound<u64>) -> (u64, u64) {
 }
 
 impl Filter {
-    /// What `query` matches in a shard.
+    /// Converts `query` to a filter for a shard.
     ///
     /// # Errors
     /// A query that does not fit the index.
@@ -150,7 +149,7 @@ impl Filter {
         Ok(Filter::Library(query.weight(scoring).map_err(index_error)?))
     }
 
-    /// Whether nothing of it has to be run.
+    /// Whether the filter has no `Library` clause, which always needs a tantivy scorer.
     pub(super) fn is_known(&self) -> bool {
         match self {
             Filter::Same(_) | Filter::Term(_) | Filter::Numbers(..) | Filter::Texts(..) | Filter::Addresses(..) | Filter::Fitting(..) => {
@@ -162,7 +161,7 @@ impl Filter {
         }
     }
 
-    /// What tells this filter from others, where what it matches in a segment never changes.
+    /// Returns the cache key, or `None` if the filter is not cacheable. A cacheable filter's matches in a segment never change.
     fn key(&self) -> Option<String> {
         let all = |parts: &[Filter]| parts.iter().map(Filter::key).collect::<Option<Vec<_>>>().map(|keys| keys.join(","));
         match self {
@@ -179,7 +178,7 @@ impl Filter {
         }
     }
 
-    /// The same, whose matches are kept once it has come often.
+    /// Wraps a cacheable filter so that its matches are cached once it has been used often.
     pub(super) fn recurring(self) -> Filter {
         match self.key() {
             Some(key) => Filter::Recurring(Box::new(self), key.into()),
@@ -187,7 +186,7 @@ impl Filter {
         }
     }
 
-    /// What is known of a filter that comes again.
+    /// Returns the filter's cached matches in a segment, computing them first if it has now been used often enough.
     fn kept(&self, key: &str, place: SegmentContext<'_>) -> Result<Option<Arc<KeptMatches>>> {
         if place.segment.max_doc() < LARGE {
             return Ok(None);
@@ -264,7 +263,7 @@ impl Filter {
         if !any.is_empty() && (wanted == 1 || !has_must) {
             every.push(if any.len() == 1 { any.remove(0) } else { Filter::Any(any) });
         } else if !has_must {
-            // Without anything that is asked for nothing matches.
+            // A boolean query without a positive clause matches nothing.
             return Ok(Some(Filter::Same(false)));
         }
         if every.len() == 1 {
@@ -273,10 +272,10 @@ impl Filter {
         Ok(Some(Filter::Every(every.into_iter().map(Filter::recurring).collect())))
     }
 
-    /// The matches in one segment, without its deleted documents.
+    /// Returns the matches in one segment, excluding deleted documents.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn open<'s>(&self, place: SegmentContext<'s>, order: Order) -> Result<Matches<'s>> {
         let matcher = self.matcher(place, order)?;
         Ok(Matches { matcher, alive: place.segment.alive_bitset(), documents: place.segment.max_doc(), counted: Vec::new() })
@@ -324,7 +323,7 @@ impl Filter {
             Filter::Addresses(path, (low, high), between) => match place.view.numbers(place.segment, path)? {
                 Some(column) if column.cardinality() == Cardinality::Multivalued => Self::scan(place, between),
                 Some(column) => {
-                    // The first address that is there from `low` on, and the last one up to `high`.
+                    // Find the segment's first address at or above `low`, and its last at or below `high`.
                     let (Spot::At(first) | Spot::Before(first)) = spot_of_address(Some(&column), *low);
                     let codes = match spot_of_address(Some(&column), *high) {
                         Spot::At(last) => Some((first, last)),
@@ -352,7 +351,7 @@ impl Filter {
         }
     }
 
-    /// Where a rare part leaves few documents to the others, the column of a frequent term tells of each sooner than its postings do.
+    /// Switches a conjunction's frequent terms from postings to doc values, which are faster when a rare clause leaves few candidates.
     fn cheapest<'s>(
         parts: &[Filter],
         mut opened: Vec<Box<dyn Matcher + 's>>,
@@ -368,7 +367,7 @@ impl Filter {
         Ok(opened)
     }
 
-    /// Only the dictionary is gone through, from where fitting texts begin.
+    /// Builds a wildcard matcher. For a single-valued column it scans only the dictionary terms with the pattern's literal prefix.
     fn fitting<'s>(
         &self,
         (path, glob, query): (&str, &Glob, &Arc<dyn IndexQuery>),
@@ -383,7 +382,7 @@ impl Filter {
         }
         let dictionary = texts.dictionary();
         let first = glob.beginning().as_bytes();
-        // No text has such a byte.
+        // 0xFF never occurs in UTF-8, so `end` sorts after every term with the prefix.
         let end = [first, &[u8::MAX]].concat();
         if glob.is_prefix() {
             let (lower, upper) = dictionary.term_bounds_to_ord(Bound::Included(first), Bound::Excluded(end.as_slice()))?;
@@ -406,7 +405,7 @@ impl Filter {
     }
 }
 
-/// A segment whose matches are found once somebody asks for them.
+/// A segment whose matches are opened lazily.
 pub(super) struct Segment<'s> {
     pub(super) place: SegmentContext<'s>,
     filter: &'s Filter,
@@ -419,10 +418,10 @@ impl<'s> Segment<'s> {
         Segment { place, filter, order, matches: None }
     }
 
-    /// Its matches.
+    /// Returns the segment's matches, opening them on first use.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn matches(&mut self) -> Result<&mut Matches<'s>> {
         match &mut self.matches {
             Some(matches) => Ok(matches),
@@ -431,13 +430,13 @@ impl<'s> Segment<'s> {
     }
 }
 
-/// How many documents of all segments match; what lies beyond `limit` need not be exact.
+/// Counts the matches in all segments. A count above `limit` may be inexact.
 ///
 /// # Errors
-/// An index that cannot be read.
+/// The index cannot be read.
 pub(super) fn count_matches(segments: &mut [Segment<'_>], limit: u64, patience: &Patience<'_>) -> Result<u64> {
     let mut by_size: Vec<&mut Segment<'_>> = segments.iter_mut().collect();
-    // The largest one mostly has more than have to be counted.
+    // Largest segment first: it usually exceeds the limit on its own.
     by_size.sort_by_key(|segment| std::cmp::Reverse(segment.place.segment.max_doc()));
     let mut total = 0;
     for segment in by_size {
@@ -454,17 +453,17 @@ pub(super) struct Matches<'s> {
     matcher: Box<dyn Matcher + 's>,
     alive: Option<&'s AliveBitSet>,
     documents: u32,
-    /// The matches of the first blocks, as far as they were counted.
+    /// The matches of the leading blocks, cached by `count`.
     counted: Vec<BlockBits>,
 }
 
 impl Matches<'_> {
-    /// How many blocks the segment has.
+    /// Returns the number of blocks in the segment.
     fn blocks(&self) -> usize {
         (self.documents as usize).div_ceil(BLOCK)
     }
 
-    /// The first block from `block` on that may have a match, or [`NO_BLOCK`].
+    /// Returns the first block from `block` on that may have a match, or [`NO_BLOCK`].
     pub(super) fn next(&mut self, block: usize) -> usize {
         if let Some(found) = self.counted.iter().skip(block).position(|bits| !is_empty(bits)) {
             return block + found;
@@ -473,18 +472,18 @@ impl Matches<'_> {
         if next < self.blocks() { next } else { NO_BLOCK }
     }
 
-    /// The matches of a block.
+    /// Returns the matches in a block.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn block(&mut self, block: usize) -> Result<BlockBits> {
         self.among(block, first_bits((self.documents as usize).saturating_sub(block * BLOCK).min(BLOCK)))
     }
 
-    /// Those of the documents of a block that match.
+    /// Returns the matches in a block among the candidates in `bits`.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn among(&mut self, block: usize, mut bits: BlockBits) -> Result<BlockBits> {
         if let Some(known) = self.counted.get(block) {
             bits.iter_mut().zip(known).for_each(|(bits, known)| *bits &= known);
@@ -504,21 +503,21 @@ impl Matches<'_> {
         Ok(bits)
     }
 
-    /// Not many more documents than this match.
+    /// Returns an approximate upper bound on the number of matches.
     pub(super) fn most(&self) -> u32 {
         self.matcher.most()
     }
 
-    /// No fewer documents than this match.
+    /// Returns a lower bound on the number of matches.
     pub(super) fn least(&self) -> u32 {
         let deleted = self.alive.map_or(0, |alive| self.documents.saturating_sub(u32::try_from(alive.num_alive_docs()).unwrap_or(0)));
         self.matcher.least().saturating_sub(deleted)
     }
 
-    /// How many documents match; what lies beyond `limit` need not be exact.
+    /// Counts the matches. A count above `limit` may be inexact.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     fn count(&mut self, limit: u64, patience: &Patience<'_>) -> Result<u64> {
         let least = u64::from(self.least());
         if least > limit || (self.alive.is_none() && self.matcher.least() == self.matcher.most()) {

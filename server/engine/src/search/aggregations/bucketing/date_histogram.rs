@@ -1,4 +1,4 @@
-//! `date_histogram`: moments in intervals of the calendar or the clock, in a time zone.
+//! `date_histogram`: buckets dates by calendar or fixed intervals, in a time zone.
 
 use super::composite::offset_millis;
 use super::fill::{Bounds, fill, outside};
@@ -37,10 +37,10 @@ pub(in crate::search::aggregations) struct DateHistogramAggregation {
     keyed: bool,
 }
 
-/// Values in up to so many intervals are counted interval by interval.
+/// A batch that spans at most this many intervals is counted with one pass per interval.
 const INTERVALS_MAX: i64 = 16;
 
-/// The names of intervals of the calendar.
+/// The names of the calendar intervals.
 const CALENDAR: [(&[&str], DateInterval); 8] = [
     (&["second", "1s"], DateInterval::Second),
     (&["minute", "1m"], DateInterval::Minute),
@@ -56,16 +56,16 @@ pub(in crate::search::aggregations) fn calendar_interval(text: &str) -> Option<D
     CALENDAR.iter().find(|(names, _)| names.contains(&text)).map(|(_, interval)| *interval)
 }
 
-/// An interval, or what shards say in place of a result.
+/// An interval, or the error message that each shard fails with.
 pub(super) type Interval = std::result::Result<DateInterval, String>;
 
 const NO_INTERVAL: &str = "Invalid interval specified, must be non-null and non-empty";
 const NO_TIME: &str = "Zero or negative time interval not supported";
 
-/// Reads the interval, however it is spelled.
+/// Parses `calendar_interval`, `fixed_interval` or `interval`.
 ///
 /// # Errors
-/// A text that is none; two of the parameters at once.
+/// An invalid interval, or more than one of these parameters.
 pub(super) fn read_interval(params: &Params<'_>) -> Result<Interval> {
     let calendar = params.text("calendar_interval")?;
     let fixed = params.text("fixed_interval")?;
@@ -115,7 +115,7 @@ fn read_offset(params: &Params<'_>) -> Result<i64> {
 
 impl DateHistogramAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let interval = read_interval(&params)?;
@@ -135,7 +135,7 @@ impl DateHistogramAggregation {
         Ok(DateHistogramAggregation { name: name.to_owned(), values, rounding, min_doc_count, extended, hard, order, keyed })
     }
 
-    /// Bounds as milliseconds; the lower one is rounded down and the upper one, too.
+    /// Converts bounds to epoch milliseconds. They are not yet rounded to the interval.
     fn resolve(&self, bounds: &Option<Bounds>, field: &ValuesField, now_millis: i64) -> Result<(Option<i64>, Option<i64>)> {
         let Some(bounds) = bounds else { return Ok((None, None)) };
         let read = |value: &Option<serde_json::Value>| {
@@ -150,7 +150,7 @@ impl DateHistogramAggregation {
 type Ends = (Option<i64>, Option<i64>);
 
 impl DateHistogramAggregation {
-    /// `extended_bounds` and `hard_bounds`.
+    /// Resolves and validates `extended_bounds` and `hard_bounds`.
     fn bounds(&self, field: &ValuesField, now_millis: i64) -> Result<(Ends, Ends)> {
         let (extended, hard) = (self.resolve(&self.extended, field, now_millis)?, self.resolve(&self.hard, field, now_millis)?);
         for (kind, bounds) in [("extended_bounds", extended), ("hard_bounds", hard)] {
@@ -188,7 +188,7 @@ impl Aggregation for DateHistogramAggregation {
         let field = self.values.resolve("date_histogram", Accepts::Numbers, &building.query)?;
         let field = match field {
             Some(field) => field,
-            // Its empty buckets are there all the same.
+            // `extended_bounds` yields empty buckets even for an unmapped field.
             None if self.extended.is_some() => self.values.absent(true)?,
             None => return Ok(Box::new(Unmapped)),
         };
@@ -214,7 +214,7 @@ impl Aggregation for DateHistogramAggregation {
                 Key::Long(start) => Key::Long(rounding.next(*start)),
                 other => other.clone(),
             };
-            // The shards have read the bounds, in the format of the field.
+            // The shards parsed the bounds, using the field's format.
             let end = |at: usize| buckets.bounds.get(at).copied().flatten().map(|millis| Key::Long(rounding.round(millis)));
             let ends = (end(0), end(1));
             buckets.list = fill(buckets.list, ends, next, subs, reducing)?;
@@ -232,14 +232,14 @@ struct DateHistogramCollector<'s> {
     values: Longs,
     table: BucketTable,
     chosen: Chosen,
-    /// The interval that was seen last, without its end.
+    /// The most recently used interval. Its end is exclusive.
     interval: (i64, i64),
     extended: (Option<i64>, Option<i64>),
     hard: (Option<i64>, Option<i64>),
 }
 
 impl DateHistogramCollector<'_> {
-    /// The start of the interval that a moment is in.
+    /// Returns the start of the interval that contains `millis`.
     fn start(&mut self, millis: i64) -> i64 {
         if !(self.interval.0..self.interval.1).contains(&millis) {
             let start = self.rounding.round(millis);
@@ -248,14 +248,14 @@ impl DateHistogramCollector<'_> {
         self.interval.0
     }
 
-    /// The start of the interval that all documents in the block of this one are in, where that is certain.
+    /// Returns the start of the interval that contains all documents in the block of `doc`, if the block's bounds prove there is one.
     fn start_of_block(&mut self, doc: DocId) -> Option<i64> {
         let (low, high) = self.values.block_bounds(doc as usize / BLOCK)?;
         let start = self.start(low);
         (high < self.interval.1).then_some(start)
     }
 
-    /// Counts the values that were read, the lowest of which is `low`, interval by interval.
+    /// Counts the batch's values with one pass per interval. `low` is their minimum.
     fn count_intervals(&mut self, owning: u32, low: i64) -> Result<bool> {
         let (mut start, mut counted) = (self.start(low), 0);
         while counted < self.values.read.values.len() {
@@ -276,11 +276,11 @@ impl DateHistogramCollector<'_> {
         self.hard.0.is_none_or(|min| start >= min) && self.hard.1.is_none_or(|max| start < max)
     }
 
-    /// Takes a whole batch at once, if it is in one interval, or if it is in few and only their documents are counted.
+    /// Fast path for a batch that falls in one interval, or in a few if only doc counts are needed. Returns whether it applied.
     fn collect_together(&mut self, batch: &Batch<'_>) -> Result<bool> {
         let Owning::One(owning) = batch.owning else { return Ok(false) };
         let values = &self.values.read.values;
-        // Each document has one value.
+        // The fast path needs exactly one value per document.
         if values.len() != batch.docs.len() || self.values.read.at.last().is_none_or(|at| *at as usize + 1 != batch.docs.len()) {
             return Ok(false);
         }
@@ -348,7 +348,7 @@ impl Collector for DateHistogramCollector<'_> {
                 end = border(end);
             }
             match start {
-                // Nobody has to look at these documents.
+                // The documents share one interval, so their values need not be read.
                 Some(start) if self.is_within(start) => {
                     let ordinal = self.table.ordinal(owning, code_of_long(start))?;
                     self.table.count(ordinal, u64::from(end - next));

@@ -13,13 +13,13 @@ use serde_json::Map;
 use tandem_common::json::NodeValue;
 use tandem_common::{Error, Result};
 
-/// The name of the bucket for documents that match nothing, unless given.
+/// The default `other_bucket_key`.
 const OTHER_DEFAULT: &str = "_other_";
 
 /// `filters` with its parameters.
 #[derive(Debug)]
 pub(in crate::search::aggregations) struct FiltersAggregation {
-    /// By name; without names their buckets are a list.
+    /// Named filters are sorted by name. Anonymous filters keep the request order, and their buckets are returned as an array.
     filters: Vec<(String, Query)>,
     keyed: bool,
     other: Option<String>,
@@ -27,7 +27,7 @@ pub(in crate::search::aggregations) struct FiltersAggregation {
 
 impl FiltersAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(params: Params<'_>) -> Result<Self> {
         let (mut filters, mut keyed) = (Vec::new(), true);
         if let Some(node) = params.get("filters")? {
@@ -41,7 +41,7 @@ impl FiltersAggregation {
                     let (name, query) = field?;
                     filters.push((name.to_owned(), Query::read(query)?));
                 }
-                // As a map of Java's gives them back.
+                // OpenSearch returns named filters sorted by name.
                 filters.sort_by(|(a, _), (b, _)| a.cmp(b));
             }
         }

@@ -72,7 +72,7 @@ pub(in crate::search::aggregations) struct GeoDistanceAggregation {
 
 impl GeoDistanceAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let origin = params.get("origin")?.map(|node| {
@@ -149,7 +149,7 @@ impl Aggregation for GeoDistanceAggregation {
 
 struct GeoDistanceCollector<'s> {
     asked: &'s GeoDistanceAggregation,
-    /// None where the field is not mapped.
+    /// `None` if the field is unmapped.
     points: Option<Points>,
     buckets: Numbered<'s>,
 }

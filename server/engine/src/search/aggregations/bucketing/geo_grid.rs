@@ -1,4 +1,4 @@
-//! `geohash_grid` and `geotile_grid`: a bucket for each cell of a grid that has points, of which the largest are shown.
+//! `geohash_grid` and `geotile_grid`: a bucket for each grid cell that contains points. The largest buckets are returned.
 
 use super::wanted::{positive, shard_size_of};
 use crate::search::aggregations::answer::{Body, BucketList, Row};
@@ -20,10 +20,10 @@ use tandem_common::json::{Node, NodeValue};
 use tandem_common::mapping::field_types::GeoPoint;
 use tandem_common::{Error, Result};
 
-/// How many buckets are shown unless asked otherwise.
+/// The default `size`.
 const SIZE_DEFAULT: usize = 10_000;
 
-/// `bounds`: only points inside count. A left beyond the right crosses the date line.
+/// `bounds`: only points inside the box count. If `left` is greater than `right`, the box crosses the date line.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Bounds {
     top: f64,
@@ -33,7 +33,7 @@ struct Bounds {
 }
 
 impl Bounds {
-    /// Reads a bounding box; none where it lacks a side.
+    /// Parses a bounding box. Returns `None` if a side is missing.
     fn read(node: &Node<'_>) -> Result<Option<Self>> {
         let mut bounds = Bounds { top: f64::NAN, left: f64::NAN, bottom: f64::NAN, right: f64::NAN };
         let corner = |value: &Node<'_>| GeoPoint::read(&value.to_value()?, true).map(|place| (place.latitude, place.longitude));
@@ -65,7 +65,7 @@ impl Bounds {
     }
 }
 
-/// One of both, with its parameters.
+/// `geohash_grid` or `geotile_grid` with its parameters.
 #[derive(Debug)]
 pub(in crate::search::aggregations) struct GeoGridAggregation {
     kind: &'static str,
@@ -77,10 +77,10 @@ pub(in crate::search::aggregations) struct GeoGridAggregation {
 }
 
 impl GeoGridAggregation {
-    /// Reads the one of this name.
+    /// Parses an aggregation of type `kind`.
     ///
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, kind: &'static str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let precision = params.get("precision")?;
@@ -103,7 +103,7 @@ impl GeoGridAggregation {
     }
 }
 
-/// By document count and then by cell, both descending.
+/// Orders by doc count and then by cell, both descending.
 fn fullest((a, a_cell): (u64, u64), (b, b_cell): (u64, u64)) -> Ordering {
     b.cmp(&a).then(b_cell.cmp(&a_cell))
 }
@@ -148,7 +148,7 @@ struct GeoGridCollector<'s> {
     subs: Subs<'s>,
     table: BucketTable,
     chosen: Chosen,
-    /// The cells of one document.
+    /// The cells already counted for the current document.
     found: Vec<u64>,
 }
 

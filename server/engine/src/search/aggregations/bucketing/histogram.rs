@@ -1,4 +1,4 @@
-//! `histogram`: numbers in intervals of equal size.
+//! `histogram`: buckets numbers by fixed-width intervals.
 
 use super::fill::{Bounds, fill, outside};
 use super::range_histogram::{Intervals, Ranges};
@@ -23,7 +23,7 @@ use tandem_common::{Error, Result};
 /// `histogram` with its parameters.
 #[derive(Debug)]
 pub(in crate::search::aggregations) struct HistogramAggregation {
-    /// What shards say in place of a result.
+    /// The error message that each shard fails with, if `extended_bounds` exceeds `hard_bounds`.
     refusal: Option<String>,
     values: ValuesParams,
     interval: f64,
@@ -37,7 +37,7 @@ pub(in crate::search::aggregations) struct HistogramAggregation {
 
 impl HistogramAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let interval = params.double("interval")?;
@@ -82,16 +82,16 @@ impl HistogramAggregation {
         Ok(HistogramAggregation { refusal, values, interval, offset, min_doc_count, extended, hard, order, keyed })
     }
 
-    /// The key of the interval that a number is in.
+    /// Returns the key of the interval that contains `value`.
     fn floor(&self, value: f64) -> f64 {
         ((value - self.offset) / self.interval).floor() * self.interval + self.offset
     }
 }
 
-/// `min_doc_count` of histograms, 0 unless given.
+/// Parses a histogram's `min_doc_count`, which defaults to 0.
 ///
 /// # Errors
-/// A negative one.
+/// A negative value.
 pub(super) fn min_doc_count(name: &str, params: &Params<'_>) -> Result<u64> {
     let count = params.long("min_doc_count")?.unwrap_or(0);
     u64::try_from(count).map_err(|_| {
@@ -120,7 +120,7 @@ impl Aggregation for HistogramAggregation {
         let field = self.values.resolve("histogram", Accepts::Numbers, &building.query)?;
         let field = match field {
             Some(field) => field,
-            // Its empty buckets are there all the same.
+            // `extended_bounds` yields empty buckets even for an unmapped field.
             None if self.extended.is_some() => self.values.absent(false)?,
             None => return Ok(Box::new(Unmapped)),
         };
@@ -153,7 +153,7 @@ impl Aggregation for HistogramAggregation {
     }
 }
 
-/// Buckets of histograms in their order, as they are shown.
+/// Sorts histogram buckets and converts them to their response form.
 pub(super) fn finish_buckets(
     mut buckets: Buckets,
     (typed, keyed): (&'static str, bool),

@@ -41,7 +41,7 @@ impl AddressRange {
                 _ => return Err(parsing_at(value.place, format!("Unexpected ip range parameter: [{key}]"))),
             }
         }
-        // Beside a mask `from` and `to` do not count.
+        // `mask` overrides `from` and `to`.
         let (from, to) = match &mask {
             Some(mask) => {
                 let (first, last) = parse_cidr(mask)?;
@@ -71,16 +71,16 @@ pub(in crate::search::aggregations) struct IpRangeAggregation {
 
 impl IpRangeAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let mut values = ValuesParams::read(&params)?;
-        // `missing` of an unmapped field is an IP address, too.
+        // Parse `missing` as an IP address even if the field is unmapped.
         values.value_type.get_or_insert_with(|| "ip".to_owned());
         let mut ranges = Vec::new();
         for item in params.list("ranges")?.unwrap_or_default() {
             ranges.push(AddressRange::read(item).map_err(|cause| failed_at("ip_range", "ranges", item.close, cause))?);
         }
-        // An open `to` comes after all others.
+        // An unbounded `to` sorts last.
         ranges.sort_by_key(|range| (range.from, range.to.is_none(), range.to));
         let keyed = params.flag("keyed")?.unwrap_or(false);
         params.finish()?;
@@ -122,7 +122,7 @@ impl Aggregation for IpRangeAggregation {
 
 struct IpRangeCollector<'s> {
     ranges: &'s [AddressRange],
-    /// None where the field is not mapped.
+    /// `None` if the field is unmapped.
     keys: Option<Keys>,
     buckets: Numbered<'s>,
 }

@@ -28,7 +28,7 @@ pub(in crate::search::aggregations) struct MultiTermsAggregation {
 
 impl MultiTermsAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let mut terms = Vec::new();
         for node in params.list("terms")?.unwrap_or_default() {
@@ -93,7 +93,7 @@ fn row(printers: &[Printer], bucket: &Bucket) -> Row {
     let keys = if let Key::Several(keys) = &bucket.key { keys.as_slice() } else { &[] };
     let pairs = || keys.iter().zip(printers);
     let shown = |(key, printer): (&Key, &Printer)| match printer {
-        // Booleans are told as what they are.
+        // Booleans are rendered as JSON booleans, not strings.
         Printer::Boolean => key.number().map_or(Value::Null, |number| (number != 0.0).into()),
         _ => printer.key(key).map_or_else(|| key.to_json(), Value::from),
     };
@@ -114,7 +114,7 @@ struct MultiTermsCollector<'s> {
     subs: Subs<'s>,
     table: BucketTable,
     chosen: Chosen,
-    /// With `min_doc_count: 0` the combinations of all documents that the shard has.
+    /// With `min_doc_count: 0`, the combinations of all documents in the shard, matching or not.
     empty: HashSet<u64>,
 }
 

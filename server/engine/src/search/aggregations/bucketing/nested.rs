@@ -1,4 +1,4 @@
-//! `nested` and `reverse_nested`: from documents to the nested objects in them, and back.
+//! `nested` and `reverse_nested`: join from parent documents to their nested documents, and back.
 
 use super::single::finish_single;
 use crate::search::aggregations::answer::Body;
@@ -18,20 +18,20 @@ use tandem_common::{Error, Result};
 use tantivy::schema::Field;
 use tantivy::{DocId, Term};
 
-/// One of both, with its path.
+/// `nested` or `reverse_nested` with its path.
 #[derive(Debug)]
 pub(in crate::search::aggregations) enum NestedAggregation {
-    /// To the objects under a path.
+    /// `nested`: joins to the nested documents at this path.
     Inner(String),
-    /// To the objects of an outer path, or to whole documents; with its name.
+    /// `reverse_nested`: the aggregation's name and the ancestor path to join to, or `None` for root documents.
     Outer(String, Option<String>),
 }
 
 impl NestedAggregation {
-    /// Reads the one of this name.
+    /// Parses an aggregation of type `kind`.
     ///
     /// # Errors
-    /// No path for `nested`.
+    /// `nested` without a `path`, or an unexpected parameter.
     pub(in crate::search::aggregations) fn read(name: &str, kind: &str, params: Params<'_>) -> Result<Self> {
         let mut path = None;
         for field in params.node.fields() {
@@ -104,13 +104,13 @@ impl NestedAggregation {
 struct NestedCollector<'s> {
     is_outer: bool,
     field: Field,
-    /// The objects to go to; none for whole documents.
+    /// The path term of the level to join to; `None` for root documents.
     wanted: Option<Term>,
-    /// The objects that come; none for whole documents.
+    /// The path term of the incoming documents; `None` for root documents.
     from: Option<Term>,
     objects: Bits,
     documents: Bits,
-    /// The last document that each bucket got: several objects of one count once.
+    /// The last parent collected in each bucket, so that a parent with several children counts once.
     last: HashMap<u32, DocId, RandomState>,
     subs: Subs<'s>,
     counts: Counts,
@@ -142,7 +142,7 @@ impl Collector for NestedCollector<'_> {
                 }
                 continue;
             }
-            // The objects of a document stand before it, behind the document before.
+            // Nested documents are stored between the previous parent and their own.
             let first = (0..*doc).rev().take_while(|inner| !self.documents.has(*inner)).last().unwrap_or(*doc);
             for inner in (first..*doc).filter(|inner| self.objects.has(*inner)) {
                 self.counts.add(owning, 1);

@@ -7,18 +7,18 @@ use crate::search::aggregations::tree::Tree;
 use crate::search::filter::SegmentContext;
 use tandem_common::Result;
 
-/// Collects documents into them.
+/// Collects documents into numbered buckets.
 pub(super) struct Numbered<'s> {
     subs: Subs<'s>,
     table: BucketTable,
     chosen: Chosen,
-    /// For each bucket the place of the last document that it got, plus one.
+    /// For each bucket, the batch index of the last document it collected, plus one.
     last: Vec<usize>,
 }
 
 impl<'s> Numbered<'s> {
     /// # Errors
-    /// What the sub-aggregations say.
+    /// A sub-aggregation fails.
     pub(super) fn new(count: usize, subs: &'s Tree, building: &Building<'s>) -> Result<Self> {
         let table = BucketTable::new(&building.memory);
         Ok(Numbered { subs: Subs::new(subs, building)?, table, chosen: Chosen::default(), last: vec![0; count] })
@@ -28,16 +28,16 @@ impl<'s> Numbered<'s> {
         self.subs.open(place)
     }
 
-    /// Goes on to the next batch.
+    /// Starts a new batch.
     pub(super) fn begin(&mut self) {
         self.chosen.clear();
         self.last.fill(0);
     }
 
-    /// Puts the document at a place of the batch into a bucket. Several values of it in one bucket count once.
+    /// Adds the document at batch index `at` to bucket `number`. A document counts once per bucket, however many of its values match.
     ///
     /// # Errors
-    /// More memory than is allowed.
+    /// The memory limit is exceeded.
     pub(super) fn put(&mut self, batch: &Batch<'_>, at: usize, number: usize) -> Result<()> {
         match self.last.get_mut(number) {
             Some(last) if *last == at + 1 => return Ok(()),
@@ -51,18 +51,18 @@ impl<'s> Numbered<'s> {
         Ok(())
     }
 
-    /// Shows the documents of the batch to the sub-aggregations.
+    /// Passes the documents collected from this batch to the sub-aggregations.
     ///
     /// # Errors
-    /// What they say.
+    /// A sub-aggregation fails.
     pub(super) fn end(&mut self) -> Result<()> {
         self.subs.collect(&self.chosen.batch())
     }
 
-    /// Those of an owning bucket that have documents.
+    /// Returns the non-empty buckets under an owning bucket.
     ///
     /// # Errors
-    /// What the sub-aggregations say.
+    /// A sub-aggregation fails.
     pub(super) fn take(&mut self, owning: u32) -> Result<Partial> {
         let mut found = self.table.take(owning);
         found.sort_unstable();
@@ -72,7 +72,7 @@ impl<'s> Numbered<'s> {
     }
 }
 
-/// What all shards found in each of so many buckets: how many documents, and the results of the sub-aggregations.
+/// Expands a merged result into the doc count and sub-aggregation results of each of `count` buckets, including empty ones.
 pub(super) fn by_number(partial: Partial, count: usize, subs: &Tree) -> Vec<(u64, Vec<Partial>)> {
     let list = if let Partial::Buckets(buckets) = partial { buckets.list } else { Vec::new() };
     let mut found = list.into_iter().peekable();

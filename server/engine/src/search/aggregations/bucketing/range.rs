@@ -1,4 +1,4 @@
-//! `range` and `date_range`: a bucket for each of several intervals, which may overlap.
+//! `range` and `date_range`: a bucket for each range. Ranges may overlap.
 
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
@@ -17,7 +17,7 @@ use tandem_common::env::clock;
 use tandem_common::json::{Node, java_double};
 use tandem_common::{Error, Result};
 
-/// An interval as it was given: with its lower end and without its upper one.
+/// A range as given in the request, `from` inclusive and `to` exclusive.
 #[derive(Clone, Debug, PartialEq)]
 struct Interval {
     name: Option<String>,
@@ -25,7 +25,7 @@ struct Interval {
     to: Option<Value>,
 }
 
-/// One of both, with its parameters.
+/// `range` or `date_range` with its parameters.
 #[derive(Debug)]
 pub(in crate::search::aggregations) struct RangeAggregation {
     name: String,
@@ -37,7 +37,7 @@ pub(in crate::search::aggregations) struct RangeAggregation {
 
 impl RangeAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, kind: &'static str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let mut ranges = Vec::new();
@@ -52,7 +52,7 @@ impl RangeAggregation {
         Ok(RangeAggregation { name: name.to_owned(), kind, values, ranges, keyed })
     }
 
-    /// Its buckets where nobody has looked for documents, as in an empty bucket around it.
+    /// Returns an empty bucket per range, for when there is no shard result, as under an empty parent bucket.
     fn without_documents(&self, subs: &Tree) -> Result<Buckets> {
         let field = self.values.absent(self.kind == "date_range")?;
         let ranges = self.resolve(&field, clock::wall_millis())?.into_iter();
@@ -60,10 +60,10 @@ impl RangeAggregation {
         Ok(Buckets { list, format: field.format, are_fixed: true, ..Buckets::default() })
     }
 
-    /// The intervals as numbers, by their lower and then their upper ends.
+    /// Resolves the ranges to numbers, sorted by `from` and then by `to`.
     fn resolve(&self, field: &ValuesField, now_millis: i64) -> Result<Vec<(f64, f64, Option<String>)>> {
         let end = |value: &Option<Value>, open: f64| match (value, &field.format) {
-            // A format reads numbers too.
+            // Numeric bounds are also parsed with the date format.
             (Some(value @ Value::Number(_)), Format::Date { .. }) => {
                 field.number_of(&text_of(value).into(), now_millis, self.values.zone.as_deref())
             }
@@ -123,12 +123,12 @@ impl Aggregation for RangeAggregation {
     }
 }
 
-/// The ends and the name of a range as a key.
+/// Packs a range's bounds and name into a key.
 fn key_of((from, to, name): &(f64, f64, Option<String>)) -> Key {
     Key::Several(vec![Key::Double(*from), Key::Double(*to), name.clone().map_or(Key::Null, Key::Text)])
 }
 
-/// A bucket with its ends, which its key tells together with its name.
+/// Builds the response bucket of a range. `key` holds the range's bounds and name.
 pub(super) fn range_row(printer: &Printer, key: &Key, doc_count: u64, keyed: bool) -> Row {
     let part = |at: usize| if let Key::Several(parts) = key { parts.get(at).cloned().unwrap_or(Key::Null) } else { Key::Null };
     let (from, to) = (part(0).number().unwrap_or(f64::NEG_INFINITY), part(1).number().unwrap_or(f64::INFINITY));
@@ -158,7 +158,7 @@ struct RangeCollector<'s> {
     values: Doubles,
     table: BucketTable,
     chosen: Chosen,
-    /// For each interval the place of the last document that it got, plus one.
+    /// For each range, the batch index of the last document it collected, plus one.
     seen: Vec<usize>,
 }
 
@@ -179,7 +179,7 @@ impl Collector for RangeCollector<'_> {
                 if !(*from..*to).contains(value) {
                     continue;
                 }
-                // Several values of a document in one interval count once.
+                // Several values of a document in one range count once.
                 match self.seen.get_mut(number) {
                     Some(seen) if *seen == at + 1 => continue,
                     Some(seen) => *seen = at + 1,
@@ -196,7 +196,7 @@ impl Collector for RangeCollector<'_> {
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
         let mut list = Vec::with_capacity(self.ranges.len());
-        // Empty ones are shown too.
+        // Empty ranges are returned too.
         for number in 0..self.ranges.len() as u64 {
             self.table.ordinal(owning, number)?;
         }

@@ -16,12 +16,12 @@ use tandem_common::mapping::field_types::{DateRounding, unsortable_double};
 use tandem_common::{Error, Result};
 use tantivy::columnar::Column;
 
-/// Ranges of dates that reach further, in milliseconds from 1970, are taken for open: the year 9999 is nearer.
+/// A date range that extends more than this many milliseconds from the epoch is treated as unbounded. The limit is past the year 9999.
 const REACH: i64 = 400_000_000_000_000;
 
-/// A field of ranges.
+/// A range field.
 pub(super) struct Ranges {
-    /// Reads the bounds of the histogram, and prints its keys.
+    /// Parses the histogram's bounds and formats its keys.
     pub(super) field: ValuesField,
     path: String,
     bound_type: FieldType,
@@ -34,10 +34,10 @@ pub(super) enum Intervals<'s> {
 }
 
 impl Ranges {
-    /// The field, if it holds ranges.
+    /// Returns the aggregation's field if it is a range field.
     ///
     /// # Errors
-    /// Something that stands for missing ranges.
+    /// `missing` is set, which range fields do not support.
     pub(super) fn find(values: &ValuesParams, context: &QueryContext<'_>) -> Result<Option<Self>> {
         let name = values.field.as_deref().unwrap_or_default();
         let leaf = context.shard.schema.mapping().field(name).map(|(_, leaf)| leaf);
@@ -52,10 +52,10 @@ impl Ranges {
         Ok(Some(Ranges { field, path: leaf.path.to_string(), bound_type }))
     }
 
-    /// Collects them; `bounds` go into the result.
+    /// Creates the collector. `bounds` is passed through to the shard result.
     ///
     /// # Errors
-    /// Ranges of a type that has no such intervals.
+    /// The range type does not support this kind of histogram.
     pub(super) fn collector<'s>(
         self,
         intervals: Intervals<'s>,
@@ -81,7 +81,7 @@ impl Ranges {
         }))
     }
 
-    /// The end of a range as a number.
+    /// Decodes a stored range bound.
     fn number(&self, end: i64) -> f64 {
         if self.bound_type.is_float() { unsortable_double(end) } else { end as f64 }
     }
@@ -91,17 +91,17 @@ struct RangeHistogramCollector<'s> {
     ranges: Ranges,
     intervals: Intervals<'s>,
     bounds: Vec<Option<i64>>,
-    /// Lower and upper ends, in the same order.
+    /// The doc values of the lower and upper bounds, in matching order.
     columns: Option<(Column<i64>, Column<i64>)>,
     subs: Subs<'s>,
     table: BucketTable,
     chosen: Chosen,
-    /// How many intervals a range may overlap.
+    /// The maximum number of intervals that one range may overlap.
     limit: usize,
 }
 
 impl RangeHistogramCollector<'_> {
-    /// Adds the intervals that a range overlaps, in ascending order and without those that are there.
+    /// Appends the intervals that a range overlaps to `touched`, in ascending order and without duplicates.
     fn touch(&self, (low, high): (i64, i64), touched: &mut Vec<i64>) -> Result<()> {
         let too_many = |buckets: usize| Err(Error::TooManyBuckets { limit: self.limit, buckets });
         match &self.intervals {

@@ -34,7 +34,7 @@ pub(in crate::search::aggregations) struct RareTermsAggregation {
 
 impl RareTermsAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let max_doc_count = whole(&params, "max_doc_count", |count| match count {
@@ -74,7 +74,7 @@ impl Aggregation for RareTermsAggregation {
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
         let mut buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
         buckets.list.retain(|bucket| bucket.doc_count <= self.max_doc_count);
-        // The fewest documents first, equal ones by key, as they are.
+        // Ascending doc count. The sort is stable, so ties stay in key order.
         buckets.list.sort_by_key(|bucket| bucket.doc_count);
         reducing.add_buckets(buckets.list.len())?;
         let printer = buckets.format.printer();

@@ -23,19 +23,19 @@ use tandem_common::json::NodeValue;
 use tandem_common::{Error, Result};
 use tantivy::{DocId, Score};
 
-/// `shard_size` unless given.
+/// The default `shard_size`.
 const SIZE_DEFAULT: i64 = 100;
 
-/// How many documents may have the same value.
+/// Limits how many sampled documents may share a value.
 #[derive(Clone, Debug)]
 struct Diversity {
     values: ValuesParams,
     max_docs_per_value: usize,
-    /// A hint about how to work, which changes nothing that is shown.
+    /// Validated, but has no effect on the result.
     execution_hint: Option<String>,
 }
 
-/// One of both, with its parameters.
+/// `sampler` or `diversified_sampler` with its parameters.
 #[derive(Debug)]
 pub(in crate::search::aggregations) struct SamplerAggregation {
     shard_size: i64,
@@ -43,10 +43,10 @@ pub(in crate::search::aggregations) struct SamplerAggregation {
 }
 
 impl SamplerAggregation {
-    /// Reads `sampler`.
+    /// Parses `sampler`.
     ///
     /// # Errors
-    /// Anything but a number as `shard_size`.
+    /// An unknown parameter, or a `shard_size` that is not a number.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let mut shard_size = SIZE_DEFAULT;
         for field in params.node.fields() {
@@ -59,10 +59,10 @@ impl SamplerAggregation {
         Ok(SamplerAggregation { shard_size, diversity: None })
     }
 
-    /// Reads `diversified_sampler`.
+    /// Parses `diversified_sampler`.
     ///
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read_diversified(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let shard_size = not_negative(&params, "shard_size", "shardSize", name)?;
@@ -134,11 +134,11 @@ impl Aggregation for SamplerAggregation {
 #[derive(Clone, Copy, Debug)]
 struct Candidate {
     score: Score,
-    /// Of equal ones the one that was sequenced first comes first.
+    /// Breaks score ties: the lower sequence number wins.
     seq_no: i64,
     segment: u32,
     doc: DocId,
-    /// The code of the value that only so many may have.
+    /// The code of the document's value in the diversifying field.
     value: Option<u64>,
 }
 
@@ -152,7 +152,7 @@ impl Candidate {
 /// The top-scoring documents of an owning bucket.
 #[derive(Default)]
 struct Sample {
-    /// The top documents, and candidates that came since the last reduction.
+    /// The top documents, plus the candidates added since the last `reduce`.
     list: Vec<Candidate>,
     /// The lowest-ranking document of a full sample.
     worst: Option<Candidate>,
@@ -191,10 +191,10 @@ struct SamplerCollector<'s> {
     per_value: Option<usize>,
     keys: Option<Keys>,
     seq_nos: Option<Arc<NumberColumn>>,
-    /// The place of the open segment among those of the shard.
+    /// The ordinal of the current segment.
     segment: u32,
     samples: Vec<Sample>,
-    /// Whether the sub-aggregations have seen the samples.
+    /// Whether the samples have been replayed to the sub-aggregations.
     is_shown: bool,
     subs: Subs<'s>,
     memory: Arc<Memory>,
@@ -253,7 +253,7 @@ impl Collector for SamplerCollector<'_> {
             }
             let Some(sample) = self.samples.get_mut(owning) else { continue };
             if sample.list.len() == sample.list.capacity() {
-                // A list grows to twice its size.
+                // The vector doubles its capacity when it grows.
                 self.memory.take(sample.list.len().max(4) * size_of::<Candidate>())?;
             }
             let score = batch.scores.get(at).copied().unwrap_or(1.0);
@@ -279,7 +279,7 @@ mod tests {
 
     #[test]
     fn the_best_are_kept_however_they_come_and_only_so_many_of_a_value() {
-        // Every score comes four times, with one of five values.
+        // Each score occurs four times, with one of five values.
         let candidates = (0..4_000_u32).map(|doc| {
             let score = (doc.wrapping_mul(7_919) % 1_000) as f32;
             Candidate { score, seq_no: i64::from(doc), segment: 0, doc, value: Some(u64::from(doc % 5)) }

@@ -40,7 +40,7 @@ const COMMON: [&str; 13] = [
     "gnd",
 ];
 
-/// What `significant_terms` and `significant_text` have in common.
+/// The parameters and scoring shared by `significant_terms` and `significant_text`.
 #[derive(Debug)]
 pub(super) struct Significance {
     size: usize,
@@ -53,7 +53,7 @@ pub(super) struct Significance {
     pub(super) include: Include,
 }
 
-/// A term on a shard.
+/// A candidate term with its foreground and background frequencies on a shard.
 pub(super) struct Found {
     pub(super) code: u64,
     pub(super) ordinal: u32,
@@ -62,10 +62,10 @@ pub(super) struct Found {
 }
 
 impl Significance {
-    /// Reads all but what is in `own`.
+    /// Parses the shared parameters. `own` lists the other parameters that the caller accepts.
     ///
     /// # Errors
-    /// Parameters of the wrong shape, and unknown ones.
+    /// Invalid or unknown parameters.
     pub(super) fn read(name: &str, params: &Params<'_>, own: &[&str]) -> Result<Self> {
         let mut heuristic = Heuristic::Jlh;
         for field in params.node.fields() {
@@ -74,7 +74,7 @@ impl Significance {
                 return Err(no_scripts(params.kind));
             }
             if !COMMON.contains(&key) && !own.contains(&key) {
-                // OpenSearch takes any other name for that of a heuristic.
+                // OpenSearch treats any other key as the name of a heuristic.
                 let (line, column) = value.place;
                 let cause = Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{key}]") };
                 let (line, column) = value.key_place;
@@ -103,10 +103,10 @@ impl Significance {
         })
     }
 
-    /// The most significant terms of a bucket of `subset` documents, against a background of `superset`.
+    /// Returns the `shard_size` most significant terms of a bucket of `subset` documents, against a background of `superset` documents.
     ///
     /// # Errors
-    /// A background that lacks documents of the bucket.
+    /// The background set is not a superset of the bucket.
     pub(super) fn first(&self, found: Vec<Found>, (subset, superset): (u64, u64)) -> Result<Vec<Found>> {
         let mut scored = Vec::with_capacity(found.len());
         for value in found.into_iter().filter(|value| value.doc_count >= self.shard_min_doc_count) {
@@ -121,16 +121,16 @@ impl Significance {
         Ok(best_first(scored, self.shard_size).into_iter().map(|(_, value)| value).collect())
     }
 
-    /// The buckets of a shard. `known_error` holds the background frequency of each.
+    /// Builds the shard result. Each bucket's `known_error` holds its background frequency.
     pub(super) fn partial(mut list: Vec<Bucket>, format: Format, (subset, superset): (u64, u64)) -> Partial {
         by_key(&mut list);
         Partial::Buckets(Buckets { list, format, totals: vec![subset, superset], ..Buckets::default() })
     }
 
-    /// What all shards found, as it is shown.
+    /// The final reduce: scores the merged terms and returns the top `size`.
     ///
     /// # Errors
-    /// Too many buckets, and what the sub-aggregations say.
+    /// Too many buckets, or a sub-aggregation fails.
     pub(super) fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
         let buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
         let total = |at: usize| buckets.totals.get(at).copied().unwrap_or(0);
@@ -178,7 +178,7 @@ pub(in crate::search::aggregations) struct SignificantTermsAggregation {
 
 impl SignificantTermsAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let own = ["missing", "format", "time_zone", "value_type", "execution_hint"];

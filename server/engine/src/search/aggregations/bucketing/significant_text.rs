@@ -41,7 +41,7 @@ pub(in crate::search::aggregations) struct SignificantTextAggregation {
 
 impl SignificantTextAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let significance = Significance::read(name, &params, &["source_fields", "filter_duplicate_text"])?;
         let field = params.text("field")?;
@@ -107,12 +107,12 @@ struct SignificantTextCollector<'s> {
     include: Option<Include>,
     background: Background<'s>,
     context: QueryContext<'s>,
-    /// The place of the open segment among those of the shard.
+    /// The ordinal of the current segment.
     segment: u32,
-    /// The tokens that were seen; the code of one is its index.
+    /// The tokens seen so far, indexed by code.
     words: Vec<String>,
     numbers: HashMap<String, u32, RandomState>,
-    /// By owning bucket, with `filter_duplicate_text`.
+    /// The `filter_duplicate_text` state of each owning bucket.
     repeats: Vec<Repeats>,
     table: BucketTable,
     /// How many documents each owning bucket has.
@@ -120,7 +120,7 @@ struct SignificantTextCollector<'s> {
     memory: Arc<Memory>,
 }
 
-/// The values at a path of a document, as texts.
+/// Appends the values at `path` to `texts`, as strings.
 fn texts_at(value: &Value, path: &str, texts: &mut Vec<String>) {
     match value {
         Value::Array(items) => items.iter().for_each(|item| texts_at(item, path, texts)),
@@ -141,7 +141,7 @@ fn texts_at(value: &Value, path: &str, texts: &mut Vec<String>) {
 }
 
 impl SignificantTextCollector<'_> {
-    /// The tokens of a document, in order.
+    /// Returns the tokens of a document, in order.
     fn words_of(&self, doc: u32) -> Result<Vec<String>> {
         let shard = self.context.shard;
         let document: StoredDocument = shard.searcher.doc(DocAddress::new(self.segment, doc)).map_err(index_error)?;
@@ -181,7 +181,7 @@ impl SignificantTextCollector<'_> {
         self.memory.take((repeats.len() - known) * 16)
     }
 
-    /// The code of a token.
+    /// Returns the code of a token, assigning one if the token is new.
     fn number(&mut self, word: String) -> Result<u64> {
         if let Some(number) = self.numbers.get(&word) {
             return Ok(u64::from(*number));

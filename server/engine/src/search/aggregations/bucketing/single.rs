@@ -1,4 +1,4 @@
-//! `filter`, `missing` and `global`: one bucket.
+//! The single-bucket aggregations `filter`, `missing` and `global`.
 
 use crate::search::aggregations::answer::{Body, SingleBucket};
 use crate::search::aggregations::buckets::Counts;
@@ -15,7 +15,7 @@ use std::ops::Range;
 use tandem_common::{Error, Result};
 use tantivy::DocId;
 
-/// One of them, with its parameters.
+/// `filter`, `missing` or `global` with its parameters.
 #[derive(Debug)]
 pub(in crate::search::aggregations) enum SingleAggregation {
     Filter(Box<Query>),
@@ -24,10 +24,10 @@ pub(in crate::search::aggregations) enum SingleAggregation {
 }
 
 impl SingleAggregation {
-    /// Reads the one of this name.
+    /// Parses an aggregation of type `kind`.
     ///
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(kind: &str, params: Params<'_>) -> Result<Self> {
         match kind {
             "filter" => Ok(SingleAggregation::Filter(Box::new(Query::read(params.node)?))),
@@ -53,10 +53,10 @@ impl SingleAggregation {
     }
 }
 
-/// A result of one bucket, as it is shown.
+/// The final reduce of a single-bucket aggregation.
 ///
 /// # Errors
-/// What the sub-aggregations say.
+/// A sub-aggregation fails.
 pub(super) fn finish_single(typed: &'static str, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
     let single = match partial {
         Partial::Single(single) => single,

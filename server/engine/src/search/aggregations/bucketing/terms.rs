@@ -1,4 +1,4 @@
-//! `terms`: a bucket for each value of a field, of which the first are shown.
+//! `terms`: a bucket for each value of a field. The top buckets are returned.
 
 use super::include::Include;
 use super::top_keywords;
@@ -21,24 +21,24 @@ use std::ops::Range;
 use tandem_common::{Error, Result};
 use tantivy::DocId;
 
-/// How many buckets are shown unless asked otherwise.
+/// The default `size`.
 const SIZE_DEFAULT: i32 = 10;
 
-/// How many buckets there are and how full they must be.
+/// Limits on the number of buckets and on their doc counts.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Thresholds {
     pub(super) size: usize,
-    /// How many a shard gives; enough for the first of all shards to be among them, mostly.
+    /// How many buckets a shard returns. The default is usually enough to include the global top `size`.
     pub(super) shard_size: usize,
     pub(super) min_doc_count: u64,
     pub(super) shard_min_doc_count: u64,
 }
 
 impl Thresholds {
-    /// Reads `size`, `shard_size`, `min_doc_count` and `shard_min_doc_count`.
+    /// Parses `size`, `shard_size`, `min_doc_count` and `shard_min_doc_count`.
     ///
     /// # Errors
-    /// Numbers that are too low.
+    /// A size that is not positive, or a negative count.
     pub(super) fn read(name: &str, params: &Params<'_>, (size, min_doc_count): (i32, i64), by_key: bool) -> Result<Self> {
         let positive = |key: &'static str| -> Result<Option<i32>> {
             let Some(number) = params.int(key)? else { return Ok(None) };
@@ -71,17 +71,17 @@ impl Thresholds {
     }
 }
 
-/// The name of a parameter as OpenSearch's messages have it: `min_doc_count` is `minDocCount` there.
+/// Converts a parameter name to the camel case of OpenSearch's error messages: `min_doc_count` becomes `minDocCount`.
 fn camel(key: &str) -> String {
     let mut parts = key.split('_');
     let first = parts.next().unwrap_or_default().to_owned();
     parts.fold(first, |name, part| name + &part[..1].to_uppercase() + &part[1..])
 }
 
-/// A hint about how to work, which changes nothing that is shown.
+/// Validates `collect_mode`, which has no effect on the result.
 ///
 /// # Errors
-/// A mode that is none.
+/// An unknown mode.
 pub(super) fn check_collect_mode(params: &Params<'_>) -> Result<()> {
     match params.text("collect_mode")?.as_deref() {
         None | Some("breadth_first" | "depth_first") => Ok(()),
@@ -97,13 +97,13 @@ pub(in crate::search::aggregations) struct TermsAggregation {
     order: Order,
     include: Include,
     shows_error: bool,
-    /// How to work, which changes nothing that is shown.
+    /// `execution_hint`: validated, but has no effect on the result.
     hint: Option<String>,
 }
 
 impl TermsAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let order = Order::read(&params)?.unwrap_or_else(Order::count_desc);
@@ -171,7 +171,7 @@ pub(super) fn finish_terms(
 ) -> Result<BucketList> {
     buckets.list.retain(|bucket| bucket.doc_count >= thresholds.min_doc_count);
     let others = order.apply(&mut buckets.list, thresholds.size, subs) + buckets.others;
-    // One list has no error: what it left out is no further up anywhere else.
+    // A single shard result is exact: no other shard can add to the terms it omitted.
     let error = if buckets.lists <= 1 { Some(0) } else { buckets.error };
     reducing.add_buckets(buckets.list.len())?;
     let mut rows = Vec::with_capacity(buckets.list.len());
@@ -190,12 +190,12 @@ pub(super) fn finish_terms(
     Ok(BucketList { typed: buckets.format.terms_type(), fields, rows, keyed: false })
 }
 
-/// An upper bound of errors; -1 where nothing can be said.
+/// Renders `doc_count_error_upper_bound`, which is -1 if unknown.
 pub(super) fn shown_error(error: Option<u64>) -> serde_json::Value {
     error.map_or_else(|| (-1).into(), Into::into)
 }
 
-/// A bucket with `key`, `key_as_string` where it has one, and `doc_count`.
+/// Builds a response bucket with `key`, `doc_count` and, if the format has one, `key_as_string`.
 pub(super) fn keyed_row(printer: &Printer, bucket: &Bucket) -> Row {
     let mut fields = Map::new();
     fields.insert("key".to_owned(), bucket.key.to_json());
@@ -212,13 +212,13 @@ struct TermsCollector<'s> {
     subs: Subs<'s>,
     keys: Keys,
     include: Option<Include>,
-    /// Whether texts and addresses are included, by their codes: 0 where that was not looked at.
+    /// Caches the `include`/`exclude` decision for keyword and IP codes: 0 is unchecked, 1 included, 2 excluded.
     allowed: Vec<u8>,
     table: BucketTable,
     chosen: Chosen,
-    /// The buckets of documents with one value each.
+    /// The bucket ordinal of each document in a single-valued batch.
     ordinals: Vec<u32>,
-    /// With `min_doc_count: 0` the codes of all values that the shard has.
+    /// With `min_doc_count: 0`, the codes of all included values in the shard.
     empty: HashSet<u64>,
 }
 
@@ -242,7 +242,7 @@ impl TermsCollector<'_> {
         }
     }
 
-    /// Takes documents that have one value each.
+    /// Collects a batch in which each document has exactly one value.
     fn collect_single(&mut self, batch: &Batch<'_>) -> Result<()> {
         self.ordinals.clear();
         if let (Owning::One(owning), true) = (batch.owning, batch.weights.is_empty()) {
@@ -253,7 +253,7 @@ impl TermsCollector<'_> {
         for (at, code) in self.keys.read.values.iter().enumerate() {
             let owning = batch.owning.of(at);
             let ordinal = match last {
-                // Many values follow one like them.
+                // Consecutive documents often have the same value.
                 Some((of, before, ordinal)) if (of, before) == (owning, *code) => ordinal,
                 _ => self.table.ordinal(owning, *code)?,
             };
@@ -264,7 +264,7 @@ impl TermsCollector<'_> {
         self.subs.collect(&Batch { owning: Owning::Each(&self.ordinals), ..*batch })
     }
 
-    /// All values of a segment, also of documents that do not match.
+    /// Records the included values of all documents in a segment, matching or not.
     fn see_all(&mut self, place: SegmentContext<'_>) -> Result<()> {
         each_list(0..place.segment.max_doc(), &mut |docs| {
             self.keys.read(docs)?;
@@ -278,7 +278,7 @@ impl TermsCollector<'_> {
         })
     }
 
-    /// The codes of buckets that a shard gives, and how many documents the others have.
+    /// Returns the top `shard_size` buckets and the total doc count of the rest. Keeps all if the order depends on a sub-aggregation.
     fn first(&self, mut found: Vec<(u64, u32, u64)>) -> (Vec<(u64, u32, u64)>, u64) {
         let keep = self.asked.thresholds.shard_size;
         if found.len() <= keep || self.asked.order.has_paths() {

@@ -1,7 +1,7 @@
-//! The fullest buckets of `terms` over keywords, where nothing else is asked of them: only texts that can be among them are read.
+//! Fast path for a plain `terms` aggregation on a keyword field, ordered by count. Only candidate terms are read from the dictionary.
 //!
-//! Each segment counts by the places of its own dictionary, and gives a list of its fullest. A text that can be among the fullest of all
-//! is looked up in the segments whose lists lack it. The lists grow until what is on none cannot be among the fullest any more.
+//! Each segment counts by its own term ordinals and lists its top terms. A term that could be in the shard's top is looked up in the
+//! segments that did not list it. The lists grow until no unlisted term can reach the top.
 
 use crate::search::aggregations::collector::{Batch, Building, Collector, each_list};
 use crate::search::aggregations::format::Format;
@@ -22,15 +22,15 @@ use tandem_common::Result;
 use tantivy::DocId;
 use tantivy::columnar::StrColumn;
 
-/// About what a text takes while lists are merged.
+/// Estimated memory per term while the lists are merged.
 const TEXT_BYTES: usize = 160;
 
-/// Whether the values of a field can be counted like this.
+/// Whether the field supports this fast path.
 pub(super) fn fits(field: &ValuesField) -> bool {
     field.kind == ValuesKind::Text && field.column.is_some() && field.flat_path.is_none() && field.missing.is_none()
 }
 
-/// Counts the values of a field for one owning bucket, and gives the fullest `keep`.
+/// Creates a collector that returns the top `keep` terms. It supports only one owning bucket.
 pub(super) fn collector<'s>(field: ValuesField, keep: usize, building: &Building<'s>) -> Box<dyn Collector + 's> {
     let memory = Arc::clone(&building.memory);
     Box::new(TopKeywords {
@@ -44,24 +44,24 @@ pub(super) fn collector<'s>(field: ValuesField, keep: usize, building: &Building
     })
 }
 
-/// The numbers of documents by the places of a segment's dictionary.
+/// A segment's doc counts by term ordinal.
 struct Counted {
     column: StrColumn,
     ords: Arc<NumberColumn>,
-    /// Which segment it is.
+    /// The segment's ordinal.
     ord: usize,
     counts: Arc<Vec<u32>>,
     /// Whether all documents of the segment are counted.
     is_whole: bool,
 }
 
-/// The texts with the most documents of a segment.
+/// A segment's top terms by doc count.
 struct Fullest {
-    /// In the order of the texts.
+    /// Terms with their doc counts, sorted by term.
     texts: Vec<(Box<str>, u32)>,
-    /// How many documents the next one has; 0 if there is none.
+    /// The highest doc count of an unlisted term; 0 if there is none.
     next: u32,
-    /// How many documents all texts have together.
+    /// The sum of the doc counts of all terms, listed or not.
     all: u64,
 }
 
@@ -70,7 +70,7 @@ impl Fullest {
         self.texts.iter().map(|(text, _)| text.len() + size_of::<(Box<str>, u32)>()).sum()
     }
 
-    /// How many documents have a text, where the list tells.
+    /// Returns a term's doc count, or `None` if the term is unlisted and the list is incomplete.
     fn count(&self, text: &str) -> Option<u32> {
         let found = self.texts.binary_search_by(|(known, _)| (**known).cmp(text));
         found.ok().and_then(|at| self.texts.get(at)).map(|(_, count)| *count).or((self.next == 0).then_some(0))
@@ -82,13 +82,13 @@ struct TopKeywords<'s> {
     field: ValuesField,
     keep: usize,
     segments: Vec<Counted>,
-    /// Whether the open segment has the field; it is the last one then.
+    /// Whether the current segment has the field. If so, it is the last entry of `segments`.
     is_counted: bool,
     read: Read<u64>,
     memory: Arc<Memory>,
 }
 
-/// Counts documents by the places of their texts.
+/// Counts documents by term ordinal.
 fn count_all(ords: &NumberColumn, docs: &[DocId], read: &mut Read<u64>, counts: &mut [u32]) {
     read.read(Some(ords), docs);
     read.dedup_each();
@@ -104,7 +104,7 @@ impl Counted {
         self.counts.get(ord as usize).copied().unwrap_or(0)
     }
 
-    /// The texts with the most documents.
+    /// Returns the `wanted` terms with the highest doc counts.
     fn fullest(&self, wanted: usize) -> Result<Fullest> {
         let mut ords: Vec<u32> = (0..self.counts.len() as u32).filter(|ord| self.count(u64::from(*ord)) > 0).collect();
         let mut next = 0;
@@ -114,7 +114,7 @@ impl Counted {
             next = self.count(u64::from(*first_left));
             ords.truncate(wanted);
         }
-        // The dictionary is in the order of the texts.
+        // Ordinal order is term order.
         ords.sort_unstable();
         let mut texts = Vec::with_capacity(ords.len());
         for ord in ords {
@@ -126,19 +126,19 @@ impl Counted {
     }
 }
 
-/// What lists tell of a text: how many documents have it at least, and how many more it could be by the lists that lack it.
+/// Bounds on a term's doc count. `count` is the lower bound; each list that lacks the term can add up to its `next`.
 #[derive(Default)]
 struct Known {
     count: u64,
-    /// The sum of [`Fullest::next`] of the lists that have it.
+    /// The sum of [`Fullest::next`] over the lists that contain the term.
     settled: u64,
 }
 
-/// The fullest buckets of the shard.
+/// The shard's top buckets.
 struct First {
-    /// Numbers of documents and texts, fullest first.
+    /// Doc counts and terms, by descending count.
     buckets: Vec<(u64, String)>,
-    /// Whether there are others, and how many documents those have.
+    /// Whether there are more terms. `others` is their total doc count.
     has_more: bool,
     others: u64,
 }
@@ -154,9 +154,9 @@ impl TopKeywords<'_> {
         }
     }
 
-    /// The fullest buckets, fullest first.
+    /// Returns the shard's top buckets, by descending count.
     fn fullest(&self) -> Result<First> {
-        // A few more than are wanted, so that one look is enough where counts differ.
+        // Over-fetch, so that one round is enough when the counts are skewed.
         let mut wanted = self.keep.saturating_add(1).saturating_mul(2);
         loop {
             let texts: usize = self.segments.iter().map(|segment| segment.column.num_terms().min(wanted)).sum();
@@ -184,7 +184,7 @@ impl TopKeywords<'_> {
                 }
             }
             found.sort_unstable_by(|(a, a_text), (b, b_text)| b.cmp(a).then_with(|| a_text.cmp(b_text)));
-            // What is on no list has as many at most: an equal one might come first by its text.
+            // An unlisted term has at most `bound` documents. The comparison is strict because it could win a tie by term order.
             if bound == 0 || found.get(self.keep.saturating_sub(1)).is_some_and(|(worst, _)| *worst > bound) {
                 found.truncate(self.keep);
                 let all: u64 = lists.iter().map(|list| list.all).sum();
@@ -196,7 +196,7 @@ impl TopKeywords<'_> {
         }
     }
 
-    /// How many documents of all segments have a text.
+    /// Returns a term's doc count over all segments.
     fn count(&self, text: &str, lists: &[Arc<Fullest>]) -> Result<u64> {
         let mut count = 0;
         for (segment, list) in self.segments.iter().zip(lists) {
@@ -250,7 +250,7 @@ impl Collector for TopKeywords<'_> {
 
     fn take(&mut self, _owning: u32) -> Result<Partial> {
         let First { buckets, has_more, others } = self.fullest()?;
-        // As many as were asked for may be all there are, which nobody can tell from the list.
+        // A list of exactly `keep` buckets counts as truncated, because the list alone does not show whether it is complete.
         let is_whole = !has_more && buckets.len() < self.keep;
         let error = if is_whole { 0 } else { buckets.last().map_or(0, |(count, _)| *count) };
         self.memory.take(buckets.iter().map(|(_, text)| size_of::<Bucket>() + text.len() + ALLOCATION_BYTES).sum())?;

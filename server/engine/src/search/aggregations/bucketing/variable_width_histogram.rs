@@ -19,9 +19,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// How many buckets are shown unless asked otherwise.
+/// The default `buckets`.
 const BUCKETS_DEFAULT: i64 = 10;
-/// The upper limit of the usual `initial_buffer`.
+/// The cap on the default `initial_buffer`.
 const BUFFER_MAX: i64 = 50_000;
 
 /// `variable_width_histogram` with its parameters.
@@ -30,14 +30,14 @@ pub(in crate::search::aggregations) struct VariableWidthHistogramAggregation {
     name: String,
     values: ValuesParams,
     buckets: i64,
-    /// How many clusters a shard has at most.
+    /// The maximum number of clusters per shard.
     shard_size: i64,
     initial_buffer: i64,
 }
 
 impl VariableWidthHistogramAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let above = |key: &'static str, least: i64| {
@@ -51,7 +51,7 @@ impl VariableWidthHistogramAggregation {
         Ok(VariableWidthHistogramAggregation { name: name.to_owned(), values, buckets, shard_size, initial_buffer })
     }
 
-    /// Whether `buckets`, `shard_size` and `initial_buffer` fit each other.
+    /// Checks that `buckets`, `shard_size` and `initial_buffer` are consistent.
     fn check_sizes(&self, buckets_max: usize) -> Result<()> {
         let (name, buckets, buffer) = (&self.name, self.buckets, self.initial_buffer);
         let groups = self.shard_size.saturating_mul(3) / 4;
@@ -69,7 +69,7 @@ impl VariableWidthHistogramAggregation {
     }
 }
 
-/// A key of centroid, minimum and maximum.
+/// Packs a cluster's centroid, minimum and maximum into a key.
 fn key_of(centroid: f64, min: f64, max: f64) -> Key {
     Key::Several(vec![Key::Double(centroid), Key::Double(min), Key::Double(max)])
 }
@@ -94,7 +94,7 @@ fn join(buckets: Vec<Bucket>, subs: &Tree) -> Result<Bucket> {
     Ok(joined)
 }
 
-/// Merges each bucket into the one before where `belongs` says so of its index.
+/// Merges each bucket whose index satisfies `belongs` into its predecessor.
 fn join_runs(list: Vec<Bucket>, belongs: impl Fn(usize) -> bool, subs: &Tree) -> Result<Vec<Bucket>> {
     let mut runs: Vec<Vec<Bucket>> = Vec::new();
     for (at, bucket) in list.into_iter().enumerate() {
@@ -103,7 +103,7 @@ fn join_runs(list: Vec<Bucket>, belongs: impl Fn(usize) -> bool, subs: &Tree) ->
             None => runs.push(vec![bucket]),
         }
     }
-    // What stands alone stays as it is.
+    // A run of one bucket is left unchanged.
     let one = |mut run: Vec<Bucket>| match run.pop() {
         Some(only) if run.is_empty() => Ok(only),
         last => join(run.into_iter().chain(last).collect(), subs),
@@ -111,9 +111,9 @@ fn join_runs(list: Vec<Bucket>, belongs: impl Fn(usize) -> bool, subs: &Tree) ->
     runs.into_iter().map(one).collect()
 }
 
-/// Says which buckets to merge into the one before: the two with the nearest centroids, until there are only as many as wanted.
+/// Returns which buckets to merge into their predecessors. The pair with the nearest centroids is merged until `wanted` buckets remain.
 fn nearest(list: &[Bucket], wanted: usize) -> Vec<bool> {
-    /// A run of buckets that will be one.
+    /// Adjacent buckets that will be merged.
     #[derive(Clone, Copy)]
     struct Run {
         centroid: f64,
@@ -129,7 +129,7 @@ fn nearest(list: &[Bucket], wanted: usize) -> Vec<bool> {
     };
     let mut runs: Vec<Run> = list.iter().enumerate().map(run).collect();
     let mut joins = vec![false; list.len()];
-    // Distances are not negative, so that their bits are in the same order.
+    // Distances are non-negative, so their bit patterns sort in numeric order.
     let distance = |runs: &[Run], at: usize| {
         let run = runs.get(at)?;
         Some(((runs.get(run.behind)?.centroid - run.centroid).max(0.0).to_bits(), at))
@@ -200,7 +200,7 @@ impl Aggregation for VariableWidthHistogramAggregation {
         let list = join_runs(list, |at| at > 0 && lows.get(at) == lows.get(at - 1), subs)?;
         reducing.add_buckets(list.len())?;
         let mut parts: Vec<(f64, f64, f64)> = list.iter().map(|bucket| parts_of(&bucket.key)).collect();
-        // Overlapping buckets meet half-way.
+        // Split each overlap between buckets at its midpoint.
         for at in 1..parts.len() {
             if let Some([before, this]) = parts.get_mut(at - 1..=at)
                 && this.1 < before.2
@@ -237,9 +237,9 @@ struct VariableWidthCollector<'s> {
     subs: Subs<'s>,
     format: Format,
     values: Doubles,
-    /// By owning bucket.
+    /// Indexed by owning bucket.
     clusters: Vec<Option<Clusters>>,
-    /// The first ordinal that no document was collected under.
+    /// The next unused bucket ordinal.
     next: u32,
     chosen: Chosen,
     memory: Arc<Memory>,

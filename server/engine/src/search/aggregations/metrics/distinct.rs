@@ -1,8 +1,7 @@
-//! `cardinality`: how many different values there are. Exact up to a threshold, for all practical purposes; above it a sketch of
-//! the kind of HyperLogLog.
+//! `cardinality`: the number of distinct values. Practically exact up to a threshold, and a HyperLogLog estimate above it.
 //!
-//! Hashes and their encoding are those of OpenSearch, so that small numbers are the same to the last one. Above the threshold the
-//! estimate is Ertl's, which needs no tables and errs by about 1.04 / sqrt(2^precision).
+//! The hashes and their encoding are OpenSearch's, so low cardinalities match it exactly. Above the threshold Ertl's estimator is used,
+//! which needs no bias tables and has a relative error of about 1.04 / sqrt(2^precision).
 
 use crate::search::aggregations::answer::{Body, Metric};
 use crate::search::aggregations::collector::{Batch, Building, Collector};
@@ -22,14 +21,14 @@ use std::sync::Arc;
 use tandem_common::{Error, Result};
 use tantivy::DocId;
 
-/// How many values are counted exactly unless asked otherwise.
+/// The default `precision_threshold`.
 const THRESHOLD_DEFAULT: i64 = 3_000;
-/// Bits of a hash that tell small sets apart.
+/// The number of hash bits kept in the sparse representation.
 const SPARSE_BITS: u32 = 25;
 const PRECISION_MIN: u32 = 4;
 const PRECISION_MAX: u32 = 18;
 
-/// Different values, by their hashes.
+/// A HyperLogLog sketch of distinct values.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Distinct {
     precision: u8,
@@ -38,13 +37,13 @@ pub struct Distinct {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 enum Hashes {
-    /// Each as OpenSearch encodes it.
+    /// Sparse: a set of hashes in OpenSearch's encoding.
     Few(HashSet<u32, RandomState>),
-    /// For each beginning of a hash the longest run of zeros behind it.
+    /// Dense: for each hash prefix, the longest run of zeros after it, plus one.
     Registers(#[serde(with = "registers")] Vec<u8>),
 }
 
-/// As bytes, not as a list of numbers.
+/// Serializes the registers as bytes instead of a sequence of numbers.
 mod registers {
     use serde::de::{Deserializer, Error, SeqAccess, Visitor};
     use serde::ser::Serializer;
@@ -84,7 +83,8 @@ fn precision_of(threshold: i64) -> u8 {
     bits.clamp(PRECISION_MIN, PRECISION_MAX) as u8
 }
 
-/// A hash as a small set keeps it: its first 25 bits, and where those behind the precision are zero, how many zeros follow.
+/// Encodes a hash for the sparse set as its first 25 bits. If all of these after the first `precision` are zero, the length of the
+/// following run of zeros is included.
 fn encoded(hash: u64, precision: u8) -> u32 {
     let first = hash >> (64 - SPARSE_BITS);
     let encoded = if first & ((1 << (SPARSE_BITS - u32::from(precision))) - 1) == 0 {
@@ -96,7 +96,7 @@ fn encoded(hash: u64, precision: u8) -> u32 {
     encoded as u32
 }
 
-/// The register of an encoded hash, and what it holds.
+/// Returns the register index and run length of an encoded hash.
 fn register_of(encoded: u32, precision: u8) -> (usize, u8) {
     let precision = u32::from(precision);
     if encoded & 1 == 1 {
@@ -124,11 +124,11 @@ impl Distinct {
     }
 
     fn few_max(&self) -> usize {
-        // OpenSearch keeps four bytes for each in the room of the registers, three quarters full.
+        // OpenSearch stores four-byte hashes in the registers' memory, at a load factor of 3/4.
         ((1_usize << self.precision) / 4 * 3 / 4).max(3)
     }
 
-    /// Adds a value by its hash; whether it took memory.
+    /// Adds a hash. Returns whether the sparse set grew.
     pub(super) fn add(&mut self, hash: u64) -> bool {
         let encoded = encoded(hash, self.precision);
         self.add_encoded(encoded)
@@ -171,7 +171,7 @@ impl Distinct {
         }
     }
 
-    /// How many there are.
+    /// Returns the estimated number of distinct values.
     pub(in crate::search::aggregations) fn count(&self) -> u64 {
         match &self.values {
             Hashes::Few(few) => {
@@ -250,11 +250,11 @@ pub(in crate::search::aggregations) struct CardinalityAggregation {
 
 impl CardinalityAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let threshold = params.long("precision_threshold")?;
-        // How to work, which changes nothing that is shown.
+        // The hint has no effect on the result.
         let hint = params.text("execution_hint")?;
         params.value("rehash")?;
         if let Some(threshold) = threshold.filter(|threshold| *threshold < 0) {
@@ -312,11 +312,11 @@ impl Aggregation for CardinalityAggregation {
 
 struct CardinalityCollector<'s> {
     shard: &'s ShardSearcher,
-    /// Which segment is open.
+    /// The ordinal of the current segment.
     segment: usize,
     keys: Keys,
     found: Vec<Option<Distinct>>,
-    /// The hashes of texts and addresses by their codes, plus one where there is one.
+    /// Caches the hashes of keywords and IP addresses by code.
     hashes: Vec<Option<u64>>,
     precision: u8,
     memory: Arc<Memory>,
@@ -362,7 +362,7 @@ impl Collector for CardinalityCollector<'_> {
         for index in 0..self.keys.read.at.len() {
             let (Some(at), Some(code)) = (self.keys.read.at.get(index).copied(), self.keys.read.values.get(index).copied()) else { break };
             let owning = batch.owning.of(at as usize);
-            // Values that repeat follow each other often.
+            // Consecutive documents often have the same value.
             if last == Some((owning, code)) {
                 continue;
             }

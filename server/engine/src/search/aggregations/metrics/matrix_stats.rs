@@ -25,11 +25,11 @@ use tandem_common::{Error, Result};
 pub struct Matrix {
     count: u64,
     fields: Vec<FieldMoments>,
-    /// The co-moments of each field and those after it: the sums of the products of their deviations.
+    /// The co-moment (the sum of products of deviations) of each field with each later field.
     products: Vec<Vec<f64>>,
 }
 
-/// One of the fields.
+/// The moments of one field.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct FieldMoments {
     name: String,
@@ -176,7 +176,7 @@ impl Mode {
         })
     }
 
-    /// One number for values in ascending order.
+    /// Reduces `values`, which must be in ascending order, to one number.
     fn apply(self, values: &[f64]) -> Option<f64> {
         let (first, last) = (values.first()?, values.last()?);
         let sum = || values.iter().sum::<f64>();
@@ -203,7 +203,7 @@ pub(in crate::search::aggregations) struct MatrixStatsAggregation {
 
 impl MatrixStatsAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let (mut names, mut missing, mut mode) = (Vec::new(), Map::new(), Mode::Avg);
         for field in params.node.fields() {
@@ -274,9 +274,9 @@ struct MatrixCollector {
     mode: Mode,
     names: Vec<String>,
     values: Vec<Doubles>,
-    /// One number of each field for each document of the batch, document by document.
+    /// The batch's values in row-major order: a row per document, a column per field.
     read: Vec<Option<f64>>,
-    /// By owning bucket.
+    /// Indexed by owning bucket.
     found: Vec<Matrix>,
 }
 

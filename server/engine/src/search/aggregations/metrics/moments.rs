@@ -1,4 +1,4 @@
-//! `avg`, `sum`, `min`, `max`, `value_count`, `stats` and `extended_stats`: all that follows from counts, sums and ends.
+//! `avg`, `sum`, `min`, `max`, `value_count`, `stats` and `extended_stats`: metrics derived from count, sums, minimum and maximum.
 
 use crate::search::aggregations::answer::{Body, Metric};
 use crate::search::aggregations::collector::{Batch, Building, Collector, Owning};
@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// Count, sums and ends of values.
+/// The count, sum, sum of squares, minimum and maximum of a set of values.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Moments {
     pub(in crate::search::aggregations) count: u64,
@@ -33,7 +33,7 @@ impl Default for Moments {
     }
 }
 
-/// A sum that keeps what rounding took away (Kahan).
+/// A compensated (Kahan) sum.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(in crate::search::aggregations) struct Sum {
     pub(in crate::search::aggregations) value: f64,
@@ -74,7 +74,7 @@ impl Moments {
         self.add_plain(value);
     }
 
-    /// Adds a value where nobody asks for squares.
+    /// Adds a value without updating the sum of squares.
     fn add_plain(&mut self, value: f64) {
         self.count += 1;
         self.sum.add(value);
@@ -82,7 +82,7 @@ impl Moments {
         self.max = self.max.max(value);
     }
 
-    /// Adds values of one bucket, with one rounding of the sums for all of them.
+    /// Adds a batch of values for one bucket. Kahan compensation is applied to the batch's subtotal, not to each value.
     fn add_all(&mut self, values: &[f64]) {
         let (mut sum, mut squares, mut min, mut max) = ([0.0; 4], [0.0; 4], [f64::INFINITY; 4], [f64::NEG_INFINITY; 4]);
         let (chunks, rest) = values.as_chunks::<4>();
@@ -120,7 +120,7 @@ impl Moments {
     }
 }
 
-/// Which of the numbers are shown.
+/// The metric to return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shown {
     Avg,
@@ -142,7 +142,7 @@ const KINDS: [(&str, Shown); 7] = [
     ("extended_stats", Shown::ExtendedStats),
 ];
 
-/// One of them, with its parameters.
+/// One of this module's aggregations with its parameters.
 #[derive(Debug)]
 pub(in crate::search::aggregations) struct MomentsAggregation {
     kind: &'static str,
@@ -152,10 +152,10 @@ pub(in crate::search::aggregations) struct MomentsAggregation {
 }
 
 impl MomentsAggregation {
-    /// Reads the one of this name.
+    /// Parses an aggregation of type `kind`.
     ///
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(kind: &str, params: Params<'_>) -> Result<Self> {
         let known = KINDS.iter().find(|(name, _)| *name == kind);
         let (kind, shown) = *known.ok_or_else(|| Error::internal(format!("[{kind}] has no moments")))?;
@@ -226,12 +226,12 @@ impl Aggregation for MomentsAggregation {
     }
 }
 
-/// The ends of nothing are infinite where others compute with them.
+/// Sets the value that pipeline aggregations read. For an empty `min` or `max` it is infinite, though the response has `null`.
 fn ended(metric: Metric, end: f64) -> Metric {
     Metric { numbers: vec![("value".into(), end)], ..metric }
 }
 
-/// All that follows, by the names that paths use.
+/// Returns all derived statistics, named as in bucket paths.
 fn numbers(moments: &Moments, sigma: f64) -> [(&'static str, f64); 18] {
     let (avg, variance, sampling) = (moments.avg(), moments.variance(), moments.variance_sampling());
     let bound = |deviation: f64, sign: f64| avg + sign * deviation * sigma;
@@ -275,7 +275,7 @@ pub(in crate::search::aggregations) fn stats(moments: &Moments, printer: &Printe
     Metric { typed: "stats", fields, numbers }
 }
 
-/// The text of a value beside it. Statistics tell booleans and large numbers as what they are.
+/// Returns the `*_as_string` value of a statistic. Booleans and unsigned longs stay JSON booleans and numbers.
 fn as_string(printer: &Printer, value: f64) -> Option<Value> {
     match printer {
         Printer::Boolean => Some((value != 0.0).into()),
@@ -284,7 +284,7 @@ fn as_string(printer: &Printer, value: f64) -> Option<Value> {
     }
 }
 
-/// What nothing has no number for is `null`; its sum is 0.
+/// Renders a statistic. Without values the sum is 0 and the others are `null`.
 fn shown(moments: &Moments, name: &str, value: f64) -> Value {
     if moments.count > 0 || name == "sum" { number(value) } else { Value::Null }
 }
@@ -313,7 +313,7 @@ pub(in crate::search::aggregations) fn extended(moments: &Moments, printer: &Pri
     Metric { typed: "extended_stats", fields, numbers: all.into_iter().map(|(name, value)| (name.into(), value)).collect() }
 }
 
-/// Nothing to look at.
+/// The no-op collector for an unmapped field.
 pub(in crate::search::aggregations) struct Unmapped;
 
 impl Collector for Unmapped {
@@ -334,10 +334,10 @@ impl Collector for Unmapped {
     }
 }
 
-/// So many buckets side by side are filled at once.
+/// The maximum span of bucket ordinals that `add_near` handles.
 const NEAR: usize = 64;
 
-/// What a batch adds to a bucket.
+/// One batch's subtotals for one bucket.
 #[derive(Clone, Copy)]
 struct Part {
     count: u64,
@@ -375,9 +375,9 @@ impl MomentsCollector {
         Ok(())
     }
 
-    /// Adds the value of each document to a bucket from `least` on that is near it.
+    /// Adds each document's value to its bucket. All bucket ordinals must be in `least..least + NEAR`.
     fn add_near(&mut self, buckets: &[u32], least: u32) {
-        // Two of each, so that no addition waits for the one before it.
+        // Two accumulators per bucket, so that no addition depends on the previous one.
         let (mut even, mut odd) = ([Part::EMPTY; NEAR], [Part::EMPTY; NEAR]);
         let add = |parts: &mut [Part; NEAR], bucket: u32, value: f64| {
             if let Some(part) = parts.get_mut((bucket - least) as usize) {

@@ -19,13 +19,13 @@ use std::sync::Arc;
 use tandem_common::json::java_double;
 use tandem_common::{Error, Result};
 
-/// The percents that are shown unless given.
+/// The default `percents`.
 const PERCENTS_DEFAULT: [f64; 7] = [1.0, 5.0, 25.0, 50.0, 75.0, 95.0, 99.0];
 const COMPRESSION_DEFAULT: f64 = 100.0;
-/// For the deviation, which is a median of medians.
+/// The default `compression` of `median_absolute_deviation`, which estimates one median from another.
 const COMPRESSION_OF_MEDIAN: f64 = 1_000.0;
 
-/// A distribution, and how its values are shown.
+/// A t-digest or HDR histogram, with the format of its values.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Digest {
     kind: Kind,
@@ -43,7 +43,7 @@ impl Digest {
         match (&mut self.kind, other.kind) {
             (Kind::Centroids(mine), Kind::Centroids(theirs)) => mine.merge(theirs),
             (Kind::Hdr(mine), Kind::Hdr(theirs)) => mine.merge(theirs),
-            // Both were made by the same request.
+            // Cannot happen: both digests come from the same request.
             _ => {}
         }
     }
@@ -71,14 +71,14 @@ enum Method {
 
 #[derive(Clone, Debug, PartialEq)]
 enum Shown {
-    /// Values by percents.
+    /// The values at these percentiles.
     Percentiles(Vec<f64>),
-    /// Percents by values.
+    /// The percentile ranks of these values.
     Ranks(Vec<f64>),
     MedianDeviation,
 }
 
-/// One of them, with its parameters.
+/// `percentiles`, `percentile_ranks` or `median_absolute_deviation` with its parameters.
 #[derive(Debug)]
 pub(in crate::search::aggregations) struct PercentilesAggregation {
     kind: &'static str,
@@ -89,10 +89,10 @@ pub(in crate::search::aggregations) struct PercentilesAggregation {
 }
 
 impl PercentilesAggregation {
-    /// Reads the one of this name.
+    /// Parses an aggregation of type `kind`.
     ///
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, kind: &'static str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         if kind == "median_absolute_deviation" {
@@ -156,7 +156,7 @@ fn read_percents(name: &str, params: &Params<'_>) -> Result<Vec<f64>> {
     Ok(sorted(percents))
 }
 
-/// `tdigest` or `hdr`.
+/// Parses `tdigest` or `hdr`.
 fn read_method(params: &Params<'_>) -> Result<Method> {
     let digest = params.object("tdigest")?;
     let hdr = params.object("hdr")?;
@@ -221,7 +221,7 @@ impl Aggregation for PercentilesAggregation {
         let mut fields = Map::new();
         fields.insert("values".to_owned(), if self.keyed { by_name(&pairs, &printer) } else { as_list(&pairs, &printer) });
         let numbers = pairs.iter().map(|(key, value)| (java_double(*key).into(), *value));
-        // A path may name a whole percent without its point.
+        // A bucket path may write `99.0` as `99`.
         let short = pairs.iter().filter(|(key, _)| key.fract() == 0.0).map(|(key, value)| (format!("{key}").into(), *value));
         Ok(Body::Metric(Metric { typed: self.typed(), fields, numbers: numbers.chain(short).collect() }))
     }
@@ -269,7 +269,7 @@ fn as_list(pairs: &[(f64, f64)], printer: &Printer) -> Value {
     pairs.iter().map(entry).collect()
 }
 
-/// The median of how far the values are from their median.
+/// Returns the median absolute deviation from the median.
 fn median_deviation(digest: &mut Digest) -> f64 {
     let median = digest.quantile(0.5);
     let Kind::Centroids(values) = &digest.kind else { return f64::NAN };

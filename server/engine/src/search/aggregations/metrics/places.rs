@@ -1,4 +1,4 @@
-//! `geo_bounds` and `geo_centroid`: the box around places, and their middle.
+//! `geo_bounds` and `geo_centroid`: the bounding box and the centroid of geo points.
 
 use super::Unmapped;
 use super::moments::Sum;
@@ -15,17 +15,17 @@ use serde_json::{Map, json};
 use tandem_common::Result;
 use tandem_common::mapping::field_types::GeoPoint;
 
-/// What is known of places together.
+/// The count, coordinate sums and bounds of a set of geo points.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Places {
     count: u64,
     latitudes: Sum,
     longitudes: Sum,
-    /// The southernmost and the northernmost.
+    /// The minimum and maximum latitude.
     latitude: (f64, f64),
-    /// The ends east of Greenwich.
+    /// The minimum and maximum non-negative longitude.
     east: (f64, f64),
-    /// The ends west of it.
+    /// The minimum and maximum negative longitude.
     west: (f64, f64),
 }
 
@@ -61,7 +61,7 @@ impl Places {
         widen(&mut self.west, other.west);
     }
 
-    /// The western and the eastern end. Over the date line the first is the greater one.
+    /// Returns the western and eastern bounds. The western bound is greater if the box crosses the date line.
     fn longitude(&self, wraps: bool) -> (f64, f64) {
         match (self.west.0.is_finite(), self.east.0.is_finite()) {
             (false, _) => self.east,
@@ -75,7 +75,7 @@ impl Places {
     }
 }
 
-/// One of both, with its parameters.
+/// `geo_bounds` or `geo_centroid` with its parameters.
 #[derive(Debug)]
 pub(in crate::search::aggregations) struct PlacesAggregation {
     kind: &'static str,
@@ -84,10 +84,10 @@ pub(in crate::search::aggregations) struct PlacesAggregation {
 }
 
 impl PlacesAggregation {
-    /// Reads the one of this name.
+    /// Parses an aggregation of type `kind`.
     ///
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(kind: &'static str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let wraps = if kind == "geo_bounds" { params.flag("wrap_longitude")?.unwrap_or(true) } else { false };

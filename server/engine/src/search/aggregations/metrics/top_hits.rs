@@ -1,4 +1,4 @@
-//! `top_hits`: the best documents of each bucket, with what is shown of them.
+//! `top_hits`: collects and fetches the top docs of each bucket.
 
 use super::nested_hits::{Located, NestedHits};
 use crate::search::aggregations::answer::{Body, TopHits};
@@ -26,10 +26,10 @@ use std::collections::hash_map::Entry;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// How many documents are shown unless asked otherwise.
+/// The default `size`.
 const SIZE_DEFAULT: usize = 3;
 
-/// The best documents of a bucket.
+/// The top hits of a bucket.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Hits {
     total: u64,
@@ -42,10 +42,10 @@ pub struct Hits {
 struct TopHit {
     sort: Vec<SortValue>,
     score: f32,
-    /// Of equal ones those of the first shard come first, in its order.
+    /// Ties are broken by shard, then by rank within the shard.
     shard: (String, u32),
     rank: u32,
-    /// The hit as it is shown.
+    /// The serialized hit.
     json: String,
 }
 
@@ -59,7 +59,7 @@ pub(in crate::search::aggregations) struct TopHitsAggregation {
 
 impl TopHitsAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(params: Params<'_>) -> Result<Self> {
         let mut source = SearchSource::parse(&params.node.to_value()?)?;
         source.size = source.size.or(Some(SIZE_DEFAULT));
@@ -67,7 +67,7 @@ impl TopHitsAggregation {
         Ok(TopHitsAggregation { name: params.name.to_owned(), source, sort })
     }
 
-    /// Whether hits come with scores: they are ordered by nothing else, or were asked for.
+    /// Whether hits include scores: the sort is by `_score` alone, or `track_scores` is set.
     fn shows_scores(&self) -> bool {
         let by_score = matches!(self.sort.as_slice(), [spec] if spec.field == "_score");
         by_score || self.source.track_scores
@@ -144,13 +144,13 @@ impl Aggregation for TopHitsAggregation {
     }
 }
 
-/// An answer that is filtered or indented takes about so many times the bytes of its text.
+/// A filtered or pretty-printed response uses about this many bytes of memory per byte of JSON.
 const TREE_BYTES: usize = 12;
 
-/// Buckets have more hits than this too seldom to count them before they are there.
+/// Memory is reserved up front for at most this many hits per bucket, because buckets rarely have more.
 const USUAL_HITS: usize = 10;
 
-/// A score with no more digits than it has.
+/// Converts a score to JSON without the extra digits that widening to `f64` would add.
 fn score_json(score: Option<f32>) -> Value {
     score.and_then(|score| score.to_string().parse::<f64>().ok()).map_or(Value::Null, Value::from)
 }
@@ -167,7 +167,7 @@ struct ShownHit<'h> {
     sort: Option<&'h [Value]>,
 }
 
-/// What a bucket has, beside the candidates of the open segment.
+/// A bucket's results so far. `top_docs` excludes the current segment's candidates.
 #[derive(Default)]
 struct Found {
     total: u64,
@@ -182,14 +182,14 @@ struct TopHitsCollector<'s> {
     readers: Vec<KeyReader>,
     seq_nos: Option<Arc<NumberColumn>>,
     segment: u32,
-    /// The candidates of the open segment, whose keys mean something there only.
+    /// Each bucket's candidates in the current segment. Their sort keys are segment-local.
     open: Vec<Option<Best>>,
     found: Vec<Found>,
     memory: Arc<Memory>,
 }
 
 impl TopHitsCollector<'_> {
-    /// Turns the candidates of the open segment into values that compare with those of others.
+    /// Merges the current segment's candidates into the top docs, with sort values that compare across segments.
     fn close(&mut self) {
         for (best, found) in self.open.iter_mut().zip(&mut self.found) {
             let Some(best) = best.take() else { continue };
@@ -208,7 +208,7 @@ impl TopHitsCollector<'_> {
         }
     }
 
-    /// Which objects the top docs are, where they are nested ones.
+    /// Returns the root document and nested identity of each top doc that is a nested document.
     fn locate(&self, top_docs: &[TopDoc]) -> Result<Vec<Option<Located>>> {
         let mut opened = HashMap::new();
         let mut located = Vec::with_capacity(top_docs.len());

@@ -1,4 +1,4 @@
-//! `value_count`: how many values there are, of any type.
+//! `value_count`: the number of values in a field of any type.
 
 use super::moments::Moments;
 use crate::search::aggregations::buckets::Counts;
@@ -11,7 +11,7 @@ use std::ops::Range;
 use tandem_common::Result;
 use tantivy::DocId;
 
-/// Counts the values of a field.
+/// Creates a collector that counts a field's values.
 pub(super) fn collector<'s>(field: ValuesField, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
     Ok(Box::new(ValueCount { presence: Presence::new(field, &building.memory), counts: Counts::default() }))
 }

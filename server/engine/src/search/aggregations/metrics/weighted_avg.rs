@@ -1,4 +1,4 @@
-//! `weighted_avg`: a mean in which some values count more than others.
+//! `weighted_avg`: the mean of one field, weighted by another.
 
 use super::Unmapped;
 use super::moments::Sum;
@@ -14,7 +14,7 @@ use crate::search::filter::SegmentContext;
 use serde::{Deserialize, Serialize};
 use tandem_common::{Error, Result};
 
-/// The sums that a weighted mean is made of.
+/// The numerator and denominator of a weighted mean.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Weighted {
     sum: Sum,
@@ -42,7 +42,7 @@ pub(in crate::search::aggregations) struct WeightedAvgAggregation {
 
 impl WeightedAvgAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(params: Params<'_>) -> Result<Self> {
         let inner = |key: &'static str| -> Result<ValuesParams> {
             let node = params.object(key)?.ok_or_else(|| Error::illegal_argument(format!("Required [{key}]")))?;

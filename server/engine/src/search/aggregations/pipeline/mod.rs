@@ -1,4 +1,4 @@
-//! Pipeline aggregations: they work on the results of others, once all shards have answered.
+//! Pipeline aggregations, which run on the results of other aggregations in the final reduce.
 
 mod bucket_sort;
 mod moving_avg;
@@ -23,30 +23,30 @@ use tandem_common::{Error, Result};
 
 /// One kind of pipeline aggregation with its parameters.
 pub(in crate::search) trait Pipeline: Debug + Send + Sync {
-    /// What it reads.
+    /// Returns the bucket paths that this aggregation reads.
     fn paths(&self) -> Vec<&str>;
 
-    /// What is wrong with the place that it stands in, and with what its paths lead to.
+    /// Validates the parent aggregation, and the paths against the siblings in `beside`. Returns the error message, if any.
     fn check(&self, name: &str, parent: Option<&Entry>, beside: &Tree) -> Option<String>;
 
-    /// The result that stands beside the aggregations that it reads; none for those that work within one.
+    /// Computes the result of a sibling pipeline aggregation. Parent pipeline aggregations return `None`.
     ///
     /// # Errors
-    /// A path that leads to no number.
+    /// A path does not resolve to a single number.
     fn beside(&self, _name: &str, _answers: &[AggregationResult]) -> Result<Option<Body>> {
         Ok(None)
     }
 
-    /// Works on the buckets of the aggregation that it stands in.
+    /// Applies a parent pipeline aggregation to its parent's buckets.
     ///
     /// # Errors
-    /// A path that leads to no number.
+    /// A path does not resolve to a single number.
     fn within(&self, _name: &str, _meta: Option<&Value>, _buckets: &mut BucketList) -> Result<()> {
         Ok(())
     }
 }
 
-/// What stands for a bucket without a value.
+/// `gap_policy`: how to treat a bucket without a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum GapPolicy {
     Skip,
@@ -55,7 +55,7 @@ pub(super) enum GapPolicy {
 
 impl GapPolicy {
     /// # Errors
-    /// A name that is none.
+    /// An unknown policy.
     pub(super) fn read(params: &Params<'_>) -> Result<Self> {
         match params.text("gap_policy")?.as_deref() {
             None | Some("skip") => Ok(GapPolicy::Skip),
@@ -64,11 +64,11 @@ impl GapPolicy {
         }
     }
 
-    /// The number of a bucket that a path leads to; not one where there is none and gaps are skipped, and `None` where the bucket has no
-    /// such aggregation.
+    /// Returns the value at `path` in a bucket, or `None` if the bucket has no such aggregation. A gap is NaN with `skip` and 0 with
+    /// `insert_zeros`.
     ///
     /// # Errors
-    /// A path that leads to no number.
+    /// A path does not resolve to a single number.
     pub(super) fn number(self, row: &Row, path: &str) -> Result<Option<f64>> {
         let number = match row.number(path) {
             Found::Number(number) => number,
@@ -87,10 +87,10 @@ impl GapPolicy {
     }
 }
 
-/// `buckets_path` as a text, or the first of a list.
+/// Parses `buckets_path`: a string, or the first element of an array.
 ///
 /// # Errors
-/// None.
+/// The path is missing or is not a string.
 pub(super) fn buckets_path(name: &str, params: &Params<'_>) -> Result<String> {
     let paths = params.list("buckets_path")?.unwrap_or_default();
     let missing = || parsing_at(params.close(), format!("Missing required field [buckets_path] for aggregation [{name}]"));
@@ -101,14 +101,14 @@ pub(super) fn buckets_path(name: &str, params: &Params<'_>) -> Result<String> {
     text_of(path)
 }
 
-/// What is wrong with a path that leads from the buckets around a pipeline aggregation.
+/// Returns an error message unless `path` starts with an aggregation in `beside` or a special name such as `_count`.
 pub(super) fn lacking(path: &str, beside: &Tree) -> Option<String> {
     let first = path.split(['>', '[']).next().unwrap_or_default();
     let is_there = first.starts_with('_') || beside.has(first) || first.match_indices('.').any(|(at, _)| beside.has(&first[..at]));
     (!is_there).then(|| format!("No aggregation found for path [{path}]"))
 }
 
-/// What is wrong with the place of a pipeline aggregation that goes from bucket to bucket.
+/// Returns an error message unless the parent is a histogram with `min_doc_count: 0`.
 pub(super) fn not_in_histogram(kind: &str, name: &str, parent: Option<&Entry>) -> Option<String> {
     let needs = format!("{kind} aggregation [{name}] must have a histogram, date_histogram or auto_date_histogram as parent");
     let Some(parent) = parent else { return Some(format!("{needs} but doesn't have a parent")) };
@@ -119,25 +119,25 @@ pub(super) fn not_in_histogram(kind: &str, name: &str, parent: Option<&Entry>) -
     }
 }
 
-/// `format` of a pipeline aggregation.
+/// Parses the `format` of a pipeline aggregation.
 ///
 /// # Errors
-/// A pattern that is none.
+/// An invalid pattern.
 pub(super) fn format(params: &Params<'_>) -> Result<Option<DecimalFormat>> {
     params.text("format")?.map(|pattern| DecimalFormat::new(&pattern)).transpose()
 }
 
-/// A number as a pipeline aggregation shows it.
+/// Builds the single-value result of a pipeline aggregation.
 pub(super) fn simple(typed: &'static str, value: f64, format: Option<&DecimalFormat>) -> Metric {
     let text = format.filter(|_| value.is_finite()).map(|format| format.print(value));
     let metric = Metric::single(typed, value.is_finite().then_some(value), text);
     Metric { numbers: vec![("value".into(), value)], ..metric }
 }
 
-/// Puts each behind those whose results it reads.
+/// Sorts pipeline aggregations so that each comes after those it depends on.
 ///
 /// # Errors
-/// Two that read each other.
+/// A dependency cycle.
 pub(super) fn in_order(mut left: Vec<PipelineEntry>, aggregations: &[&str]) -> Result<Vec<PipelineEntry>> {
     let mut ordered: Vec<PipelineEntry> = Vec::with_capacity(left.len());
     while !left.is_empty() {
@@ -154,8 +154,7 @@ pub(super) fn in_order(mut left: Vec<PipelineEntry>, aggregations: &[&str]) -> R
     Ok(ordered)
 }
 
-/// A path in two parts: the aggregation beside the pipeline aggregation that it begins with, and where it goes in each bucket. Between
-/// them may stand a point, too.
+/// Splits a path into the name of a sibling aggregation and the path within each of its buckets. The separator is `>` or `.`.
 pub(super) fn into_buckets(path: &str, is_there: impl Fn(&str) -> bool) -> (&str, &str) {
     let (first, rest) = path.split_once('>').unwrap_or((path, ""));
     let point = first.rfind('.').filter(|_| !is_there(first));
@@ -165,7 +164,7 @@ pub(super) fn into_buckets(path: &str, is_there: impl Fn(&str) -> bool) -> (&str
     }
 }
 
-/// The aggregation that a path begins with.
+/// Returns the first aggregation name in a path.
 pub(super) fn first_name(path: &str) -> &str {
     path.split(['>', '.', '[']).next().unwrap_or_default()
 }

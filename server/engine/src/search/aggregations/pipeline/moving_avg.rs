@@ -13,9 +13,9 @@ use serde_json::{Map, Value};
 use tandem_common::json::{Node, NodeValue, java_double};
 use tandem_common::{Error, Result};
 
-/// `window` unless given.
+/// The default `window`.
 const WINDOW_DEFAULT: usize = 5;
-/// How many predictions there may be.
+/// The upper limit of `predict`.
 const PREDICTIONS_MAX: i64 = 10_000;
 
 /// `moving_avg` with its parameters.
@@ -34,7 +34,7 @@ pub(in crate::search::aggregations) struct MovingAverage {
 
 impl MovingAverage {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let (mut path, mut gaps, mut window, mut predictions) = (None, GapPolicy::Skip, WINDOW_DEFAULT, None);
         let (mut model, mut settings, mut fits) = ("simple".to_owned(), Map::new(), None);
@@ -87,14 +87,14 @@ impl MovingAverage {
         })
     }
 
-    /// The last window of values.
+    /// Returns the last `window` values.
     fn last<'v>(&self, values: &'v [f64]) -> &'v [f64] {
         values.get(values.len().saturating_sub(self.window)..).unwrap_or_default()
     }
 
-    /// The model with the coefficients that predict the last window best from the one before.
+    /// Returns the model with the coefficients that best predict the last window from the previous one.
     ///
-    /// OpenSearch uses simulated annealing, whose result differs from time to time. Here a coordinate search is used instead.
+    /// OpenSearch uses simulated annealing, whose result varies between runs. This uses a deterministic coordinate search.
     fn fitted(&self, values: &[f64]) -> Model {
         let mut best = self.model.clone();
         let Some(behind) = values.len().checked_sub(self.window).filter(|behind| *behind >= self.window) else { return best };
@@ -144,7 +144,7 @@ fn predictions_of(name: &str, value: &Node<'_>) -> Result<i64> {
     Err(parsing_at(value.place, format!("[predict] {reason} [{predictions}] in [{name}].")))
 }
 
-/// The interval of a histogram, by its keys.
+/// Infers a histogram's interval from its keys.
 fn interval(rows: &[Row]) -> Result<f64> {
     let keys: Vec<f64> = rows.iter().filter_map(|row| if let Key::Double(key) = row.key { Some(key) } else { None }).collect();
     let least = keys.iter().zip(keys.iter().skip(1)).map(|(a, b)| (b - a).abs()).reduce(f64::min);

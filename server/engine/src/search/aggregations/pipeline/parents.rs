@@ -1,4 +1,4 @@
-//! `cumulative_sum`, `derivative` and `serial_diff`: numbers of each bucket and those before it.
+//! `cumulative_sum`, `derivative` and `serial_diff`: parent pipeline aggregations, computed from each bucket and its predecessors.
 
 use super::{GapPolicy, Pipeline, buckets_path, format, lacking, not_in_histogram, simple};
 use crate::search::aggregations::answer::{AggregationResult, Body, BucketList, Metric, Row};
@@ -24,7 +24,7 @@ pub(in crate::search::aggregations) struct CumulativeSum {
 
 impl CumulativeSum {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let (path, format) = (buckets_path(name, &params)?, format(&params)?);
         params.finish()?;
@@ -57,13 +57,13 @@ pub(in crate::search::aggregations) struct Derivative {
     path: String,
     gaps: GapPolicy,
     format: Option<DecimalFormat>,
-    /// The milliseconds that a change is told for beside that between two buckets.
+    /// The `unit` of `normalized_value`, in milliseconds.
     unit: Option<f64>,
 }
 
 impl Derivative {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let (path, gaps, format) = (buckets_path(name, &params)?, GapPolicy::read(&params)?, format(&params)?);
         let unit = params.text("unit")?.map(|text| unit_millis(&text)).transpose()?;
@@ -133,7 +133,7 @@ pub(in crate::search::aggregations) struct SerialDifference {
 
 impl SerialDifference {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let (path, gaps, format) = (buckets_path(name, &params)?, GapPolicy::read(&params)?, format(&params)?);
         let lag = params.int("lag")?.unwrap_or(1);

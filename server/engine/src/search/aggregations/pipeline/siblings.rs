@@ -1,5 +1,5 @@
 //! `avg_bucket`, `sum_bucket`, `min_bucket`, `max_bucket`, `stats_bucket`, `extended_stats_bucket` and `percentiles_bucket`:
-//! numbers of all the buckets of an aggregation beside this one.
+//! metrics over all buckets of a sibling aggregation.
 
 use super::{GapPolicy, Pipeline, buckets_path, first_name, format, into_buckets, lacking, simple};
 use crate::search::aggregations::answer::{AggregationResult, Body, Metric};
@@ -19,7 +19,7 @@ enum Shown {
     Min,
     Max,
     Stats,
-    /// With how many standard deviations the bounds are away.
+    /// Holds `sigma`: the distance of the bounds from the mean, in standard deviations.
     ExtendedStats(f64),
     Percentiles {
         percents: Vec<f64>,
@@ -27,10 +27,10 @@ enum Shown {
     },
 }
 
-/// Those unless given.
+/// The default `percents`.
 const PERCENTS_DEFAULT: [f64; 7] = [1.0, 5.0, 25.0, 50.0, 75.0, 95.0, 99.0];
 
-/// One of them, with its parameters.
+/// A sibling pipeline aggregation with its parameters.
 #[derive(Debug)]
 pub(in crate::search::aggregations) struct BucketMetrics {
     path: String,
@@ -40,10 +40,10 @@ pub(in crate::search::aggregations) struct BucketMetrics {
 }
 
 impl BucketMetrics {
-    /// Reads the one of this name.
+    /// Parses an aggregation of type `kind`.
     ///
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, kind: &str, params: Params<'_>) -> Result<Self> {
         let shown = match kind {
             "avg_bucket" => Shown::Avg,
@@ -129,7 +129,7 @@ impl Pipeline for BucketMetrics {
     }
 }
 
-/// The keys of the buckets that have the value.
+/// Adds `keys`, the keys of the buckets whose value equals `value`.
 fn with_keys(mut metric: Metric, found: &[(&str, f64)], value: f64) -> Metric {
     let keys = found.iter().filter(|(_, found)| *found == value).map(|(key, _)| Value::from(*key));
     metric.fields.insert("keys".to_owned(), keys.collect());
