@@ -1,4 +1,4 @@
-//! What every call carries: who asks, until when, as which task, under which opaque id.
+//! The context that every call carries: caller, deadline, task id and opaque id.
 
 use crate::env::clock::{self, Instant};
 use parking_lot::Mutex;
@@ -7,22 +7,22 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The OpenSearch name of what a route or an RPC does, such as `indices:data/write/bulk`. Every door declares one.
+/// An OpenSearch action name, such as `indices:data/write/bulk`. Every REST route and RPC declares one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Action(pub &'static str);
 
 /// On whose behalf a call runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Subject {
-    /// Without security everybody may do everything.
+    /// Any client. Without security, everything is permitted.
     Everyone,
-    /// The node itself: background duties.
+    /// The node itself, for background tasks.
     Node,
-    /// A cluster that follows this one, as it presented itself.
+    /// A follower cluster, with the identity that it claims.
     RemoteCluster {
-        /// Its identity.
+        /// The cluster UUID.
         uuid: String,
-        /// What it is called.
+        /// The cluster name.
         name: String,
     },
 }
@@ -30,19 +30,19 @@ pub enum Subject {
 /// The context of one call. Cheap to clone; it is passed down unchanged.
 #[derive(Clone, Debug)]
 pub struct Context {
-    /// Who asks.
+    /// The caller.
     pub subject: Subject,
-    /// What is done.
+    /// The action being run.
     pub action: Action,
-    /// How long the asker was willing to wait.
+    /// The caller's original timeout.
     pub timeout: Duration,
-    /// When the asker stops waiting.
+    /// When the timeout expires.
     pub deadline: Instant,
-    /// The number of the task on this node.
+    /// The task id on this node.
     pub task: u64,
     /// The `X-Opaque-Id` of the request, if any.
     pub opaque_id: Option<String>,
-    /// What the response will warn of.
+    /// Warnings to return with the response.
     pub warnings: Warnings,
 }
 
@@ -51,7 +51,7 @@ pub struct Context {
 pub struct Warnings(Arc<Mutex<BTreeSet<String>>>);
 
 impl Warnings {
-    /// Each becomes a header, and clients and proxies limit the size of headers.
+    /// Each warning becomes a header, and clients and proxies limit the size of headers.
     const MAX: usize = 16;
 
     /// Adds warnings; duplicates count once.
@@ -59,25 +59,25 @@ impl Warnings {
         self.0.lock().extend(warnings);
     }
 
-    /// Takes the warnings out.
+    /// Clears the warnings and returns at most `MAX` of them.
     pub fn take(&self) -> Vec<String> {
         std::mem::take(&mut *self.0.lock()).into_iter().take(Self::MAX).collect()
     }
 }
 
-/// How long a call may take when its asker did not say (OpenSearch's default write timeout).
+/// The default timeout of a call (OpenSearch's default write timeout).
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How long a change of the cluster may take when its asker did not say (OpenSearch's default acknowledgement timeout).
+/// The default timeout of a cluster state update (OpenSearch's default acknowledgement timeout).
 pub const ACKNOWLEDGE_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Context {
-    /// The context of a background duty of this node.
+    /// Creates a context for a background task of this node.
     pub fn background(action: Action) -> Self {
         Self::with_timeout(Subject::Node, action, DEFAULT_TIMEOUT)
     }
 
-    /// A context for `subject` that ends after `timeout`.
+    /// Creates a context for `subject` that expires after `timeout`.
     pub fn with_timeout(subject: Subject, action: Action, timeout: Duration) -> Self {
         Self {
             subject,
@@ -96,7 +96,7 @@ impl Context {
     }
 }
 
-/// Task numbers rise by one within a process.
+/// Returns the next task id of this process.
 fn next_task() -> u64 {
     use std::sync::atomic::{AtomicU64, Ordering};
     static NEXT: AtomicU64 = AtomicU64::new(1);

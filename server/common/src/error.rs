@@ -1,251 +1,251 @@
-//! One error for the whole house: a variant for each OpenSearch exception that we speak.
+//! The error type of all server crates, with a variant for each supported OpenSearch exception.
 //!
-//! `Display` is exactly OpenSearch's reason text. [`Error::type_name`], [`Error::status`] and [`Error::is_retryable`] are
-//! the whole policy. The enum itself travels between nodes and clusters, so the asker sees the real variant. Code never
-//! branches on texts.
+//! `Display` is exactly OpenSearch's reason text. [`Error::type_name`], [`Error::status`] and [`Error::is_retryable`] decide how an error
+//! is reported and retried. The enum is serialized between nodes and clusters, so the caller sees the original variant. Code never branches
+//! on message text.
 
 use crate::ids::IndexUuid;
 use serde::{Deserialize, Serialize};
 
-/// The result of nearly everything.
+/// A `Result` whose error type defaults to `Error`.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// What went wrong, in OpenSearch's words.
+/// An error, modelled on OpenSearch's exceptions.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, thiserror::Error)]
 #[serde(remote = "Self")]
 pub enum Error {
-    /// A value that cannot be used, with the full reason.
+    /// An invalid argument.
     #[error("{reason}")]
     IllegalArgument {
-        /// The whole reason.
+        /// The full message.
         reason: String,
-        /// What lies behind it.
+        /// The underlying error.
         cause: Option<Box<Error>>,
     },
-    /// A request that contradicts itself: `Validation Failed: 1: …;2: …;`.
+    /// A request failed validation: `Validation Failed: 1: …;2: …;`.
     #[error("{}", validation_reason(reasons))]
     ActionRequestValidation {
-        /// One reason each.
+        /// One message per failed check.
         reasons: Vec<String>,
     },
-    /// The same, for cluster-state changes.
+    /// A cluster state change failed validation.
     #[error("{}", validation_reason(reasons))]
     Validation {
-        /// One reason each.
+        /// One message per failed check.
         reasons: Vec<String>,
     },
-    /// A query or search body of the wrong shape.
+    /// A malformed query or search body.
     #[error("{reason}")]
     Parsing {
-        /// The whole reason.
+        /// The full message.
         reason: String,
         /// Line and column, from 1.
         position: Option<(u32, u32)>,
-        /// What lies behind it.
+        /// The underlying error.
         cause: Option<Box<Error>>,
     },
-    /// A body of the wrong shape, as the object parsers say it.
+    /// A malformed body, as OpenSearch's `ObjectParser` reports it.
     #[error("{reason}")]
     XContentParse {
-        /// The whole reason.
+        /// The full message.
         reason: String,
-        /// What lies behind it.
+        /// The underlying error.
         cause: Option<Box<Error>>,
     },
-    /// A script that cannot be run.
+    /// A script that does not compile.
     #[error("compile error")]
     Script {
-        /// Its source.
+        /// The script source.
         script: String,
-        /// What is wrong with it.
+        /// The compile error.
         cause: Box<Error>,
     },
     /// Text that is not JSON.
     #[error("{reason}")]
     JsonParse {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// A name that no parser goes by (`named_object_not_found_exception`).
+    /// No parser is registered under a name (`named_object_not_found_exception`).
     #[error("{reason}")]
     NamedObjectNotFound {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// A query text that cannot be read (`parse_exception`, of the library that reads such texts).
+    /// A syntax error in a query string (Lucene's `parse_exception`).
     #[error("{reason}")]
     QuerySyntax {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// A query of more parts than allowed (`too_many_clauses`).
+    /// A query has too many clauses (`too_many_clauses`).
     #[error("maxClauseCount is set to {limit}")]
     TooManyClauses {
         /// `indices.query.bool.max_clause_count`.
         limit: usize,
     },
-    /// A query that has more parts altogether than allowed (`too_many_nested_clauses`).
+    /// A query has too many clauses across all nesting levels (`too_many_nested_clauses`).
     #[error("Query contains too many nested clauses; maxClauseCount is set to {limit}")]
     TooManyNestedClauses {
         /// `indices.query.bool.max_clause_count`.
         limit: usize,
     },
-    /// Aggregations that could not be carried out (`aggregation_execution_exception`).
+    /// An aggregation failed while running (`aggregation_execution_exception`).
     #[error("{reason}")]
     AggregationExecution {
-        /// The whole reason.
+        /// The full message.
         reason: String,
-        /// What lies behind it.
+        /// The underlying error.
         cause: Option<Box<Error>>,
     },
-    /// A value that does not fit into what it is counted in (`array_index_out_of_bounds_exception`).
+    /// A value outside the range of the structure that counts it (`array_index_out_of_bounds_exception`).
     #[error("{reason}")]
     ArrayIndexOutOfBounds {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// Aggregations that do not fit each other (`aggregation_initialization_exception`).
+    /// An invalid combination of aggregations (`aggregation_initialization_exception`).
     #[error("{reason}")]
     AggregationInitialization {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// An answer of more buckets than `search.max_buckets`.
+    /// A response would exceed `search.max_buckets`.
     #[error(
         "Trying to create too many buckets. Must be less than or equal to: [{limit}] but was [{buckets}]. This limit can be set by changing the [search.max_buckets] cluster level setting."
     )]
     TooManyBuckets {
-        /// How many there may be.
+        /// The bucket limit.
         limit: usize,
-        /// How many there are, at least.
+        /// A lower bound on the number of buckets.
         buckets: usize,
     },
-    /// A search that asks for what does not go together (`search_exception`).
+    /// A search with incompatible options (`search_exception`).
     #[error("{reason}")]
     Search {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// JSON that ends too soon (`json_e_o_f_exception`).
+    /// Truncated JSON (`json_e_o_f_exception`).
     #[error("{reason}")]
     JsonEof {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// A body that is not even the start of JSON (`not_x_content_exception`).
+    /// A body that is not recognizable as JSON (`not_x_content_exception`).
     #[error("{reason}")]
     NotXContent {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
     /// A missing or unreadable body.
     #[error("{reason}")]
     Parse {
-        /// The whole reason.
+        /// The full message.
         reason: String,
-        /// What lies behind it.
+        /// The underlying error.
         cause: Option<Box<Error>>,
     },
     /// A number that does not fit its type (`input_coercion_exception`).
     #[error("{reason}")]
     InputCoercion {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
     /// JSON nested too deeply or with too long a number (`stream_constraints_exception`).
     #[error("{reason}")]
     StreamConstraints {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// A document that is to be changed in part, in an index that shows no sources (`document_source_missing_exception`).
+    /// A partial update in an index with `_source` disabled (`document_source_missing_exception`).
     #[error("[{id}]: document source missing")]
     DocumentSourceMissing {
-        /// The document.
+        /// The document id.
         id: String,
-        /// Its index.
+        /// The index name.
         index: String,
-        /// The index's UUID.
+        /// The index UUID.
         uuid: IndexUuid,
-        /// The shard.
+        /// The shard number.
         shard: u32,
     },
-    /// A document or mapping that does not fit.
+    /// An invalid mapping, or a document that does not match the mapping.
     #[error("{reason}")]
     MapperParsing {
-        /// The whole reason.
+        /// The full message.
         reason: String,
-        /// What lies behind it.
+        /// The underlying error.
         cause: Option<Box<Error>>,
     },
     /// A new field under `dynamic: strict` or `strict_allow_templates`.
     #[error("mapping set to {dynamic}, dynamic introduction of [{field}] within [{object}] is not allowed")]
     StrictDynamicMapping {
-        /// What `dynamic` is.
+        /// The value of `dynamic`.
         dynamic: String,
         /// The last part of the field's name.
         field: String,
-        /// The object it would be in; `_doc` at the top.
+        /// The path of the parent object; `_doc` at the root.
         object: String,
     },
     /// No such index.
     #[error("no such index [{index}]")]
     IndexNotFound {
-        /// The name as asked.
+        /// The requested name.
         index: String,
     },
-    /// `require_alias` was asked for and the name is no alias, or auto-creation is off.
+    /// `require_alias` is set and the name is not an alias, or auto-creation is off.
     #[error("no such index [{index}] and {detail}")]
     IndexNotFoundBecause {
-        /// The name as asked.
+        /// The requested name.
         index: String,
-        /// What forbids its creation.
+        /// Why the index cannot be auto-created.
         detail: String,
     },
     /// No such index to write to.
     #[error("no such index [{index}]")]
     IndexNotFoundForWrite {
-        /// The name as asked.
+        /// The requested name.
         index: String,
     },
     /// The index has no shard of this number.
     #[error("no such shard")]
     ShardNotFound {
-        /// The index.
+        /// The index name.
         index: String,
-        /// Its identity.
+        /// The index UUID.
         uuid: IndexUuid,
-        /// The number.
+        /// The shard number.
         shard: u32,
     },
     /// The index exists.
     #[error("index [{index}/{uuid}] already exists")]
     ResourceAlreadyExists {
-        /// Its name.
+        /// The index name.
         index: String,
-        /// Its identity.
+        /// The index UUID.
         uuid: IndexUuid,
     },
-    /// Something exists that must not, with the full reason.
+    /// A resource already exists; has a free-form message.
     #[error("{reason}")]
     AlreadyExists {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// A name that no index may have.
+    /// An invalid index name.
     #[error("Invalid index name [{name}], {detail}")]
     InvalidIndexName {
         /// The name.
         name: String,
-        /// The rule.
+        /// The violated rule.
         detail: String,
     },
-    /// A template that cannot be.
+    /// An invalid index template.
     #[error("index_template [{name}] invalid, cause [{detail}]")]
     InvalidIndexTemplate {
-        /// Its name.
+        /// The template name.
         name: String,
-        /// What is wrong with it.
+        /// Why the template is invalid.
         detail: String,
     },
     /// No such template.
@@ -254,12 +254,12 @@ pub enum Error {
         /// The name or pattern.
         name: String,
     },
-    /// A name that no alias may have.
+    /// An invalid alias name.
     #[error("Invalid alias name [{name}]: {detail}")]
     InvalidAliasName {
         /// The name.
         name: String,
-        /// The rule.
+        /// The violated rule.
         detail: String,
     },
     /// An alias cannot have the name of an index.
@@ -267,55 +267,55 @@ pub enum Error {
     AliasIsIndex {
         /// The name.
         name: String,
-        /// The index that has it.
+        /// The UUID of the index with that name.
         uuid: IndexUuid,
     },
-    /// Aliases that should be there are not.
+    /// The requested aliases do not exist.
     #[error("aliases [{}] missing", aliases.join(", "))]
     AliasesNotFound {
-        /// Their names.
+        /// The missing aliases.
         aliases: Vec<String>,
     },
     /// The index is closed.
     #[error("closed")]
     IndexClosed {
-        /// Its name.
+        /// The index name.
         index: String,
-        /// Its identity.
+        /// The index UUID.
         uuid: IndexUuid,
     },
-    /// A document that does not exist was to be updated.
+    /// The document to update does not exist.
     #[error("[{id}]: document missing")]
     DocumentMissing {
-        /// The document.
+        /// The document id.
         id: String,
-        /// Its index.
+        /// The index name.
         index: String,
-        /// The index's identity.
+        /// The index UUID.
         uuid: IndexUuid,
-        /// Its shard.
+        /// The shard number.
         shard: u32,
     },
-    /// An optimistic condition does not hold. Determinate: nothing was written.
+    /// An optimistic concurrency check failed. Nothing was written.
     #[error("[{id}]: version conflict, {detail}")]
     VersionConflict {
-        /// The document.
+        /// The document id.
         id: String,
-        /// What was required and what is.
+        /// The expected and the actual version.
         detail: String,
-        /// Its index.
+        /// The index name.
         index: String,
-        /// The index's identity.
+        /// The index UUID.
         uuid: IndexUuid,
-        /// Its shard.
+        /// The shard number.
         shard: u32,
     },
     /// A document without the routing that its mapping requires.
     #[error("routing is required for [{index}]/[{id}]")]
     RoutingMissing {
-        /// Its index.
+        /// The index name.
         index: String,
-        /// The document.
+        /// The document id.
         id: String,
     },
     /// A search failed on every shard.
@@ -326,32 +326,32 @@ pub enum Error {
         /// One failure per shard.
         failures: Vec<ShardFailure>,
     },
-    /// A search failed, though no shard did (`search_phase_execution_exception` without a reason of its own).
+    /// A search failed without a shard failure (`search_phase_execution_exception` with an empty reason).
     #[error("")]
     SearchPhaseFailed {
         /// `fetch`.
         phase: String,
-        /// What failed it.
+        /// The underlying error.
         cause: Box<Error>,
     },
     /// A query that does not fit the mapping of a shard.
     #[error("{reason}")]
     QueryShard {
-        /// The whole reason.
+        /// The full message.
         reason: String,
-        /// Its index.
+        /// The index name.
         index: String,
-        /// The index's identity.
+        /// The index UUID.
         uuid: IndexUuid,
-        /// What lies behind it.
+        /// The underlying error.
         cause: Option<Box<Error>>,
     },
-    /// A block forbids it.
+    /// A cluster or index block rejects the request.
     #[error("{}", block_reason(index.as_deref(), blocks))]
     ClusterBlock {
-        /// The index, when the block is on one.
+        /// The index name, for an index block.
         index: Option<String>,
-        /// What blocks.
+        /// The blocks that apply.
         blocks: Vec<BlockReason>,
         /// The status of the block: 403, 429 or 503.
         status: u16,
@@ -359,13 +359,13 @@ pub enum Error {
     /// A setting that does not exist or has a bad value.
     #[error("{reason}")]
     Settings {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// Something else that does not exist.
+    /// A missing resource that has no more specific variant.
     #[error("{reason}")]
     ResourceNotFound {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
     /// No node of the cluster has this id.
@@ -374,10 +374,10 @@ pub enum Error {
         /// The id.
         node: String,
     },
-    /// The request was told to end.
+    /// The task was cancelled.
     #[error("cancelled task with reason: {reason}")]
     TaskCancelled {
-        /// Why.
+        /// The reason for the cancellation.
         reason: String,
     },
     /// No such alias of a remote cluster.
@@ -389,40 +389,40 @@ pub enum Error {
     /// A node or cluster cannot be reached.
     #[error("{reason}")]
     ConnectTransport {
-        /// The whole reason.
+        /// The full message.
         reason: String,
-        /// What lies behind it.
+        /// The underlying error.
         #[serde(default)]
         cause: Option<Box<Error>>,
     },
-    /// Why a connection could not be made (`connect_exception`); one with a cause says where to as well.
+    /// A connection attempt failed (`connect_exception`). If it has a cause, the message includes the address.
     #[error("{reason}")]
     Connect {
-        /// The whole reason.
+        /// The full message.
         reason: String,
-        /// The same without the address.
+        /// The same error without the address.
         cause: Option<Box<Error>>,
     },
-    /// More than one thing is wrong. The first counts, the others are told beside it.
+    /// Several errors. The first determines type, status and message.
     #[error("{first}")]
     Several {
-        /// The one that counts.
+        /// The main error.
         first: Box<Error>,
-        /// The others (`suppressed`).
+        /// The other errors (`suppressed`).
         suppressed: Vec<Error>,
     },
     /// No such retention lease.
     #[error("retention lease with ID [{id}] not found{}", ended.as_ref().map(|why| format!(": {why}")).unwrap_or_default())]
     RetentionLeaseNotFound {
-        /// The lease.
+        /// The lease id.
         id: String,
-        /// Why it was ended before its time, if it was.
+        /// Why the lease was released before it expired, if it was.
         ended: Option<String>,
     },
     /// A lease with this id exists.
     #[error("retention lease with ID [{id}] already exists")]
     RetentionLeaseAlreadyExists {
-        /// The lease.
+        /// The lease id.
         id: String,
     },
     /// A lease would move backwards.
@@ -430,178 +430,178 @@ pub enum Error {
         "the current retention lease with [{id}] is retaining a higher sequence number [{current}] than the new retaining sequence number [{asked}]"
     )]
     RetentionLeaseInvalid {
-        /// The lease.
+        /// The lease id.
         id: String,
-        /// What it retains.
+        /// The current retaining sequence number.
         current: i64,
-        /// What was asked.
+        /// The requested retaining sequence number.
         asked: i64,
     },
-    /// History that was asked for is no longer there.
+    /// The requested operations are no longer retained.
     #[error("operations from [{from}] are no longer retained; the lowest is [{lowest}]")]
     HistoryNotAvailable {
-        /// The first sequence number asked for.
+        /// The first requested sequence number.
         from: i64,
-        /// The lowest that is still there.
+        /// The lowest retained sequence number.
         lowest: i64,
     },
-    /// The two logs do not hold the same operation at this place.
+    /// Two translogs hold different operations at the same sequence number.
     #[error("history mismatch at sequence number [{seq_no}]: {detail}")]
     HistoryMismatch {
-        /// Where.
+        /// The sequence number.
         seq_no: i64,
-        /// How they differ.
+        /// How the operations differ.
         detail: String,
     },
     /// The shard copy is not here or not ready; another attempt may succeed.
     #[error("{reason}")]
     ShardNotReady {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
     /// No copy of the shard can serve.
     #[error("{reason}")]
     NoShardAvailable {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
     /// The primary is not active, or too few copies are.
     #[error("{reason}")]
     UnavailableShards {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
     /// The cluster manager is not known.
     #[error("{reason}")]
     ClusterManagerNotDiscovered {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
     /// Too much work is queued.
     #[error("{reason}")]
     Rejected {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// More memory than a limit allows (`circuit_breaking_exception`); it is free again when others are done.
+    /// A memory limit would be exceeded (`circuit_breaking_exception`). Transient: memory is released as other requests finish.
     #[error("{reason}")]
     CircuitBreaking {
-        /// The whole reason.
+        /// The full message.
         reason: String,
-        /// What would be in use, in bytes.
+        /// The memory that would be in use, in bytes.
         bytes_wanted: u64,
-        /// What may be, in bytes.
+        /// The limit, in bytes.
         bytes_limit: u64,
     },
-    /// Too large a body.
+    /// The request body is too large.
     #[error("{reason}")]
     ContentTooLong {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// A wait ran out.
+    /// A timeout expired.
     #[error("{reason}")]
     Timeout {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// A rule forbids it (`status_exception`).
+    /// The request is forbidden (`status_exception`).
     #[error("{reason}")]
     Forbidden {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// The state does not allow it.
+    /// The operation is not allowed in the current state.
     #[error("{reason}")]
     IllegalState {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// The other side cannot do it.
+    /// The receiver does not support the operation.
     #[error("{reason}")]
     UnsupportedOperation {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// Replication went wrong.
+    /// Replication failed.
     #[error("{reason}")]
     Replication {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// A rule to follow exists and is not made again (`exception`).
+    /// The auto-follow rule already exists (`exception`).
     #[error("Exisiting autofollow replication rule cannot be recreated/updated")]
     FollowRuleExists {
-        /// Which.
+        /// The error that names the rule.
         cause: Box<Error>,
     },
-    /// A number that is none (`number_format_exception`).
+    /// A string that is not a valid number (`number_format_exception`).
     #[error("For input string: \"{input}\"")]
     NumberFormat {
         /// The text.
         input: String,
     },
-    /// A text that is no date (`date_time_parse_exception`).
+    /// A string that cannot be parsed as a date (`date_time_parse_exception`).
     #[error("{reason}")]
     DateTimeParse {
-        /// The whole reason.
+        /// The full message.
         reason: String,
-        /// What lies behind it.
+        /// The underlying error.
         cause: Option<Box<Error>>,
     },
-    /// A date that is in no calendar (`date_time_exception`).
+    /// A date that does not exist in the calendar (`date_time_exception`).
     #[error("{reason}")]
     DateTime {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// A disk that fails, with the file named. Retrying is not safe.
+    /// An I/O error; the message names the file. Retrying is not safe.
     #[error("{reason}")]
     Io {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
-    /// There is no space left on the disk. Nothing was written of what was asked for; later it may be.
+    /// The disk is full. Nothing of the request was written, and a retry may succeed.
     #[error("{reason}")]
     DiskFull {
-        /// The whole reason, with the file named.
+        /// The full message, including the file name.
         reason: String,
     },
-    /// Damage that was found on disk or on the wire.
+    /// Corrupt data on disk or on the wire.
     #[error("{reason}")]
     Corrupt {
-        /// The whole reason, with file and offset.
+        /// The full message, including file and offset.
         reason: String,
     },
     /// Anything else; never for a user's mistake.
     #[error("{reason}")]
     Internal {
-        /// The whole reason.
+        /// The full message.
         reason: String,
     },
 }
 
-/// One block, as a [`Error::ClusterBlock`] names it.
+/// One block in an [`Error::ClusterBlock`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BlockReason {
-    /// Its number, such as 8 or 1000.
+    /// The block id, such as 8 or 1000.
     pub id: u32,
-    /// Its words, such as `index write (api)`.
+    /// The description, such as `index write (api)`.
     pub description: String,
     /// The name of its status, such as `FORBIDDEN`.
     pub status_name: String,
 }
 
-/// The failure of one shard inside a larger answer.
+/// The failure of one shard within a multi-shard response.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ShardFailure {
     /// The shard's number.
     pub shard: u32,
-    /// Its index.
+    /// The index name.
     pub index: String,
     /// The node that failed.
     pub node: Option<String>,
-    /// Why.
+    /// The shard's error.
     pub reason: Box<Error>,
 }
 
@@ -652,17 +652,17 @@ impl Error {
         Error::ConnectTransport { reason: reason.into(), cause: None }
     }
 
-    /// [`Error::ConnectTransport`] for an address that no connection could be made to.
+    /// [`Error::ConnectTransport`] for a failed connection to `address`.
     pub fn no_connection(address: &str, why: &str) -> Self {
         let inner = Error::Connect { reason: why.to_owned(), cause: None };
         let cause = Error::Connect { reason: format!("{why}: /{address}"), cause: Some(Box::new(inner)) };
         Error::ConnectTransport { reason: format!("[][{address}] connect_exception"), cause: Some(Box::new(cause)) }
     }
 
-    /// All that is wrong as one error.
+    /// Combines errors into one. Returns `Ok` if there are none.
     ///
     /// # Errors
-    /// Something is wrong.
+    /// The first error, with any others as suppressed errors.
     pub fn all(errors: impl IntoIterator<Item = Error>) -> Result<()> {
         let mut errors = errors.into_iter();
         let Some(first) = errors.next() else { return Ok(()) };
@@ -850,17 +850,17 @@ impl Error {
         )
     }
 
-    /// Whether a copy was not there where it was looked for. The cluster may have another one by now.
+    /// Whether the shard copy was missing, not ready or unreachable. Another copy may be available by now.
     pub fn is_absence(&self) -> bool {
         matches!(self, Error::ShardNotReady { .. } | Error::ConnectTransport { .. })
     }
 
-    /// Whether whoever was asked could not be reached, or did not answer in time.
+    /// Whether the peer was unreachable or timed out.
     pub fn is_silence(&self) -> bool {
         matches!(self, Error::ConnectTransport { .. } | Error::Timeout { .. })
     }
 
-    /// The block on an index whose disk is full.
+    /// Returns the flood-stage block error for an index.
     pub fn disk_full_block(index: &str) -> Error {
         let block = BlockReason {
             id: 12,
@@ -870,7 +870,7 @@ impl Error {
         Error::ClusterBlock { index: Some(index.to_owned()), blocks: vec![block], status: 429 }
     }
 
-    /// What lies behind it (`caused_by`).
+    /// Returns the underlying error (`caused_by`).
     pub fn cause(&self) -> Option<&Error> {
         match self {
             Error::IllegalArgument { cause, .. }
@@ -889,7 +889,7 @@ impl Error {
         }
     }
 
-    /// What else is wrong (`suppressed`).
+    /// Returns the suppressed errors.
     pub fn suppressed(&self) -> &[Error] {
         match self {
             Error::Several { suppressed, .. } => suppressed,
@@ -897,7 +897,7 @@ impl Error {
         }
     }
 
-    /// The fields beside type and reason, in OpenSearch's order (`index`, `index_uuid`, `shard`, `resource.id`, …).
+    /// Returns the fields other than type and reason, in OpenSearch's order (`index`, `index_uuid`, `shard`, `resource.id`, …).
     pub fn details(&self) -> Vec<(&'static str, serde_json::Value)> {
         match self {
             Error::IndexNotFoundBecause { index, .. } => vec![("index", index.as_str().into()), ("index_uuid", "_na_".into())],
@@ -954,7 +954,7 @@ impl Error {
     }
 }
 
-// The derived code is large. By way of a `Value` it is compiled once, here, and not for every serializer in every crate.
+// The derived code is large. Going through `Value` compiles it once, here, instead of for every serializer in every crate.
 impl Serialize for Error {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         to_value(self).map_err(serde::ser::Error::custom)?.serialize(serializer)

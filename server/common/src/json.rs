@@ -1,4 +1,4 @@
-//! JSON as clients send it: read with OpenSearch's limits and refusals, by one reader that no text can exhaust.
+//! Parses client JSON with OpenSearch's limits and error messages. No input can overflow the parser's stack.
 
 mod comments;
 mod reader;
@@ -15,18 +15,18 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde_json::Value;
 
-/// How deep a document or a body may nest; deeper is refused.
+/// The maximum nesting depth of a document or request body.
 pub const DEPTH_MAX: usize = 1_000;
 
 /// Parses `bytes` into a value.
 ///
 /// # Errors
-/// What Jackson finds wrong: broken text, a key twice in one object, more than [`DEPTH_MAX`] levels.
+/// Jackson's errors for invalid syntax, a duplicate key, or more than [`DEPTH_MAX`] levels.
 pub fn parse(bytes: &[u8]) -> Result<Value> {
     parse_tree(bytes)?.to_value()
 }
 
-/// The refusal of what nests `depth` levels, in Jackson's words.
+/// Returns Jackson's error for an excessive nesting `depth`.
 pub fn too_deep(depth: usize) -> Error {
     let source = "`StreamReadConstraints.getMaxNestingDepth()`";
     Error::StreamConstraints {
@@ -34,15 +34,15 @@ pub fn too_deep(depth: usize) -> Error {
     }
 }
 
-/// A value as JSON text.
+/// Serializes a value to JSON.
 ///
 /// # Errors
-/// A value that has no JSON, such as a map whose keys are no texts.
+/// The value has no JSON representation, such as a map with non-string keys.
 pub fn to_bytes<T: Serialize + ?Sized>(value: &T) -> Result<Bytes> {
     serde_json::to_vec(value).map(Bytes::from).map_err(|error| Error::internal(error.to_string()))
 }
 
-/// What OpenSearch's parsers call the first token of a value.
+/// Returns OpenSearch's name for the first token of a value.
 pub fn token_name(value: &Value) -> &'static str {
     match value {
         Value::Null => "VALUE_NULL",

@@ -1,10 +1,12 @@
-//! The shard under `scripts/power-cuts.sh`: it checks what earlier lives have acknowledged, then writes and acknowledges on
-//! its standard output until somebody cuts the power.
+//! The shard that `scripts/power-cuts.sh` tests. It verifies the writes that earlier runs acknowledged, then writes and prints
+//! acknowledgements to stdout until the power is cut.
 //!
-//! `power_cut FOLDER` reads one line `WRITER NUMBER HIGHEST` for each writer on its standard input: up to where it was
-//! acknowledged, and the highest number that it ever said, which may have been too late to count. It answers `checked …` or `wrong …`, then prints `WRITER NUMBER` after each batch. Operation `number` of a writer is on
-//! document `WRITER-(number % 40)`: a deletion for every seventh number, else its source holds the number. So what may be
-//! there follows from the last number acknowledged and the highest one said.
+//! `power_cut FOLDER` reads one line `WRITER NUMBER HIGHEST` per writer from stdin. `NUMBER` is the last acknowledged operation. `HIGHEST`
+//! is the highest one ever printed, possibly too late to count as acknowledged. The program prints `checked …`, then `WRITER NUMBER` after
+//! each batch. On an error it prints `ended …`.
+//!
+//! Operation `number` targets the document `WRITER-(number % 40)`. Every seventh operation is a delete; the others index the number.
+//! `NUMBER` and `HIGHEST` therefore determine the valid states of each document.
 
 use std::collections::HashMap;
 use std::io::{BufRead as _, Write as _};
@@ -17,28 +19,28 @@ use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Set
 use tandem_engine::analysis::AnalyzerRegistry;
 use tandem_engine::shard::{Condition, IndexShard, OpenShard, WriteKind, WriteOperation};
 
-/// Writers at once.
+/// The number of concurrent writers.
 const WRITERS: u64 = 4;
 
-/// Documents of each writer.
+/// The number of documents per writer.
 const IDS: i64 = 40;
 
-/// Every so many operations of a writer are a deletion.
+/// One in this many operations is a delete.
 const DELETION_EVERY: i64 = 7;
 
-/// The largest batch: no more than this can be in flight beyond what was said.
+/// The largest batch, and so the most operations in flight after the last printed one.
 const BATCH_MAX: i64 = 24;
 
-/// How far a writer has come.
+/// The progress of a writer.
 #[derive(Clone, Copy)]
 struct Reached {
-    /// The last operation acknowledged: it and all before it must be there.
+    /// The last acknowledged operation. All operations up to and including it must survive.
     acknowledged: i64,
-    /// The highest operation ever said to be done: up to a batch beyond it may be there.
+    /// The highest operation ever printed. Up to one more batch may have survived.
     highest: i64,
 }
 
-/// How long anything may take on a disk that works.
+/// The timeout of an operation on a healthy disk.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 fn say(line: &str) -> Result<()> {
@@ -77,7 +79,7 @@ fn wrong(reason: String) -> Error {
     Error::IllegalState { reason }
 }
 
-/// Holds what is there against what was acknowledged.
+/// Verifies the shard's contents against the acknowledged operations.
 async fn check(shard: &IndexShard, reached: &HashMap<u64, Reached>) -> Result<()> {
     let history = shard.history();
     let mut next = history.lowest_retained;
@@ -98,7 +100,7 @@ async fn check(shard: &IndexShard, reached: &HashMap<u64, Reached>) -> Result<()
         for slot in 0..IDS {
             // The last acknowledged operation on this document.
             let newest = last - (last - slot).rem_euclid(IDS);
-            // Or one of those that were in flight.
+            // A later operation that was in flight is valid too.
             let possible: Vec<i64> = (newest..=highest + BATCH_MAX).step_by(IDS as usize).filter(|number| *number > 0).collect();
             for realtime in [true, false] {
                 let found = shard.get(&id(*writer, slot), realtime, clock::now() + PATIENCE).await?.map(|found| found.source);
@@ -122,7 +124,7 @@ async fn check(shard: &IndexShard, reached: &HashMap<u64, Reached>) -> Result<()
     Ok(())
 }
 
-/// The operations of the log on a document, for a message.
+/// Lists the translog operations on a document, for an error message.
 async fn last_logged(shard: &IndexShard, id: &str) -> Result<Vec<String>> {
     let operations = shard.operations(shard.history().lowest_retained, usize::MAX).await?;
     let mine = operations.iter().filter(|operation| operation.id == id);
@@ -173,13 +175,13 @@ async fn live(folder: &str) -> Result<()> {
     } else {
         IndexShard::create(open_shard(folder)?, HistoryId("history".into())).await?
     };
-    // A term higher than any before: the length of the log rises with each life.
+    // A higher primary term than any before, since `max_seq_no` grows with each run.
     let primary_term = PrimaryTerm(u64::try_from(shard.history().max_seq_no.0 + 2).unwrap_or(1));
     shard.activate_primary(primary_term, &std::collections::BTreeSet::new()).await?;
     check(&shard, &reached).await?;
     say(&format!("checked {} operations", shard.history().max_seq_no.next()))?;
     let writers = (0..WRITERS).map(|writer| {
-        // What may have been in flight is done again, in the same batch.
+        // Repeat the operations that may have been in flight, with the same batch boundaries.
         let next = reached.get(&writer).map_or(1, |reached| reached.acknowledged + 1);
         write(shard.clone(), writer, next)
     });

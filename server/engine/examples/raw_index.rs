@@ -1,5 +1,5 @@
-//! Indexes a corpus with the index library alone: the same fields, analyzers, parsing and commits as a shard, but no log, no
-//! versions, no replication and no server. What a shard takes beyond this is the price of those.
+//! Indexes a corpus with tantivy alone, using the same fields, analyzers, parsing and commits as a shard. This is the baseline for
+//! measuring the cost of the translog, versioning, replication and the server.
 //!
 //!     cargo run --release -p tandem-engine --example raw_index -- CORPUS.ndjson CORPUS.index.json [DOCUMENTS [PER_COMMIT]]
 #![allow(clippy::disallowed_methods, clippy::print_stdout, reason = "a program for people, outside the node")]
@@ -17,13 +17,13 @@ use tantivy::directory::MmapDirectory;
 use tantivy::indexer::{IndexWriterOptions, UserOperation};
 use tantivy::{Index, IndexSettings, IndexWriter};
 
-/// A shard that takes documents all the time refreshes this often.
+/// The refresh interval of a shard under continuous indexing.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The memory of the writer: as much as a shard's.
+/// The writer's memory budget, the same as a shard's.
 const WRITER_BYTES: usize = 512 << 20;
 
-/// So many documents are handed over together: as many as a shard's.
+/// Documents per batch passed to the writer, the same as in a shard.
 const HANDED_OVER: usize = 64;
 
 /// Clock ticks per second, as `/proc` counts processor time on Linux.

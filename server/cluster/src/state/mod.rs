@@ -2,8 +2,8 @@
 //!
 //! - *What it is*: [`ClusterState`], immutable and shared by `Arc`.
 //! - *Types to know*: [`IndexMetadata`], [`ShardRouting`], [`ReplicationEntry`].
-//! - **Invariants**: only a committed [`crate::Command`] changes it. Its maps are ordered, so that every node computes the same. It holds
-//!   no documents.
+//! - **Invariants**: only a committed [`crate::Command`] changes the state. Its maps are ordered, so every node computes the same result.
+//!   It holds no documents.
 //! - *How it fails*: it is plain data and does not fail.
 //! - *How it is tested*: with the commands.
 
@@ -36,96 +36,96 @@ use tandem_common::settings::catalogue::{
 use tandem_common::settings::{SettingSource, SettingValue};
 use tandem_common::{Error, IndexUuid, NodeId, Result, SessionId, Settings};
 
-/// Everything the cluster agrees on.
+/// The state that Raft replicates to every node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ClusterState {
     /// The cluster's name.
     pub cluster_name: String,
-    /// Its identity; empty until the first node has joined.
+    /// The cluster UUID; empty until the first node has joined.
     pub cluster_uuid: String,
-    /// Rises by one with each batch of commands that changed something.
+    /// Incremented by each batch of commands that changes the state.
     pub version: u64,
-    /// The lowest feature level that every node supports; what `apply` computes is gated by it.
+    /// The lowest feature level among the nodes. It gates the behaviour of `apply`.
     pub feature_level: u32,
     /// The members, by id.
     pub nodes: BTreeMap<NodeId, DiscoveryNode>,
     /// Every index, by name.
     pub indices: BTreeMap<String, Arc<IndexMetadata>>,
-    /// Where the copies are, by index.
+    /// The routing table, by index UUID.
     pub routing: BTreeMap<IndexUuid, Arc<IndexRouting>>,
     /// Cluster settings that survive a full restart.
     pub persistent: Settings,
-    /// Cluster settings that do not.
+    /// Cluster settings that a full restart clears.
     pub transient: Settings,
-    /// What the configuration of the cluster manager's node says where none of those does.
+    /// Cluster settings from the cluster manager's node configuration. Persistent and transient settings override them.
     #[serde(default)]
     pub configured: Settings,
-    /// What follows what, by follower index.
+    /// Cross-cluster replications, by follower index name.
     pub replications: BTreeMap<String, Arc<ReplicationEntry>>,
-    /// Which indices of other clusters are followed as soon as they are there, by `connection:name`.
+    /// Auto-follow rules, by `connection:name`.
     #[serde(default)]
     pub follow_rules: BTreeMap<String, Arc<FollowRule>>,
-    /// What new indices are made of.
+    /// Index, component and legacy templates.
     #[serde(default)]
     pub templates: Arc<Templates>,
-    /// Nodes that operators want to have no vote.
+    /// Nodes excluded from the voting configuration.
     #[serde(default)]
     pub voting_exclusions: Vec<VotingExclusion>,
-    /// Nodes whose disks are full to a watermark; the others are not listed.
+    /// Nodes that have reached a disk watermark. Other nodes are not listed.
     #[serde(default)]
     pub disks: BTreeMap<NodeId, DiskPressure>,
 }
 
-/// A node that is to have no vote; `_absent_` stands for what is not known of it.
+/// A node excluded from the voting configuration. An unknown id or name is `_absent_`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VotingExclusion {
-    /// Its id.
+    /// The node id.
     pub node_id: String,
-    /// Its name.
+    /// The node name.
     pub node_name: String,
 }
 
-/// The feature level of this build; `docs/upgrades.md` says what each one brought.
+/// The feature level of this build. `docs/upgrades.md` lists what each level added.
 pub const FEATURE_LEVEL: u32 = 2;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.
 pub(crate) const NODE_LEASE: std::time::Duration = std::time::Duration::from_secs(10);
 
-/// One member.
+/// A member of the cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DiscoveryNode {
-    /// Its stable identity.
+    /// The node id, stable across restarts.
     pub id: NodeId,
-    /// Its name.
+    /// The node name.
     pub name: String,
-    /// This process: a new one for each start.
+    /// Identifies the process; changes with each start.
     pub session: SessionId,
-    /// `host:port` of its gRPC door.
+    /// `host:port` of the gRPC listener.
     pub transport_address: String,
-    /// `host:port` of its REST door.
+    /// `host:port` of the REST listener.
     pub http_address: String,
-    /// Its roles, in OpenSearch's words.
+    /// The node's roles, by their OpenSearch names.
     pub roles: Vec<String>,
     /// `node.attr.*`.
     pub attributes: BTreeMap<String, String>,
-    /// The highest feature level it supports.
+    /// The highest feature level that the node supports.
     pub feature_level: u32,
 }
 
 impl DiscoveryNode {
-    /// Whether shards may be put on it.
+    /// Whether the node has the `data` role.
     pub fn is_data(&self) -> bool {
         self.roles.iter().any(|role| role == "data")
     }
 
-    /// Whether it may vote and manage the cluster.
+    /// Whether the node may vote and become cluster manager.
     pub fn is_manager_eligible(&self) -> bool {
         self.roles.iter().any(|role| role == "cluster_manager" || role == "master")
     }
 }
 
 impl fmt::Display for DiscoveryNode {
-    /// As OpenSearch prints it in messages.
+    /// Formats the node as OpenSearch does in messages.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (host, _) = self.transport_address.rsplit_once(':').unwrap_or((&self.transport_address, ""));
         let mut letters: Vec<char> = self.roles.iter().filter_map(|role| role_letter(role)).collect();
@@ -140,7 +140,7 @@ impl fmt::Display for DiscoveryNode {
     }
 }
 
-/// The letter that stands for a role in short descriptions.
+/// Returns the one-letter abbreviation of a role.
 fn role_letter(role: &str) -> Option<char> {
     match role {
         "cluster_manager" | "master" => Some('m'),
@@ -159,7 +159,7 @@ impl SettingSource for ClusterState {
 }
 
 impl ClusterState {
-    /// The index of this name.
+    /// Looks up an index by name.
     ///
     /// # Errors
     /// `index_not_found_exception`.
@@ -167,15 +167,14 @@ impl ClusterState {
         self.indices.get(name).ok_or_else(|| Error::IndexNotFound { index: name.to_owned() })
     }
 
-    /// The index of this identity.
+    /// Looks up an index by UUID.
     pub fn index_by_uuid(&self, uuid: &IndexUuid) -> Option<&Arc<IndexMetadata>> {
         let named = self.routing.get(uuid).and_then(|routing| self.indices.get(&routing.index));
-        // A snapshot of before the routing said the name.
+        // Fall back to a scan: in older snapshots the routing table lacks the index name.
         named.filter(|index| index.uuid == *uuid).or_else(|| self.indices.values().find(|index| index.uuid == *uuid))
     }
 
-    /// The indices of which something is not as it was in the state `before`: metadata, copies, or what they follow. Values that
-    /// are shared are not looked into.
+    /// Returns the indices whose metadata, routing or replication entry changed since `before`. Compares `Arc` pointers, not contents.
     pub fn changed_since(&self, before: &ClusterState) -> BTreeSet<IndexUuid> {
         let mut changed = BTreeSet::new();
         let mut note = |index: Option<&Arc<IndexMetadata>>| changed.extend(index.map(|index| index.uuid.clone()));
@@ -188,22 +187,22 @@ impl ClusterState {
         changed
     }
 
-    /// The copies of an index, to be changed.
+    /// Returns the routing table of an index for modification.
     pub(crate) fn routing_mut(&mut self, uuid: &IndexUuid) -> Option<&mut IndexRouting> {
         self.routing.get_mut(uuid).map(Arc::make_mut)
     }
 
-    /// Every copy of every index, to be changed.
+    /// Iterates mutably over all shard copies.
     pub(crate) fn copies_mut(&mut self) -> impl Iterator<Item = &mut ShardRouting> {
         self.routing.values_mut().flat_map(|routing| Arc::make_mut(routing).shards.iter_mut().flatten())
     }
 
-    /// The copies of each shard of an index; none of an index that is not there.
+    /// Returns the copies of each shard of an index; empty if the index does not exist.
     pub fn shards(&self, uuid: &IndexUuid) -> &[Vec<ShardRouting>] {
         self.routing.get(uuid).map(|routing| routing.shards.as_slice()).unwrap_or_default()
     }
 
-    /// The copies of a shard; none of one that is not there.
+    /// Returns the copies of a shard; empty if the shard does not exist.
     pub fn copies(&self, uuid: &IndexUuid, shard: u32) -> &[ShardRouting] {
         self.routing.get(uuid).map(|routing| routing.copies(shard)).unwrap_or_default()
     }
@@ -213,18 +212,18 @@ impl ClusterState {
         self.routing.get(uuid)?.primary(shard)
     }
 
-    /// The concrete indices of an alias, in the order of their names.
+    /// Returns the concrete indices of an alias, sorted by name.
     pub fn alias(&self, name: &str) -> Vec<&Arc<IndexMetadata>> {
         self.indices.values().filter(|index| index.aliases.contains_key(name)).collect()
     }
 
-    /// Every cluster setting that is set and has an effect, transient before persistent before configured.
+    /// Returns the explicit cluster settings, without user metadata. Transient overrides persistent, which overrides configured.
     pub fn effective_settings(&self) -> Settings {
         let all = [&self.configured, &self.persistent, &self.transient].into_iter().flat_map(Settings::iter);
         all.filter(|(key, _)| !key.starts_with(USER_METADATA.prefix())).map(|(key, value)| (key.to_owned(), value.clone())).collect()
     }
 
-    /// Refuses a node of a release that the cluster has left behind.
+    /// Rejects a node whose feature level is below the cluster's.
     pub(crate) fn check_feature_level(&self, node: &DiscoveryNode) -> Result<()> {
         if self.feature_level > node.feature_level {
             return Err(Error::IllegalState {
@@ -242,32 +241,31 @@ impl ClusterState {
         self.feature_level >= 2
     }
 
-    /// Whether the copies of an index are given nodes.
+    /// Whether the shards of this index should be allocated.
     pub(crate) fn allocates(&self, index: &IndexMetadata) -> bool {
         index.state == IndexState::Open || self.replicates_closed_indices()
     }
 
-    /// Whether the stores of a shard are to be open. Those of a closed index are only while one of its copies recovers.
+    /// Whether the stores of a shard must be open. For a closed index, that is only while a copy of the shard recovers.
     pub fn needs_open_stores(&self, index: &IndexMetadata, shard: u32) -> bool {
         let recovers = || self.copies(&index.uuid, shard).iter().any(|copy| copy.state == CopyState::Initializing);
         index.state == IndexState::Open || (self.replicates_closed_indices() && recovers())
     }
 
-    /// Whether every node can put a command together from chunks.
+    /// Whether every node can reassemble a chunked command.
     pub fn takes_chunks(&self) -> bool {
         self.feature_level >= 2
     }
 
-    /// How many nodes hold data.
+    /// Returns the number of data nodes.
     pub fn data_nodes(&self) -> u32 {
         u32::try_from(self.nodes.values().filter(|node| node.is_data()).count()).unwrap_or(u32::MAX)
     }
 
-    /// Refuses `added` more copies when the data nodes do not take as many (`cluster.max_shards_per_node`); copies of closed
-    /// indices do not count.
+    /// Checks that `added` more shard copies fit within `cluster.max_shards_per_node`. Closed indices do not count.
     ///
     /// # Errors
-    /// OpenSearch's refusal.
+    /// `validation_exception` if the limit would be exceeded.
     pub fn check_shards_limit(&self, added: usize) -> Result<()> {
         let nodes = self.data_nodes() as usize;
         let per_node = MAX_SHARDS_PER_NODE.get(self);
@@ -284,7 +282,7 @@ impl ClusterState {
         })
     }
 
-    /// What blocks every change in the cluster but lifting it.
+    /// Returns the cluster-wide read-only blocks, which reject every change except their own removal.
     pub fn global_blocks(&self) -> Vec<BlockReason> {
         let read_only = CLUSTER_READ_ONLY.get(self).then(|| block(6, "cluster read-only (api)", "FORBIDDEN"));
         let allow_delete = CLUSTER_READ_ONLY_ALLOW_DELETE
@@ -293,7 +291,7 @@ impl ClusterState {
         read_only.into_iter().chain(allow_delete).collect()
     }
 
-    /// What blocks writing documents into an index, beside [`Self::global_blocks`]: those need not be looked at for each document.
+    /// Returns the write blocks of an index. Excludes [`Self::global_blocks`], which need not be checked per document.
     pub fn write_blocks(&self, index: &IndexMetadata) -> Vec<BlockReason> {
         let mut blocks: Vec<BlockReason> = self.own_blocks(index).into_iter().filter(|block| block.id != METADATA_BLOCK).collect();
         if BLOCKS_WRITE.get(&index.settings) {
@@ -302,20 +300,20 @@ impl ClusterState {
         blocks
     }
 
-    /// What blocks reading documents of an index.
+    /// Returns the read blocks of an index.
     pub fn read_blocks(&self, index: &IndexMetadata) -> Vec<BlockReason> {
         if BLOCKS_READ.get(&index.settings) { vec![block(7, "index read (api)", "FORBIDDEN")] } else { Vec::new() }
     }
 
-    /// What blocks changing an index itself: its mapping, settings, aliases; and, but for [`ALLOW_DELETE_BLOCK`] and [`DISK_BLOCK`],
-    /// its existence.
+    /// Returns the blocks on changing an index's mapping, settings and aliases. All but [`ALLOW_DELETE_BLOCK`] and [`DISK_BLOCK`] also
+    /// prevent deleting the index.
     pub fn metadata_blocks(&self, index: &IndexMetadata) -> Vec<BlockReason> {
         let mut blocks = self.global_blocks();
         blocks.extend(self.own_blocks(index));
         blocks
     }
 
-    /// What of an index itself blocks changing it.
+    /// Returns the index-level blocks on metadata changes.
     fn own_blocks(&self, index: &IndexMetadata) -> Vec<BlockReason> {
         let mut blocks = Vec::new();
         if BLOCKS_READ_ONLY.get(&index.settings) {
@@ -336,8 +334,7 @@ impl ClusterState {
     }
 }
 
-/// The keys under which two maps do not have the same shared value. They are gone through side by side: both are large, and
-/// nearly alike.
+/// Returns the keys that are in only one map or point to different `Arc`s. Uses a merge join, as the maps are large and nearly equal.
 fn others<'a, K: Ord, V>(one: &'a BTreeMap<K, Arc<V>>, other: &'a BTreeMap<K, Arc<V>>) -> impl Iterator<Item = &'a K> {
     let (mut one, mut other) = (one.iter().peekable(), other.iter().peekable());
     std::iter::from_fn(move || {
@@ -361,16 +358,16 @@ fn others<'a, K: Ord, V>(one: &'a BTreeMap<K, Arc<V>>, other: &'a BTreeMap<K, Ar
     })
 }
 
-/// The number of the block on follower indices.
+/// The id of the read-only block on follower indices.
 pub const REPLICATION_BLOCK: u32 = 1000;
 
-/// The number of the block on indices whose disks are full.
+/// The id of the flood-stage index block.
 pub const DISK_BLOCK: u32 = 12;
 
-/// The number of the block on the whole cluster under which indices may go.
+/// The id of the cluster-wide read-only block that still allows deleting indices.
 pub const ALLOW_DELETE_BLOCK: u32 = 13;
 
-/// The number of the block that leaves documents alone.
+/// The id of the metadata block, which does not affect document reads or writes.
 const METADATA_BLOCK: u32 = 9;
 
 fn block(id: u32, description: &str, status_name: &str) -> BlockReason {

@@ -1,57 +1,57 @@
-//! What follows what: the durable part of cross-cluster replication.
+//! The persistent state of cross-cluster replication.
 
 use super::IndexMetadata;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use tandem_common::{IndexUuid, Settings};
 
-/// One follower index.
+/// The replication of one follower index.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ReplicationEntry {
-    /// Rises with each start, stop, pause and resume: what an older epoch began is not finished.
+    /// Increases with each start, stop, pause and resume. Work begun under an older epoch is abandoned.
     pub epoch: u64,
-    /// Whether it runs.
+    /// Running, paused or failed.
     pub state: ReplicationState,
-    /// Why it is in this state.
+    /// The reason for `state`.
     pub reason: String,
-    /// When it began to hold still, in milliseconds since 1970; `None` while it runs.
+    /// When replication stopped running, in epoch milliseconds; `None` while it runs.
     #[serde(default)]
     pub still_since_millis: Option<i64>,
-    /// The connection.
+    /// The alias of the remote cluster.
     pub leader_alias: String,
     /// The leader index.
     pub leader_index: String,
-    /// The leader index's identity: another index of the same name is not followed.
+    /// The leader index UUID. Another index of the same name is not followed.
     pub leader_uuid: IndexUuid,
-    /// The identity of the cluster that has it; empty when it was not known.
+    /// The leader cluster UUID; empty if unknown.
     #[serde(default)]
     pub leader_cluster: String,
-    /// The follower index's identity.
+    /// The follower index UUID.
     pub follower_uuid: IndexUuid,
     /// Settings that override the leader's.
     pub overrides: Settings,
-    /// What of the leader's metadata was last taken over.
+    /// The versions of the leader's metadata last applied to the follower.
     #[serde(default)]
     pub taken_over: LeaderVersions,
-    /// The shards that come to the leader's state by what differs, or came to it that way when they last began.
+    /// The shards that need a delta resync, or completed one when they last started following.
     #[serde(default)]
     pub deltas: BTreeMap<u32, ShardDelta>,
 }
 
-/// A shard that shares history with its leader's and comes to its state by what differs.
+/// The delta resync state of a follower shard that shares history with its leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ShardDelta {
-    /// It is to be done before the shard follows by operations.
+    /// A resync must complete before the shard replicates operations.
     Wanted {
-        /// Names this wish, so that what was done for an earlier one does not count.
+        /// Identifies this resync request, so that the result of an earlier request is ignored.
         id: u64,
     },
-    /// It is done.
+    /// The resync has completed.
     Done(Box<DeltaOutcome>),
 }
 
 impl ShardDelta {
-    /// Which wish waits to be fulfilled.
+    /// Returns the id of the pending resync request, if any.
     pub fn wanted(&self) -> Option<u64> {
         match self {
             ShardDelta::Wanted { id } => Some(*id),
@@ -60,39 +60,39 @@ impl ShardDelta {
     }
 }
 
-/// What a delta did to a shard.
+/// The result of a delta resync of one shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeltaOutcome {
-    /// The name of the node on which it was done.
+    /// The name of the node that ran the resync.
     pub node: String,
-    /// The last operation that both sides shared.
+    /// The sequence number of the last operation that both sides shared.
     pub shared: i64,
-    /// The state of the leader that the shard came to.
+    /// The leader checkpoint that the shard was brought to.
     pub checkpoint: i64,
-    /// Document states above the shared history that the shard gave up.
+    /// Document versions that the shard wrote after `shared` and the resync discarded.
     pub dropped: u64,
-    /// Documents that it had deleted above the shared history and has again.
+    /// Documents that the shard deleted after `shared` and the resync restored.
     pub brought_back: u64,
-    /// Documents of the shared history that the leader has deleted or written again since.
+    /// Documents of the shared history that the leader has since deleted or overwritten.
     pub removed: u64,
-    /// Documents of the shared history that it lacked.
+    /// Documents of the shared history that the shard lacked.
     pub fetched: u64,
-    /// Documents from above the shared history.
+    /// Documents that the leader wrote after `shared`.
     pub added: u64,
-    /// About how many bytes came from the leader.
+    /// The approximate number of bytes received from the leader.
     pub bytes_moved: u64,
-    /// How many bytes the index of the shard takes.
+    /// The size of the shard's index in bytes.
     pub bytes_total: u64,
-    /// The file on that node with every document that was dropped or brought back, if there was one.
+    /// The file on `node` that records the dropped and restored documents, if there were any.
     pub saved: Option<String>,
 }
 
-/// Versions of a leader index's metadata; zero for nothing yet, so that everything there is is news.
+/// Versions of a leader index's metadata. Zero means none applied yet, so any leader version is newer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaderVersions {
-    /// Of its settings.
+    /// The settings version.
     pub settings: u64,
-    /// Of its aliases.
+    /// The aliases version.
     pub aliases: u64,
 }
 
@@ -106,22 +106,22 @@ pub struct LeaderVersions {
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReplicationState {
-    /// It follows, or is about to.
+    /// Replication is running or starting.
     Running,
-    /// It is paused; the write block stays.
+    /// Replication is paused. The write block stays.
     Paused,
-    /// It could not begin.
+    /// Replication could not start.
     Failed,
 }
 
 impl ReplicationState {
-    /// Whether the drawing allows the step.
+    /// Whether the state diagram allows the transition to `next`.
     pub fn can_become(self, next: ReplicationState) -> bool {
         use ReplicationState::{Failed, Paused, Running};
         matches!((self, next), (Running, Paused | Failed) | (Paused, Running))
     }
 
-    /// OpenSearch's word.
+    /// Returns OpenSearch's name for the state.
     pub fn as_str(self) -> &'static str {
         match self {
             ReplicationState::Running => "RUNNING",
@@ -132,50 +132,50 @@ impl ReplicationState {
 }
 
 impl ReplicationEntry {
-    /// Whether `index` is the index that this entry made or took over.
+    /// Whether `index` is the follower index of this entry, compared by UUID.
     pub fn follows(&self, index: &IndexMetadata) -> bool {
         self.follower_uuid == index.uuid
     }
 }
 
-/// A rule: which indices of another cluster are followed as soon as they are there.
+/// An auto-follow rule: matching indices of a remote cluster are followed as soon as they exist.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FollowRule {
-    /// Its name.
+    /// The rule name.
     pub name: String,
-    /// The connection.
+    /// The alias of the remote cluster.
     pub leader_alias: String,
-    /// What the names of leader indices match.
+    /// The pattern that leader index names must match.
     pub pattern: String,
-    /// What they must not match.
+    /// Patterns of leader index names to exclude.
     pub excludes: Vec<String>,
-    /// The name of the follower, with [`FollowRule::PLACEHOLDER`] for that of its leader.
+    /// The follower index name, with [`FollowRule::PLACEHOLDER`] for the leader index name.
     pub follower_pattern: Option<String>,
     /// Settings that override the leader's.
     pub settings: Settings,
-    /// The names or patterns of the leader's templates that are kept here as they are there.
+    /// Names or patterns of the leader's templates to mirror in this cluster.
     #[serde(default)]
     pub templates: Vec<String>,
-    /// Whether it stands still.
+    /// Whether the rule is paused.
     #[serde(default)]
     pub paused: bool,
 }
 
 impl FollowRule {
-    /// What stands for the leader's name.
+    /// The placeholder for the leader index name in `follower_pattern`.
     pub const PLACEHOLDER: &'static str = "{{leader_index}}";
 
-    /// Names a rule of a connection.
+    /// Returns the cluster state key of a rule: `leader_alias:name`.
     pub fn key_of(leader_alias: &str, name: &str) -> String {
         format!("{leader_alias}:{name}")
     }
 
-    /// Names this rule.
+    /// Returns the cluster state key of this rule.
     pub fn key(&self) -> String {
         Self::key_of(&self.leader_alias, &self.name)
     }
 
-    /// What a leader index is called where it is followed; `None` when the rule does not take it.
+    /// Returns the follower name for a leader index, or `None` if the rule does not match.
     pub fn follower_of(&self, leader_index: &str) -> Option<String> {
         let matches = |text: &String| tandem_common::pattern::matches(text, leader_index);
         if !matches(&self.pattern) || self.excludes.iter().any(matches) {

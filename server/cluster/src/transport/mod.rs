@@ -20,13 +20,13 @@ pub use peers::{Peers, ShardCalls};
 pub use remote_cluster::{Contact, RemoteCluster, RemoteClusters};
 pub use remote_settings::{RemoteMode, RemoteSettings, check_remotes};
 
-/// The largest message either side takes: one operation may hold a document of 100 MB.
+/// The maximum gRPC message size in either direction. One operation may hold a 100 MB document.
 pub const MESSAGE_BYTES_MAX: usize = 256 << 20;
-/// The metadata key under which a caller gives its cluster's UUID.
+/// The metadata key for the caller's cluster UUID.
 pub const CLUSTER_UUID_KEY: &str = "tandem-cluster-uuid";
-/// The metadata key under which a caller gives its cluster's name.
+/// The metadata key for the caller's cluster name.
 pub const CLUSTER_NAME_KEY: &str = "tandem-cluster-name";
-/// The metadata key by which a node of the same cluster says that it is one.
+/// The metadata key by which a caller declares itself a member of the same cluster.
 pub const MEMBER_KEY: &str = "tandem-member";
-/// The metadata key under which the opaque id of a request travels.
+/// The metadata key for the request's `X-Opaque-Id`.
 pub const OPAQUE_ID_KEY: &str = "tandem-opaque-id";

@@ -1,4 +1,4 @@
-//! What the settings say of other clusters: how each is reached, and which of its settings go together.
+//! Parses and validates the `cluster.remote.*` settings.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,16 +9,16 @@ use tandem_common::settings::catalogue::{
 };
 use tandem_common::{Error, Result, Settings};
 
-/// What the settings of remote clusters begin with.
+/// The key prefix of remote cluster settings.
 pub(super) const PREFIX: &str = "cluster.remote.";
 
-/// How the addresses of a remote cluster are meant.
+/// The connection mode of a remote cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum RemoteMode {
-    /// They are nodes, which name the others.
+    /// The addresses are seed nodes, from which the other nodes are discovered.
     #[default]
     Sniff,
-    /// There is one, and nothing behind it is reached in another way.
+    /// All calls go through a single address.
     Proxy,
 }
 
@@ -46,31 +46,31 @@ impl RemoteMode {
 /// How a remote cluster is reached.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RemoteSettings {
-    /// What the addresses are.
+    /// The connection mode.
     pub mode: RemoteMode,
     /// The seeds, or the one address of a proxy.
     pub addresses: Vec<String>,
-    /// The name that a proxy may know the cluster by. There is one connection, and it is not encrypted, so nobody is told.
+    /// The SNI server name for a proxy. Never sent, because the connection does not use TLS.
     pub server_name: String,
-    /// How many connections there may be. One is made, which carries any number of calls.
+    /// The configured connection limit. Only one connection is opened, and calls are multiplexed over it.
     pub connections_max: u32,
-    /// A connection that hears nothing for this long is asked whether it lives, also while nobody waits for an answer.
+    /// A keep-alive ping is sent after this much silence, even with no call in flight.
     pub ping_schedule: Option<Duration>,
-    /// Whether answers travel compressed.
+    /// Whether responses are compressed.
     pub compress: bool,
-    /// Whether a search goes on without this cluster.
+    /// Whether a search skips this cluster when it is unavailable.
     pub skip_unavailable: bool,
 }
 
 impl RemoteSettings {
-    /// The clusters that can be reached, by their aliases.
+    /// Returns the remote clusters that have an address configured, by alias.
     pub(super) fn all(settings: &Settings) -> BTreeMap<String, Self> {
         let aliases = settings.iter().filter_map(|(key, _)| parts(key)).map(|(alias, _)| alias);
         let found = aliases.map(|alias| (alias.to_owned(), Self::of(settings, alias)));
         found.filter(|(_, remote)| !remote.addresses.is_empty()).collect()
     }
 
-    /// What cannot be read counts as not set.
+    /// Values that cannot be parsed count as unset.
     fn of(settings: &Settings, alias: &str) -> Self {
         let mode = REMOTE_MODE.explicit_for(alias, settings).and_then(|text| RemoteMode::named(&text).ok()).unwrap_or_default();
         let (key, connections, default) = match mode {
@@ -89,26 +89,26 @@ impl RemoteSettings {
     }
 }
 
-/// The alias and the name of a setting of one remote cluster.
+/// Splits the key of a remote cluster setting into alias and setting name.
 fn parts(key: &str) -> Option<(&str, &str)> {
     key.strip_prefix(PREFIX)?.split_once('.')
 }
 
-/// The addresses in a setting of this key.
+/// Returns the addresses configured under `key`.
 fn addresses(settings: &Settings, key: &str) -> Vec<String> {
     if key.ends_with(".seeds") {
         return settings.list(key).unwrap_or_default();
     }
     match settings.get(key) {
         Some(SettingValue::One(text)) if !text.is_empty() => vec![text.clone()],
-        // There is one. OpenSearch reads a list as a text, in which it finds no port.
+        // A proxy has one address. OpenSearch reads a list as one string, then fails to parse its port.
         Some(SettingValue::List(items)) => vec![format!("[{}]", items.join(", "))],
         _ => Vec::new(),
     }
 }
 
-/// Refuses settings of remote clusters that say nothing, or do not go together, in OpenSearch's words. These are all that there
-/// are to be, not only those that change.
+/// Rejects invalid or conflicting remote cluster settings with OpenSearch's messages. `settings` must be the complete resulting settings,
+/// not only the changes.
 ///
 /// # Errors
 /// An unknown mode, an address without a port, a setting of the other mode or of a cluster without an address.

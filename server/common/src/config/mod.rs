@@ -23,9 +23,9 @@ use std::path::{Path, PathBuf};
 /// Where settings come from.
 #[derive(Clone, Debug, Default)]
 pub struct ConfigSources {
-    /// The file; without one, `opensearch.yml` in the working directory is read if it is there.
+    /// The configuration file. Defaults to `opensearch.yml` in the working directory, if that exists.
     pub file: Option<PathBuf>,
-    /// The variables of the environment.
+    /// The environment variables.
     pub environment: Vec<(String, String)>,
     /// `key=value`, from the command line.
     pub overrides: Vec<String>,
@@ -36,11 +36,11 @@ pub struct ConfigSources {
 /// Where one value comes from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// Nobody set it.
+    /// The built-in default.
     Default,
     /// A line of a file.
     File(PathBuf, usize),
-    /// A variable of the environment.
+    /// An environment variable.
     Environment(String),
     /// The command line.
     CommandLine,
@@ -60,9 +60,9 @@ impl fmt::Display for Origin {
 /// Ports to try in order; both ends included. 0 lets the system choose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PortRange {
-    /// The first.
+    /// The first port.
     pub first: u16,
-    /// The last.
+    /// The last port.
     pub last: u16,
 }
 
@@ -74,11 +74,11 @@ pub struct Config {
     file: Option<PathBuf>,
     /// Whether the node may listen beyond loopback without TLS and authentication.
     pub insecure: bool,
-    /// Settings and variables that have no effect.
+    /// Warnings about settings and variables that have no effect.
     pub warnings: Vec<String>,
 }
 
-/// Variables with our prefix that are no settings.
+/// `TANDEM_*` variables that are not settings.
 const NOT_SETTINGS: [&str; 4] = ["TANDEM_LOG", "TANDEM_CONFIG", "TANDEM_INSECURE", "TANDEM_URL"];
 
 const NO_SECURITY: &str = "Tandem has no TLS and no authentication: whoever reaches the node may do everything";
@@ -87,7 +87,7 @@ impl Config {
     /// Reads every source.
     ///
     /// # Errors
-    /// [`Error::Settings`] for a broken file, an unknown key or a value that does not fit.
+    /// [`Error::Settings`] for a malformed file, an unknown key or an invalid value.
     pub fn load(sources: &ConfigSources) -> Result<Config> {
         let mut config = Config { insecure: sources.insecure, ..Config::default() };
         let fallback = Path::new("opensearch.yml");
@@ -112,7 +112,7 @@ impl Config {
         Ok(config)
     }
 
-    /// Whoever asks for security must not get an open node.
+    /// Fails if the configuration enables security, rather than silently starting an unprotected node.
     fn refuse_security(&self) -> Result<()> {
         match self.entries.get(SECURITY_DISABLED.key) {
             Some((_, origin)) if !SECURITY_DISABLED.get(self) => Err(Error::Settings {
@@ -124,7 +124,7 @@ impl Config {
         }
     }
 
-    /// A configuration of just these settings, for a node inside another program.
+    /// Builds a configuration from these settings only, for an embedded node.
     ///
     /// # Errors
     /// As [`Config::load`].
@@ -155,7 +155,7 @@ impl Config {
             }
             match key_of_variable(rest) {
                 Some(key) => self.set(&key, one(), Origin::Environment(name.to_owned()))?,
-                // Not an error: Kubernetes sets such variables by itself for a service of our name.
+                // Not an error: Kubernetes injects such variables for a service named `tandem`.
                 None => self.warnings.push(format!("the variable {name} is not a setting and was ignored")),
             }
         } else if matches!((name, value), ("OPENSEARCH_INITIAL_ADMIN_PASSWORD", _) | ("DISABLE_SECURITY_PLUGIN", "false")) {
@@ -169,7 +169,7 @@ impl Config {
     fn set(&mut self, key: &str, value: SettingValue, origin: Origin) -> Result<()> {
         match checked(key, &value, &origin) {
             Ok(setting) => self.warnings.extend(setting.warning(&value)),
-            // Earlier releases started with anything under `search.`, and their configurations must keep starting.
+            // Earlier releases accepted anything under `search.`, and their configurations must keep working.
             Err(error) if key.starts_with("search.") => {
                 self.warnings.push(format!("ignored: {error}"));
                 return Ok(());
@@ -186,7 +186,7 @@ impl Config {
         self.entries.iter().map(|(key, (value, _))| (key.clone(), value.clone())).collect()
     }
 
-    /// Every effective value with its origin, defaults included, in the order of the keys.
+    /// Returns every effective value with its origin, defaults included, sorted by key.
     pub fn effective(&self) -> Vec<(String, SettingValue, Origin)> {
         let mut all: BTreeMap<String, (SettingValue, Origin)> = listed()
             .filter(|setting| !setting.key.contains('*') && setting.key != INITIAL_MASTER_NODES.key)
@@ -217,7 +217,7 @@ impl Config {
         names.map(|name| (name.to_owned(), NODE_ATTRIBUTES.explicit_for(name, self).unwrap_or_default())).collect()
     }
 
-    /// The configuration folder: that of the file, or `config` in the working directory where there is no file.
+    /// Returns the directory of the configuration file, or `./config` if there is no file.
     pub fn folder(&self) -> PathBuf {
         Path::new(".").join(self.file.as_deref().and_then(Path::parent).unwrap_or(Path::new("config")))
     }
@@ -227,12 +227,12 @@ impl Config {
         PathBuf::from(DATA_PATH.get(self))
     }
 
-    /// The host for the REST port: a name or an address.
+    /// The host name or address of the REST listener.
     pub fn http_host(&self) -> String {
         self.host(&HTTP_HOST)
     }
 
-    /// The host for the port of other nodes: a name or an address.
+    /// The host name or address of the transport listener.
     pub fn transport_host(&self) -> String {
         self.host(&TRANSPORT_HOST)
     }
@@ -250,7 +250,7 @@ impl Config {
     /// `http.port`.
     ///
     /// # Errors
-    /// A text that is neither a port nor a range of ports.
+    /// The value is neither a port nor a port range.
     pub fn http_ports(&self) -> Result<PortRange> {
         PortRange::parse(HTTP_PORT.key, &HTTP_PORT.get(self))
     }
@@ -258,7 +258,7 @@ impl Config {
     /// `transport.port`.
     ///
     /// # Errors
-    /// A text that is neither a port nor a range of ports.
+    /// The value is neither a port nor a port range.
     pub fn transport_ports(&self) -> Result<PortRange> {
         PortRange::parse(TRANSPORT_PORT.key, &TRANSPORT_PORT.get(self))
     }
@@ -278,7 +278,8 @@ impl Config {
         INITIAL_CLUSTER_MANAGER_NODES.get(self)
     }
 
-    /// Whether the node forms a cluster of its own at once: it was told so, or was told of nobody else.
+    /// Whether the node forms a cluster alone at once: `discovery.type` is `single-node`, or it is unset and there are no seed hosts or
+    /// initial cluster manager nodes.
     pub fn is_single_node(&self) -> bool {
         match DISCOVERY_TYPE.get(self).as_str() {
             "single-node" => true,
@@ -299,7 +300,7 @@ impl Config {
 }
 
 impl PortRange {
-    /// Reads `9200` or `9200-9300` for the setting `key`.
+    /// Parses `9200` or `9200-9300` for the setting `key`.
     ///
     /// # Errors
     /// [`Error::Settings`] for anything else.
@@ -335,19 +336,19 @@ fn checked(key: &str, value: &SettingValue, origin: &Origin) -> Result<&'static 
     Ok(setting)
 }
 
-/// The settings that are listed with their defaults: those of the node, and those of the cluster that are obeyed.
+/// Returns the settings to list with their defaults: all node settings, and the cluster settings that take effect.
 fn listed() -> impl Iterator<Item = &'static Definition> {
     of_configuration().filter(|setting| setting.scope == SettingScope::Node || setting.effect == Effect::Obeyed)
 }
 
-/// Whether a variable is meant as a setting, as `cluster.nmae` is and `java.home` is not.
+/// Whether an environment variable looks like a setting: `cluster.nmae` does, `java.home` does not.
 fn is_meant_as_setting(name: &str) -> bool {
     let root = name.split_once('.').map(|(root, _)| root);
     listed().any(|setting| setting.key.split('.').next() == root) || of_configuration().any(|setting| setting.matches(name))
 }
 
-/// The key that `CLUSTER_REMOTE_LEADER_SEEDS` means: dots became underscores, so the known key that explains the most
-/// of the name wins.
+/// Maps a variable name such as `CLUSTER_REMOTE_LEADER_SEEDS` to a setting key. An underscore may stand for a dot, so the known key with
+/// the longest literal match wins.
 fn key_of_variable(name: &str) -> Option<String> {
     let name = name.to_lowercase();
     let flat = |key: &str| key.replace(['.', '-'], "_");

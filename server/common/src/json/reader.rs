@@ -1,4 +1,4 @@
-//! The one reader of JSON texts. Nothing here calls itself for each level of the text, so that no text can exhaust the stack.
+//! The JSON parser. It is not recursive, so no input can overflow the stack.
 
 use super::tree::{Location, Node, NodeValue, line_column, location};
 use super::{DEPTH_MAX, too_deep};
@@ -6,22 +6,21 @@ use crate::error::{Error, Result};
 use std::borrow::Cow;
 use std::collections::HashSet;
 
-/// How many keys of one object are compared one by one before a set is built.
+/// Duplicate keys are found by linear search up to this many keys per object, then with a hash set.
 const LINEAR_KEYS_MAX: usize = 24;
 
-/// Reads a whole text; what stands behind its first value does not count, as OpenSearch never looks at it.
+/// Parses the first value and ignores trailing content, as OpenSearch does.
 ///
 /// # Errors
-/// What Jackson finds wrong with it.
+/// Invalid JSON, with Jackson's message.
 pub fn parse(source: &[u8]) -> Result<Node<'_>> {
     let mut reader = Reader::new(utf8(source)?);
     reader.skip_blanks();
     reader.value(&mut Vec::new())
 }
 
-/// Reads a text as far as it makes sense: the first value, and the value after it if there is one. What is wrong stands
-/// in the tree as [`NodeValue::Broken`] at the place where a reader that goes through it comes upon it, so that what was
-/// wrong before that place is found first.
+/// Parses the first value and the one after it, if any, up to the first syntax error. The error is stored in the tree as
+/// [`NodeValue::Broken`] at its position, so a caller that walks the tree reports earlier errors first.
 pub fn parse_open(source: &[u8]) -> (Node<'_>, Option<Node<'_>>) {
     let mut reader = match utf8(source) {
         Ok(text) => Reader::new(text),
@@ -29,12 +28,12 @@ pub fn parse_open(source: &[u8]) -> (Node<'_>, Option<Node<'_>>) {
     };
     reader.skip_blanks();
     let root = reader.open_value();
-    // Behind a broken place there is nothing to look for.
+    // Nothing is parsed after a syntax error.
     let extra = if reader.broken.is_some() { None } else { reader.after(&root) };
     (root, extra)
 }
 
-/// Reads a document as far as it makes sense, and what is wrong with it; that may also be that something follows it.
+/// Parses a document up to the first syntax error, and returns the tree and that error. Trailing content is an error too.
 pub(crate) fn parse_with_breaks(source: &[u8]) -> (Node<'_>, Option<Error>) {
     let mut reader = match utf8(source) {
         Ok(text) => Reader::new(text),
@@ -46,7 +45,7 @@ pub(crate) fn parse_with_breaks(source: &[u8]) -> (Node<'_>, Option<Error>) {
         return (root, reader.broken);
     }
     let error = reader.after(&root).map(|extra| match extra.unbroken() {
-        // One more good token is "extra data"; a broken one is an error of its own.
+        // A valid trailing token is "extra data"; an invalid one reports its own error.
         Ok(extra) => Error::illegal_argument(format!("Malformed content, found extra data after parsing: {}", extra.token_name())),
         Err(error) => error,
     });
@@ -63,13 +62,13 @@ struct Reader<'a> {
     bytes: &'a [u8],
     at: usize,
     line: u32,
-    /// The byte at which the line starts.
+    /// The byte offset of the current line.
     line_start: usize,
-    /// What was wrong at the place where reading ended.
+    /// The error that stopped parsing.
     broken: Option<Error>,
 }
 
-/// A value whose end has not been read.
+/// An array or object that is not closed yet.
 enum Open<'a> {
     Array(OpenArray<'a>),
     Object(OpenObject<'a>),
@@ -88,7 +87,7 @@ struct OpenObject<'a> {
     /// The key of the value being read.
     key: Cow<'a, str>,
     key_place: Location,
-    /// Every key, once there are many.
+    /// The keys seen so far; filled only beyond `LINEAR_KEYS_MAX` keys.
     seen: HashSet<String>,
 }
 
@@ -140,19 +139,19 @@ impl<'a> Reader<'a> {
         while let Some(byte @ (b' ' | b'\n' | b'\r' | b'\t')) = self.bytes.get(self.at) {
             self.at += 1;
             if *byte == b'\n' {
-                // Only blanks break lines: texts write theirs as escapes.
+                // Raw newlines occur only in whitespace: strings must escape them.
                 self.line = self.line.saturating_add(1);
                 self.line_start = self.at;
             }
         }
     }
 
-    /// Where the next byte is.
+    /// Returns the line and column of the next byte.
     fn place(&self) -> Location {
         (self.line, u32::try_from(self.at - self.line_start + 1).unwrap_or(u32::MAX))
     }
 
-    /// What stands behind the first value.
+    /// Parses the content after the root value, if any.
     fn after(&mut self, root: &Node<'a>) -> Option<Node<'a>> {
         self.skip_blanks();
         let byte = *self.bytes.get(self.at)?;
@@ -166,7 +165,7 @@ impl<'a> Reader<'a> {
         Some(Node::broken(self.failure(&what, self.at), self.place()))
     }
 
-    /// One value, whole or up to where it breaks.
+    /// Parses one value. After a syntax error, returns the partial tree, ending in a `Broken` node.
     fn open_value(&mut self) -> Node<'a> {
         let mut open = Vec::new();
         match self.value(&mut open) {
@@ -204,7 +203,7 @@ impl<'a> Reader<'a> {
         Err(Error::JsonEof { reason })
     }
 
-    /// A number that goes wrong in the middle.
+    /// Returns the error for a malformed number.
     fn bad_number<T>(&self, why: &str) -> Result<T> {
         match self.text.get(self.at..).and_then(|rest| rest.chars().next()) {
             Some(found) => self.fail(&format!("Unexpected character ('{found}' (code {})) in numeric value: {why}", found as u32), self.at),
@@ -212,7 +211,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The text ends between two entries. Jackson calls it a syntax error after a comma, and an early end elsewhere.
+    /// Returns the error for input that ends between entries. Jackson reports a syntax error after a comma, and EOF elsewhere.
     fn ends_within<T>(&self, what: &str, after_comma: bool) -> Result<T> {
         let reason = format!("Unexpected end-of-input within/between {what} entries\n at {}", location(self.bytes, self.bytes.len()));
         Err(if after_comma { Error::JsonParse { reason } } else { Error::JsonEof { reason } })
@@ -222,8 +221,8 @@ impl<'a> Reader<'a> {
         self.end_of_input(&format!("expected close marker for {what} (start marker at {})", location(self.bytes, start)))
     }
 
-    /// One whole value. Open objects and arrays stand on a stack of their own, so that depth costs no call frames; what is
-    /// on it after an error is what had been read.
+    /// Parses one value. Unclosed objects and arrays go on the explicit stack `open`, so depth costs no call frames. After an error, `open`
+    /// holds the partial result.
     fn value(&mut self, open: &mut Vec<Open<'a>>) -> Result<Node<'a>> {
         'value: loop {
             let (start, place) = (self.at, self.place());
@@ -258,7 +257,7 @@ impl<'a> Reader<'a> {
                 }
                 _ => self.scalar()?,
             };
-            // A finished value may finish the ones around it.
+            // A complete value may also complete its enclosing containers.
             loop {
                 let Some(outer) = open.last_mut() else { return Ok(node) };
                 outer.add(node);
@@ -290,7 +289,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Where the value closes, if that is at once.
+    /// If the next token is the closing `byte`, consumes it and returns its location.
     fn closes(&mut self, byte: u8) -> Option<Location> {
         self.skip_blanks();
         let close = self.place();
@@ -321,7 +320,7 @@ impl<'a> Reader<'a> {
         Ok(Node { value, start, end: self.at, place, close: place, key_place: place })
     }
 
-    /// The key of the next entry, up to its value.
+    /// Parses the next key and its colon.
     fn key(&mut self, object: &mut OpenObject<'a>) -> Result<()> {
         self.skip_blanks();
         object.key_place = self.place();
@@ -375,11 +374,11 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// What stands as it is, up to a quote, an escape, or a character that must be escaped.
+    /// Consumes literal string content up to a quote, a backslash or a control character.
     fn plain_run(&mut self) -> &'a str {
         let (start, rest) = (self.at, self.bytes.get(self.at..).unwrap_or_default());
         let run = rest.get(..memchr::memchr2(b'"', b'\\', rest).unwrap_or(rest.len())).unwrap_or_default();
-        // All are looked at, which goes faster than to stop at one that is hardly ever there.
+        // Control characters are rare, so a full scan without an early exit is faster.
         let has_control = run.iter().fold(u8::MAX, |lowest, byte| lowest.min(*byte)) < b' ';
         let control = has_control.then(|| run.iter().position(|byte| *byte < b' ')).flatten();
         self.at += control.unwrap_or(run.len());
@@ -424,7 +423,7 @@ impl<'a> Reader<'a> {
                     }
                     self.at = back;
                 }
-                // Half a surrogate pair is no character.
+                // An unpaired surrogate becomes U+FFFD.
                 char::from_u32(high).unwrap_or(char::REPLACEMENT_CHARACTER)
             }
             Some(found) => {

@@ -1,7 +1,7 @@
-//! JSON as a tree that remembers where each value stood and how each number was written.
+//! A JSON tree that keeps the location of each value and the original text of each number.
 //!
-//! serde's values forget both, and both are part of the answers: errors name line and column, a keyword keeps `1.0` as it
-//! was sent, and a key that occurs twice is refused.
+//! serde's `Value` loses both, and responses depend on them: errors give line and column, a keyword keeps `1.0` as sent, and duplicate keys
+//! are rejected.
 
 use crate::error::{Error, Result};
 use serde_json::{Map, Number, Value};
@@ -11,23 +11,23 @@ use std::fmt::Write as _;
 /// Line and column, from 1; columns count bytes.
 pub type Location = (u32, u32);
 
-/// The fields of an object, in the order of the text.
+/// The fields of an object, in source order.
 pub type Fields<'a> = Vec<(Cow<'a, str>, Node<'a>)>;
 
-/// One JSON value with its place.
+/// A JSON value with its source location.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Node<'a> {
-    /// What it is.
+    /// The value.
     pub value: NodeValue<'a>,
-    /// The byte at which it starts.
+    /// The start byte offset.
     pub start: usize,
-    /// The byte after its last; for objects and arrays, after their first.
+    /// The exclusive end byte offset. For objects and arrays, the offset after the opening bracket.
     pub end: usize,
-    /// Where it starts.
+    /// The line and column of the first byte.
     pub place: Location,
-    /// Where an object or array closes; for others, where they start.
+    /// The location of the closing bracket. For scalars, the same as `place`.
     pub close: Location,
-    /// Where its key starts, if it is the value of a field.
+    /// The location of the key, if this is the value of a field.
     pub key_place: Location,
 }
 
@@ -40,13 +40,13 @@ pub enum NodeValue<'a> {
     Bool(bool),
     /// A number as it was written.
     Number(&'a str),
-    /// Text without its quotes and escapes.
+    /// A string, unquoted and unescaped.
     Text(Cow<'a, str>),
     /// `[…]`
     Array(Vec<Node<'a>>),
-    /// `{…}` in the order of the text.
+    /// `{…}`, in source order.
     Object(Fields<'a>),
-    /// Where the text stopped making sense: the last of what [`super::parse_open`] read.
+    /// A syntax error. Always the last node that [`super::parse_open`] produces.
     Broken(Box<Error>),
 }
 
@@ -66,7 +66,7 @@ impl Node<'_> {
         }
     }
 
-    /// The name of the token as parsers of requests call it, which know only one kind of boolean and of number.
+    /// Returns the token name used by OpenSearch's request parsers, which have one boolean and one number token.
     pub fn kind_name(&self) -> &'static str {
         match &self.value {
             NodeValue::Bool(_) => "VALUE_BOOLEAN",
@@ -75,27 +75,27 @@ impl Node<'_> {
         }
     }
 
-    /// Whether it is `{…}`.
+    /// Whether the value is an object.
     pub fn is_object(&self) -> bool {
         matches!(self.value, NodeValue::Object(_))
     }
 
-    /// Whether it is `[…]`.
+    /// Whether the value is an array.
     pub fn is_array(&self) -> bool {
         matches!(self.value, NodeValue::Array(_))
     }
 
-    /// Whether there is no value to read: `null`, or the place where the text breaks.
+    /// Whether the node is `null` or a syntax error.
     pub(crate) fn is_absent(&self) -> bool {
         matches!(self.value, NodeValue::Null | NodeValue::Broken(_))
     }
 
-    /// Whether it is `null`.
+    /// Whether the value is `null`.
     pub fn is_null(&self) -> bool {
         self.value == NodeValue::Null
     }
 
-    /// The text, if it is one.
+    /// Returns the value if it is a string.
     pub fn as_str(&self) -> Option<&str> {
         match &self.value {
             NodeValue::Text(text) => Some(text),
@@ -103,7 +103,7 @@ impl Node<'_> {
         }
     }
 
-    /// The fields of an object, up to the place where the text breaks; none for other values.
+    /// Iterates over an object's fields, yielding `Err` at a syntax error. Empty for other values.
     pub fn fields(&self) -> impl Iterator<Item = Result<(&str, &Node<'_>)>> {
         let fields: &[_] = if let NodeValue::Object(fields) = &self.value { fields } else { &[] };
         fields.iter().map(|(key, node)| node.unbroken().map(|node| (&**key, node)))
@@ -115,21 +115,21 @@ impl Node<'_> {
         fields.iter().find(|(name, _)| name == key).map(|(_, value)| value)
     }
 
-    /// The items of an array, up to the place where the text breaks; none for other values.
+    /// Iterates over an array's items, yielding `Err` at a syntax error. Empty for other values.
     pub fn items(&self) -> impl Iterator<Item = Result<&Node<'_>>> {
         let items: &[_] = if let NodeValue::Array(items) = &self.value { items } else { &[] };
         items.iter().map(Node::unbroken)
     }
 
-    /// The node itself, or what is wrong with the text at this place.
+    /// Returns the node, or its syntax error if it is `Broken`.
     pub(super) fn unbroken(&self) -> Result<&Self> {
         if let NodeValue::Broken(error) = &self.value { Err((**error).clone()) } else { Ok(self) }
     }
 
-    /// A boolean, which may also be written as text.
+    /// Returns the value as a boolean. Also accepts the strings `"true"` and `"false"`.
     ///
     /// # Errors
-    /// Any other value, in the words of Jackson where it is no text.
+    /// Any other value. Non-strings get Jackson's message.
     pub fn flag(&self) -> Result<bool> {
         match &self.value {
             NodeValue::Bool(flag) => Ok(*flag),
@@ -146,18 +146,18 @@ impl Node<'_> {
         }
     }
 
-    /// The place behind the value; for objects and arrays, behind what opens them.
+    /// Returns the location after the value. For objects and arrays, the location after the opening bracket.
     pub fn after(&self) -> Location {
         let length = u32::try_from(self.end.saturating_sub(self.start)).unwrap_or(u32::MAX);
         (self.place.0, self.place.1.saturating_add(length))
     }
 
-    /// The value without its places.
+    /// Converts to a serde `Value`, dropping the locations.
     ///
     /// # Errors
-    /// The text breaks somewhere inside.
+    /// The tree contains a syntax error.
     pub fn to_value(&self) -> Result<Value> {
-        // What is open stands on a stack of its own, as it does while reading.
+        // An explicit stack avoids recursion, as in the parser.
         let mut open: Vec<Building<'_, '_>> = Vec::new();
         let mut node = self;
         loop {
@@ -247,13 +247,13 @@ impl Node<'_> {
     }
 }
 
-/// A value whose parts are not all there yet, and the parts that are to come.
+/// A partly converted array or object, with its remaining children.
 enum Building<'n, 'a> {
     Array(Vec<Value>, &'n [Node<'a>]),
     Object(Map<String, Value>, &'n str, &'n [(Cow<'a, str>, Node<'a>)]),
 }
 
-/// A number. An integer beyond 64 bits, and what no double holds, stays a text, which numbers may be written as anyway.
+/// Converts a number. Integers beyond 64 bits and values beyond `f64` become strings, which are accepted as numbers anyway.
 fn number_value(text: &str) -> Value {
     match text.parse::<Number>() {
         Ok(number) if !number.is_f64() || !is_whole(text) || text == "-0" => Value::Number(number),
@@ -292,13 +292,13 @@ pub fn java_double(value: f64) -> String {
     }
 }
 
-/// Where a byte is, as Jackson says it.
+/// Formats the location of a byte offset as Jackson does.
 pub fn location(source: &[u8], at: usize) -> String {
     let (line, column) = line_column(source, at);
     location_text(line, column)
 }
 
-/// As [`location`], of a line and a column.
+/// Like [`location`], for a line and a column.
 pub fn location_text(line: impl std::fmt::Display, column: impl std::fmt::Display) -> String {
     format!("[Source: REDACTED (`StreamReadFeature.INCLUDE_SOURCE_IN_LOCATION` disabled); line: {line}, column: {column}]")
 }

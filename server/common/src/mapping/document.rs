@@ -1,4 +1,4 @@
-//! From the bytes of a document to the values of its leaves.
+//! Parses a document's source into the values of its leaf fields.
 
 mod leaf_value;
 mod metadata;
@@ -18,18 +18,18 @@ use serde_json::{Map, Value};
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// How often new fields may lead to more new fields before the document is refused: a few more than the default depth limit.
+/// The maximum rounds of dynamic mapping per document, as new fields can reveal more. Slightly above the default depth limit.
 const DYNAMIC_ROUNDS_MAX: usize = 24;
 
-/// What stands in for an object that the mapping does not know.
+/// A placeholder for an unmapped object.
 static UNKNOWN_OBJECT: LazyLock<ObjectNode> = LazyLock::new(ObjectNode::default);
 
-/// How much of a document is read.
+/// The limits on parsing a document.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DocumentLimits {
-    /// How deep its objects and arrays may nest: `index.mapping.depth.limit`.
+    /// The maximum nesting of objects and arrays: `index.mapping.depth.limit`.
     pub depth: usize,
-    /// How many values of nested objects it may have: `index.mapping.nested_objects.limit`.
+    /// The maximum number of nested documents: `index.mapping.nested_objects.limit`.
     pub nested_objects: usize,
 }
 
@@ -40,36 +40,37 @@ impl Default for DocumentLimits {
 }
 
 impl DocumentLimits {
-    /// The limits that the settings of an index give.
+    /// Reads the limits from index settings.
     pub fn from_settings(settings: &Settings) -> Self {
         DocumentLimits { depth: MAPPING_DEPTH_LIMIT.get(settings), nested_objects: NESTED_OBJECTS_LIMIT.get(settings) }
     }
 }
 
 impl Mapping {
-    /// Reads a document within the usual limits.
+    /// Parses a document with the default limits.
     ///
     /// # Errors
-    /// Only under [`ParseMode::Strict`]: text that is no JSON object, or a value that does not fit.
+    /// Only under [`ParseMode::Strict`]: the source is not a JSON object, or a value does not match the mapping.
     pub fn parse_document(&self, id: &str, source: &[u8], mode: ParseMode) -> Result<ParsedDocument> {
         self.parse_document_within(id, source, mode, DocumentLimits::default())
     }
 
-    /// Reads a document within limits, which count only under [`ParseMode::Strict`].
+    /// Parses a document. Exceeding `limits` is an error only under [`ParseMode::Strict`]. Other modes ignore the limit on nested documents
+    /// and skip content beyond the depth limit.
     ///
     /// # Errors
-    /// Only under [`ParseMode::Strict`]: text that is no JSON object, or a value that does not fit.
+    /// Only under [`ParseMode::Strict`]: the source is not a JSON object, or a value does not match the mapping.
     pub fn parse_document_within(&self, id: &str, source: &[u8], mode: ParseMode, limits: DocumentLimits) -> Result<ParsedDocument> {
         let strict = mode == ParseMode::Strict;
         let (root, broken) = match read_root(source, strict) {
             Ok(root) => root,
             Err(error) if strict => return Err(error),
-            // The record is what it is; without a source that can be read there is nothing to search.
+            // A logged operation cannot be rejected. An unparsable source yields no searchable fields.
             Err(_) => return Ok(ParsedDocument::default()),
         };
         let mut reader = Reader::new(self, id, source, mode, limits);
         reader.root(&root)?;
-        // What does not fit stands before the place where the text breaks, and is found first.
+        // A mapping error precedes the syntax error in the source, so it is reported first.
         if let Some(error) = broken {
             return Err(failed_to_parse(error));
         }
@@ -80,7 +81,7 @@ impl Mapping {
         self.parse_with_additions(id, source, &root, (additions, limits))
     }
 
-    /// Reads again under the mapping that has the new fields: two values of one new field may not fit each other.
+    /// Parses again with the new fields added to the mapping, because two values of one new field may conflict.
     fn parse_with_additions(
         &self,
         id: &str,
@@ -115,7 +116,7 @@ fn too_deep(limit: usize) -> Error {
     )))
 }
 
-/// The fields of a document; those before the place where its text breaks, and what is wrong there.
+/// Returns the top-level fields up to the first syntax error, and that error.
 fn read_root(source: &[u8], strict: bool) -> Result<(Fields<'_>, Option<Error>)> {
     if source.iter().find(|byte| !byte.is_ascii_whitespace()) != Some(&b'{') {
         return Err(failed_to_parse(Error::NotXContent {
@@ -137,11 +138,11 @@ struct Reader<'m> {
     mode: ParseMode,
     limits: DocumentLimits,
     out: ParsedDocument,
-    /// The values of the documents around the one that is read, outermost first.
+    /// The values of the documents that enclose the current nested document, outermost first.
     around: Vec<Vec<(u32, FieldValue)>>,
     /// New fields by their full path.
     additions: Map<String, Value>,
-    /// What the last value of each of them was taken for: most values of a list are alike.
+    /// The type detected for the last value of each new field. Cached because the items of an array mostly share a type.
     guessed: HashMap<String, Option<Guessed>>,
 }
 
@@ -156,7 +157,7 @@ struct ObjectContext<'p> {
 
 impl<'m> Reader<'m> {
     fn new(mapping: &'m Mapping, id: &'m str, source: &'m [u8], mode: ParseMode, limits: DocumentLimits) -> Self {
-        // What was logged was within the limits of its time.
+        // A logged operation already passed the limit in force when it was written.
         let limits = if mode == ParseMode::Strict { limits } else { DocumentLimits { nested_objects: usize::MAX, ..limits } };
         Reader {
             mapping,
@@ -198,7 +199,7 @@ impl<'m> Reader<'m> {
         }
         for (key, value) in fields {
             if let NodeValue::Broken(_) = value.value {
-                // Its key may be half a key. The text ends here.
+                // The input ends here, and the key may be incomplete.
                 return Ok(());
             }
             if place.path.is_empty() && self.is_metadata(key, value)? {
@@ -215,14 +216,14 @@ impl<'m> Reader<'m> {
         Ok(())
     }
 
-    /// An error under strict reading; nothing otherwise.
+    /// Fails with `error` in strict mode; does nothing otherwise.
     fn refuse(&self, error: impl FnOnce() -> Error) -> Result<()> {
         if self.is_strict() { Err(error()) } else { Ok(()) }
     }
 
     fn does_not_fit(&self, path: &str, type_name: &str, value: &Json<'_>, cause: Error) -> Error {
         let id = self.id;
-        // A value in which the text breaks cannot be shown.
+        // A value that contains a syntax error has no preview.
         let shown = match value.to_value() {
             Ok(_) => format!("Preview of field's value: '{}'", value.preview()),
             Err(_) => "Could not parse field value preview,".to_owned(),
@@ -233,10 +234,10 @@ impl<'m> Reader<'m> {
         }
     }
 
-    /// `a.b.c` names objects and a field in them.
+    /// Parses a dotted key: `a.b.c` is the field `c` in the object `a.b`.
     fn dotted(&mut self, key: &str, value: &Json<'_>, place: ObjectContext<'_>) -> Result<()> {
         let mut parts: Vec<&str> = key.split('.').collect();
-        // Java's split forgets empty parts at the end.
+        // Java's `split` drops trailing empty parts.
         while parts.last().is_some_and(|part| part.is_empty()) {
             parts.pop();
         }
@@ -312,7 +313,7 @@ impl<'m> Reader<'m> {
         }
     }
 
-    /// Whether an unknown field is to be added: not while a log is applied, not where `dynamic` says no.
+    /// Whether to map an unknown field dynamically: only in `ParseMode::Strict`, and only if `dynamic` allows it.
     fn may_add(&self, name: &str, _path: &str, place: ObjectContext<'_>) -> Result<bool> {
         if !self.is_strict() {
             return Ok(false);
@@ -347,7 +348,7 @@ impl<'m> Reader<'m> {
     ) -> Result<()> {
         let path = join(parent.path, name);
         match &value.value {
-            // Lists are counted even where nothing in them is read.
+            // Array depth is checked even for a disabled object.
             NodeValue::Array(_) if array_depth >= self.limits.depth => self.array_too_deep(),
             NodeValue::Array(items) => items.iter().try_for_each(|item| self.object(object, (name, None), item, parent, array_depth + 1)),
             _ if !object.enabled => Ok(()),
@@ -361,7 +362,7 @@ impl<'m> Reader<'m> {
                 }
             }
             NodeValue::Bool(_) | NodeValue::Number(_) | NodeValue::Text(_) => self.refuse(|| {
-                // Inside an array the parser has no name for it.
+                // An array item has no field name.
                 let key = key.unwrap_or("null");
                 Error::mapper_parsing(format!(
                     "object mapping for [{path}] tried to parse field [{key}] as object, but found a concrete value"
@@ -376,7 +377,7 @@ impl<'m> Reader<'m> {
         }
     }
 
-    /// One value of a nested object: a document of its own, which stands before the one around it.
+    /// Parses one value of a nested object into a nested document, which precedes its parent.
     fn nested(&mut self, fields: &[(std::borrow::Cow<'_, str>, Json<'_>)], place: ObjectContext<'_>, nested: Nested) -> Result<()> {
         if self.out.nested.len() + self.around.len() >= self.limits.nested_objects {
             let limit = self.limits.nested_objects;
@@ -394,7 +395,7 @@ impl<'m> Reader<'m> {
         if nested.include_in_parent {
             self.out.values.extend(own.iter().cloned());
         }
-        // Where the parent is the outermost document, its values are not doubled.
+        // If the parent is the root document, do not add the values twice.
         let is_root_parent = self.around.is_empty();
         if nested.include_in_root && !(is_root_parent && nested.include_in_parent) {
             self.around.first_mut().unwrap_or(&mut self.out.values).extend(own.iter().cloned());
@@ -403,7 +404,7 @@ impl<'m> Reader<'m> {
         Ok(())
     }
 
-    /// What is nothing adds no field, but where fields are strict it may not stand either.
+    /// A null or an empty array adds no field, but strict `dynamic` modes still reject it.
     fn unknown_nothing(&self, name: &str, place: ObjectContext<'_>, dynamic: Dynamic) -> Result<()> {
         match dynamic {
             Dynamic::Strict | Dynamic::StrictAllowTemplates => self.refuse(|| self.strict_error(name, ObjectContext { dynamic, ..place })),
@@ -411,7 +412,7 @@ impl<'m> Reader<'m> {
         }
     }
 
-    /// For a null OpenSearch asks only the object that it stands in, not those around it.
+    /// For a null, OpenSearch uses only the parent object's own `dynamic`, not an inherited one.
     fn unknown_null(&self, name: &str, place: ObjectContext<'_>) -> Result<()> {
         self.unknown_nothing(name, place, place.object.dynamic.unwrap_or(Dynamic::True))
     }
@@ -450,7 +451,7 @@ impl<'m> Reader<'m> {
             }
             self.guessed.insert(path.clone(), guessed);
         }
-        // Fields inside a new object are new as well, unless a template made something else of it.
+        // Fields inside a new object are new too, unless a dynamic template mapped the object differently.
         let is_plain_object = self.additions.get(&path).is_some_and(|mapping| *mapping == serde_json::json!({"type": "object"}));
         if let NodeValue::Object(fields) = &value.value
             && is_plain_object
@@ -475,7 +476,7 @@ impl<'m> Reader<'m> {
         let mapping = self.mapping;
         let Some(leaf) = mapping.leaf(field.leaf) else { return Ok(()) };
         if let NodeValue::Array(items) = &value.value
-            // A pair of numbers is one place.
+            // A pair of numbers is one geo point.
             && !(leaf.field_type == FieldType::GeoPoint && is_point_array(items))
         {
             if array_depth >= self.limits.depth {
@@ -505,7 +506,7 @@ impl<'m> Reader<'m> {
         let mapping = self.mapping;
         match mapping.field(target) {
             Some((number, leaf)) if self.is_known(leaf.since_version) => {
-                // The copy goes to the document that its target belongs to.
+                // Copy into the root or nested document that owns the target field.
                 let depth = if self.around.is_empty() { 0 } else { mapping.nested_depth(target) };
                 if depth < self.around.len() {
                     self.swap_with_around(depth);
@@ -530,7 +531,7 @@ impl<'m> Reader<'m> {
 
     fn leaf(&mut self, number: u32, leaf: &LeafField, value: &Json<'_>, array_depth: usize) -> Result<()> {
         match self.read(number, leaf, value, array_depth) {
-            // A term that is too long is an error of the index, not of the field.
+            // An immense term is an indexing error, not a field parsing error.
             Ok(Some(FieldValue::Text(text))) if leaf.field_type == FieldType::Keyword && is_immense(leaf, &text) => {
                 self.refuse(|| immense_term(&leaf.path, &text))?;
                 self.ignore(leaf);
@@ -543,7 +544,7 @@ impl<'m> Reader<'m> {
                 let asked = leaf.options().ignore_malformed.unwrap_or(index_wide && leaf.field_type.takes_index_wide_leniency());
                 let lenient = asked && misfit.ignorable && (!is_object || leaf.field_type.is_range());
                 if index_wide && !lenient {
-                    // The setting of the index leaves out whatever else does not fit, and says nothing of it.
+                    // `index.mapping.ignore_malformed` also drops all other malformed values, without listing them in `_ignored`.
                     return Ok(());
                 }
                 if self.is_strict() && !lenient {
@@ -583,12 +584,12 @@ impl<'m> Reader<'m> {
     }
 }
 
-/// Blank as Java's `trim` has it: a no-break space is a letter like others.
+/// Whether a name is blank according to Java's `trim`, for which a no-break space is not whitespace.
 fn is_blank(name: &str) -> bool {
     name.bytes().all(|byte| byte <= b' ')
 }
 
-/// All values of a new field must ask for one type.
+/// Checks that two values of a new field map to the same type.
 fn check_alike(path: &str, known: &Value, other: &Value) -> Result<()> {
     let kind = |mapping: &Value| mapping.get("type").and_then(Value::as_str).filter(|kind| *kind != "object").map(str::to_owned);
     match (kind(known), kind(other)) {

@@ -35,25 +35,25 @@ use std::sync::Arc;
 /// The mapping of an index at one version.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Mapping {
-    /// Rises by one with each change; 0 for none.
+    /// Incremented by each change; 0 before the first.
     pub version: u64,
     /// Every leaf, by its number.
     leaves: Vec<LeafField>,
     /// The objects and fields, by name.
     root: ObjectNode,
-    /// What stands beside `properties`.
+    /// The root-level options next to `properties`.
     options: RootOptions,
-    /// What the settings of the index say of values.
+    /// Index-level defaults for parsing values.
     #[serde(default)]
     value_defaults: ValueDefaults,
 }
 
-/// How values are read where a field does not say it: what the settings of an index say when it is made.
+/// Defaults for fields that do not set these options, taken from the index settings at creation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ValueDefaults {
-    /// `index.mapping.ignore_malformed`: values that do not fit are left out.
+    /// `index.mapping.ignore_malformed`: malformed values are skipped.
     pub ignore_malformed: bool,
-    /// `index.mapping.coerce`: numbers are read from text, and cut at the point.
+    /// `index.mapping.coerce`: strings are converted to numbers, and fractions are truncated for integer fields.
     pub coerce: bool,
 }
 
@@ -63,7 +63,7 @@ impl Default for ValueDefaults {
     }
 }
 
-/// What a mapping says at its top, beside the fields. `None` where nothing was said.
+/// The root-level options of a mapping. `None` means unset.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct RootOptions {
     meta: Option<Value>,
@@ -78,16 +78,16 @@ struct RootOptions {
     numeric_detection: Option<bool>,
 }
 
-/// What becomes of fields that the mapping does not know.
+/// How unmapped fields are handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Dynamic {
-    /// They are added.
+    /// Add them to the mapping.
     True,
-    /// They stay in the source and are not searched.
+    /// Keep them in `_source` without indexing them.
     False,
-    /// They are refused.
+    /// Reject the document.
     Strict,
-    /// They are refused unless a template fits.
+    /// Reject the document unless a dynamic template matches.
     StrictAllowTemplates,
 }
 
@@ -105,23 +105,23 @@ impl Dynamic {
 /// An object: fields under a common name.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct ObjectNode {
-    /// `None`: as its parent.
+    /// `None` inherits from the parent.
     dynamic: Option<Dynamic>,
-    /// Whether its fields are read at all.
+    /// Whether the object's fields are parsed.
     enabled: bool,
-    /// Whether its values are documents of their own.
+    /// Set for the `nested` type.
     nested: Option<Nested>,
     /// The mapping version that added it.
     since_version: u64,
     children: BTreeMap<String, Node>,
 }
 
-/// An object whose values are searched as documents of their own.
+/// The options of a `nested` object.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Nested {
-    /// Whether the document around them has their values too.
+    /// Whether the values are also indexed in the parent document.
     include_in_parent: bool,
-    /// Whether the outermost document has their values too.
+    /// Whether the values are also indexed in the root document.
     include_in_root: bool,
 }
 
@@ -131,7 +131,7 @@ impl Default for ObjectNode {
     }
 }
 
-/// Something with a name in a mapping.
+/// A node of the mapping tree.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 enum Node {
     /// Fields under a common name.
@@ -140,85 +140,85 @@ enum Node {
     Field(FieldNode),
 }
 
-/// A field and its sub-fields; the rest is in the leaf.
+/// A field's leaf number and its multi-fields. The type and options are in the `LeafField`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct FieldNode {
     leaf: u32,
     fields: BTreeMap<String, FieldNode>,
 }
 
-/// How strictly a document is read.
+/// How strictly a document is parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ParseMode {
-    /// On the primary, before the operation is sequenced: whatever does not fit is an error, new fields are reported.
+    /// On the primary, before the operation is sequenced. Invalid values are errors, and new fields are reported.
     Strict,
-    /// While a logged operation is applied, under the mapping version that it names: never fails; a value that does not
-    /// fit is left out and listed as ignored, fields that are newer than the version count as unmapped.
+    /// For applying a translog operation under the mapping version recorded with it. Never fails: invalid values are skipped and listed as
+    /// ignored, and fields newer than that version count as unmapped.
     Total(u64),
-    /// What `store` keeps of a document: as the last, with every field, and with values as exact as they came.
+    /// For stored fields. Like `Total`, but all mapped fields count, and values keep their original precision.
     Stored,
 }
 
-/// A value ready for the index. Documents have many, and few of the large kinds: those lie elsewhere.
+/// A value ready for indexing. Documents have many values, so the large, rare variants are boxed.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FieldValue {
-    /// Text to analyze, or a keyword to take whole.
+    /// Text to analyze, or a keyword.
     Text(String),
-    /// A whole number, also a date in milliseconds since 1970.
+    /// An integer, or a date in epoch milliseconds.
     Long(i64),
-    /// A number.
+    /// A floating-point number.
     Double(f64),
     /// True or false.
     Bool(bool),
-    /// A number without a sign; also a place, in 64 bits.
+    /// An unsigned integer, or a geo point encoded in 64 bits.
     Unsigned(u64),
-    /// An address.
+    /// An IP address.
     Ip(Ipv6Addr),
-    /// A text of several values, cut into its words.
+    /// The tokens of a multi-valued text field, already analyzed.
     Words(Vec<PlacedWord>),
     /// A leaf of a flat object, with its path.
     Flat(String),
-    /// What may be suggested.
+    /// An input of a `completion` field.
     Suggestion(Box<Suggestion>),
     /// Both ends of a range.
     Range(Box<RangeBounds>),
 }
 
-/// What may be suggested.
+/// An input of a `completion` field.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Suggestion {
     /// The text.
     pub input: String,
-    /// What it is ordered by.
+    /// The weight that ranks the suggestion.
     pub weight: u32,
-    /// The term that it is found by; empty until its analyzer was asked.
+    /// The indexed term; empty until the input has been analyzed.
     pub entry: String,
 }
 
-/// A word and where it stands.
+/// A token with its position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlacedWord {
-    /// The word.
+    /// The term text.
     pub text: String,
-    /// Its place, from 0.
+    /// The position, from 0.
     pub position: usize,
-    /// How many places it takes.
+    /// The position length.
     pub length: usize,
 }
 
 /// A parsed document: the values of its leaves.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ParsedDocument {
-    /// (number of the leaf, value), in the order of the document; a leaf may occur several times.
+    /// Pairs of leaf number and value, in source order. A leaf may occur several times.
     pub values: Vec<(u32, FieldValue)>,
-    /// The values of nested objects, each before the document that it stands in.
+    /// The nested documents, children before their parents.
     pub nested: Vec<NestedDocument>,
     /// Paths whose values were left out (`_ignored`).
     pub ignored: Vec<String>,
-    /// For how many documents it stands in aggregations (`_doc_count`), where it says so.
+    /// The document's `_doc_count`, if it has one.
     pub doc_count: Option<i64>,
-    /// The mapping (`{"properties": …}`) that must be added before this document can be indexed. The values then belong
-    /// to the mapping that has it, not to this one: read the document again once it is there.
+    /// The mapping update (`{"properties": …}`) required to index this document. If set, `values` refers to the extended mapping, not the
+    /// current one: parse the document again after the update is applied.
     pub dynamic_update: Option<Value>,
 }
 
@@ -231,7 +231,7 @@ pub struct NestedDocument {
     pub values: Vec<(u32, FieldValue)>,
 }
 
-/// What a path leads to.
+/// The result of resolving a path.
 #[derive(Clone, Copy, Debug)]
 pub enum Resolved<'a> {
     /// A field or sub-field, with its number.
@@ -251,7 +251,7 @@ impl Mapping {
         self.leaves.get(usize::try_from(number).ok()?)
     }
 
-    /// What `path` leads to; sub-fields are found as `title.keyword`.
+    /// Resolves `path` to a field or object, following aliases. Multi-fields are addressed as `title.keyword`.
     pub fn resolve(&self, path: &str) -> Option<Resolved<'_>> {
         let mut parts = path.split('.');
         let mut node = self.root.children.get(parts.next()?)?;
@@ -269,7 +269,7 @@ impl Mapping {
                     let leaf = self.leaf(field.leaf)?;
                     return match leaf.alias_target() {
                         None => Some(Resolved::Leaf(field.leaf, leaf)),
-                        // An alias never leads to another one.
+                        // An alias never points to another alias.
                         Some(target) => self.resolve_field(target),
                     };
                 }
@@ -277,13 +277,13 @@ impl Mapping {
         }
     }
 
-    /// The field at a path that is no alias.
+    /// Returns the non-alias field at `path`.
     fn resolve_field(&self, path: &str) -> Option<Resolved<'_>> {
         let number = u32::try_from(self.leaves.iter().position(|leaf| *leaf.path == *path && leaf.field_type != FieldType::Alias)?).ok()?;
         self.leaf(number).map(|leaf| Resolved::Leaf(number, leaf))
     }
 
-    /// The field or sub-field at `path`; an alias leads to the field that it stands for.
+    /// Returns the field or multi-field at `path`, following aliases.
     pub fn field(&self, path: &str) -> Option<(u32, &LeafField)> {
         match self.resolve(path)? {
             Resolved::Leaf(number, leaf) => Some((number, leaf)),
@@ -291,7 +291,7 @@ impl Mapping {
         }
     }
 
-    /// The flat object that `path` leads into, and the path below it: `labels` and `app.name` for `labels.app.name`.
+    /// Returns the `flat_object` field that contains `path`, and the rest of the path: `labels` and `app.name` for `labels.app.name`.
     pub fn flat_field<'p>(&self, path: &'p str) -> Option<(u32, &LeafField, &'p str)> {
         path.match_indices('.').find_map(|(at, _)| {
             let (number, leaf) = self.field(path.get(..at)?)?;
@@ -299,7 +299,7 @@ impl Mapping {
         })
     }
 
-    /// The field that a leaf stands for: itself, unless it is an alias.
+    /// Returns the target of an alias, or else the leaf itself.
     pub fn behind<'m>(&'m self, leaf: &'m LeafField) -> Option<&'m LeafField> {
         match leaf.alias_target() {
             None => Some(leaf),
@@ -343,7 +343,7 @@ impl Mapping {
         object.nested.is_some()
     }
 
-    /// How many nested objects are around a path.
+    /// Returns the number of nested objects along `path`.
     fn nested_depth(&self, path: &str) -> usize {
         let mut depth = 0;
         let mut object = &self.root;
@@ -357,7 +357,7 @@ impl Mapping {
         depth
     }
 
-    /// The innermost nested object around a path.
+    /// Returns the innermost nested object along `path`.
     fn nested_scope(&self, path: &str) -> Option<String> {
         let mut object = &self.root;
         let mut scope = None;
@@ -378,12 +378,12 @@ impl Mapping {
         self.options.routing_required
     }
 
-    /// Whether hits and gets show the source (`_source.enabled`).
+    /// Whether searches and gets return the source (`_source.enabled`).
     pub fn source_enabled(&self) -> bool {
         self.options.source_enabled.unwrap_or(true)
     }
 
-    /// What of the source is kept by `_source.includes` and `_source.excludes`; both empty when all of it is.
+    /// Returns `_source.includes` and `_source.excludes`. Both are empty if the whole source is kept.
     pub fn source_patterns(&self) -> (&[String], &[String]) {
         (&self.options.source_includes, &self.options.source_excludes)
     }

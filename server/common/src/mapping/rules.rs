@@ -1,4 +1,4 @@
-//! What a mapping is checked against: the analyzers that the index has, and its limits.
+//! The analyzer names and index limits that a mapping is validated against.
 
 use super::ValueDefaults;
 use crate::settings::Settings;
@@ -8,7 +8,7 @@ use crate::settings::catalogue::{
 };
 use std::collections::BTreeSet;
 
-/// The languages that have an analyzer of their name in every index.
+/// The built-in language analyzers.
 pub const ANALYSIS_LANGUAGES: [&str; 35] = [
     "arabic",
     "armenian",
@@ -47,19 +47,19 @@ pub const ANALYSIS_LANGUAGES: [&str; 35] = [
     "turkish",
 ];
 
-/// The other analyzers that every index has, and the two names under which an index may have its own.
+/// The other built-in analyzers, plus `default` and `default_search`, which an index may define.
 const ANALYZERS_BUILT_IN: [&str; 9] =
     ["default", "default_search", "fingerprint", "keyword", "pattern", "simple", "standard", "stop", "whitespace"];
 
-/// What an index allows its mapping to be.
+/// The constraints that an index puts on its mapping.
 #[derive(Clone, Debug)]
 pub struct MappingRules {
     pub(super) analyzers: BTreeSet<String>,
     pub(super) normalizers: BTreeSet<String>,
     pub(super) similarities: BTreeSet<String>,
-    /// Whether every name is taken for known.
+    /// Whether any analyzer, normalizer or similarity name is accepted.
     pub(super) trusts_names: bool,
-    /// Whether the name of a field may be whitespace alone.
+    /// Whether whitespace-only field names are accepted.
     pub(super) takes_blank_names: bool,
     /// `index.mapping.total_fields.limit`.
     pub total_fields_max: usize,
@@ -80,7 +80,7 @@ impl Default for MappingRules {
 }
 
 impl MappingRules {
-    /// The rules that the settings of an index give.
+    /// Reads the rules from index settings.
     pub fn from_settings(settings: &Settings) -> Self {
         let names_below = |prefix: &str| -> BTreeSet<String> {
             let below = settings.iter().filter_map(|(key, _)| key.strip_prefix(prefix)?.split('.').next().map(str::to_owned));
@@ -103,8 +103,8 @@ impl MappingRules {
         }
     }
 
-    /// The rules for a merge inside a Raft command. It must end alike on nodes of every release, and earlier ones refuse field names
-    /// of whitespace alone.
+    /// Returns the rules for a merge inside a Raft command. The merge must give the same result on every release, and earlier releases
+    /// reject whitespace-only field names.
     pub fn of_command(settings: &Settings) -> Self {
         MappingRules { takes_blank_names: false, ..Self::from_settings(settings) }
     }

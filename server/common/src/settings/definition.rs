@@ -11,84 +11,84 @@ pub enum SettingScope {
     Node,
     /// In the cluster state; changed by `_cluster/settings`.
     ClusterDynamic,
-    /// Of one index, changed at any time.
+    /// An index setting that can change at any time.
     IndexDynamic,
-    /// Of one index, set at creation or while it is closed.
+    /// An index setting, set at creation or while the index is closed.
     IndexStatic,
-    /// Of one index, set at creation only.
+    /// An index setting, set only at creation.
     IndexFinal,
-    /// Of one index, set by the system only.
+    /// An index setting, set only by the system.
     IndexPrivate,
 }
 
 impl SettingScope {
-    /// Whether it is one of the scopes of an index.
+    /// Whether this is an index scope.
     pub fn is_index(self) -> bool {
         !matches!(self, Self::Node | Self::ClusterDynamic)
     }
 }
 
-/// What becomes of a value other than the default.
+/// How a non-default value is handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// It is obeyed.
+    /// The value takes effect.
     Obeyed,
-    /// It is refused.
+    /// The value is rejected.
     Refused,
-    /// It is stored and not obeyed, and the response carries a warning.
+    /// The value is stored but ignored, and the response carries a warning.
     Warned,
-    /// It is stored, and there is nothing for it to act on. No warning: strict clients take one for a failure.
+    /// The value is stored, but Tandem has nothing for it to control. No warning, because strict clients treat warnings as failures.
     NoEffect,
 }
 
 /// The values that a setting takes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum SettingKind {
-    /// Any text.
+    /// Any string.
     Text,
-    /// A list of texts.
+    /// A list of strings.
     List,
     /// `true` or `false`.
     Bool,
-    /// A whole number with its bounds.
+    /// A bounded integer.
     Int {
-        /// The lowest allowed.
+        /// The inclusive minimum.
         min: i64,
-        /// The highest allowed.
+        /// The inclusive maximum.
         max: i64,
     },
-    /// A number.
+    /// A floating-point number.
     Float,
-    /// A time with a unit.
+    /// A duration with a unit.
     Time,
     /// A size with a unit.
     Bytes,
-    /// A time with a unit within bounds, which are written the same way.
+    /// A duration between a minimum and a maximum, all written with units.
     TimeWithin(&'static str, &'static str),
-    /// A size with a unit within bounds, which are written the same way.
+    /// A byte size between a minimum and a maximum, all written with units.
     BytesWithin(&'static str, &'static str),
     /// A size with a unit, or a share of the memory such as `10%`.
     Memory,
-    /// `false`, or the fewest and the most replicas, such as `0-1` or `0-all`.
+    /// `false`, or a range of replica counts such as `0-1` or `0-all`.
     Replicas,
-    /// One of these.
+    /// One of the listed strings.
     OneOf(&'static [&'static str]),
 }
 
-/// One known setting. A `*` in the key stands for any one part or, at the end, for any rest.
+/// One known setting. A `*` in the key matches one dot-separated part or, at the end, any suffix.
 #[derive(Clone, Copy, Debug)]
 pub struct Definition {
     /// The key.
     pub key: &'static str,
     /// The default as it is shown; empty when there is none.
     pub default: &'static str,
-    /// Where it applies.
+    /// Where the setting applies and when it may change.
     pub scope: SettingScope,
-    /// What it takes.
+    /// The accepted values.
     pub kind: SettingKind,
-    /// What setting it does.
+    /// How a non-default value is handled.
     pub effect: Effect,
-    /// For users: what it means, or why it is not obeyed.
+    /// User documentation: what the setting means, or why it is ignored.
     pub doc: &'static str,
 }
 
@@ -121,7 +121,7 @@ impl Definition {
         parts.next().is_none()
     }
 
-    /// Refuses a value that this setting does not take.
+    /// Validates a value for this setting.
     pub fn check(&self, key: &str, value: &SettingValue) -> Result<()> {
         self.check_kind(key, value)?;
         if self.effect == Effect::Refused && !self.is_default(value) {
@@ -130,7 +130,7 @@ impl Definition {
         Ok(())
     }
 
-    /// The warning for whoever sets this value. It holds no text of the user, so it is safe in a header.
+    /// Returns the warning for this value, if any. The warning contains no user input, so it is safe in a header.
     pub fn warning(&self, value: &SettingValue) -> Option<String> {
         let is_padded = matches!(self.kind, SettingKind::Int { .. }) && value.text().is_some_and(|text| text != text.trim());
         let reason = match self.effect {
@@ -149,7 +149,7 @@ impl Definition {
         }
     }
 
-    /// The errors are worded as OpenSearch words them.
+    /// The error messages match OpenSearch's.
     fn check_kind(&self, key: &str, value: &SettingValue) -> Result<()> {
         let text = match (value, self.kind) {
             (SettingValue::Null, _) | (SettingValue::List(_), SettingKind::List | SettingKind::Text) => return Ok(()),
@@ -204,10 +204,10 @@ impl Definition {
     }
 }
 
-/// The fewest and the most replicas that a text such as `0-1` or `0-all` allows; `None` for `false`.
+/// Parses `0-1` or `0-all` into the minimum and maximum replica count. Returns `None` for `false`.
 ///
 /// # Errors
-/// What is neither, in OpenSearch's words.
+/// The value is neither a valid range nor `false`. The message matches OpenSearch's.
 pub fn replicas(key: &str, text: &str) -> Result<Option<(u32, u32)>> {
     if text == "false" {
         return Ok(None);
@@ -226,7 +226,7 @@ pub fn replicas(key: &str, text: &str) -> Result<Option<(u32, u32)>> {
     Ok(Some((min, max)))
 }
 
-/// Refuses a value outside its bounds, in the words that OpenSearch has for times and sizes.
+/// Rejects an out-of-bounds duration or size with OpenSearch's message.
 fn within<T: PartialOrd>(key: &str, text: &str, value: T, (min, lowest): (&str, T), (max, highest): (&str, T)) -> Result<()> {
     let refused = |rule: &str| Err(Error::illegal_argument(format!("failed to parse value [{text}] for setting [{key}], must be {rule}")));
     if value < lowest {

@@ -1,4 +1,4 @@
-//! Settings as OpenSearch knows them: flat keys, values as text or lists of text, and the catalogue that says which exist.
+//! OpenSearch-style settings: flat keys, string or string list values, and the catalogue of known settings.
 
 pub mod catalogue;
 mod definition;
@@ -17,7 +17,7 @@ use std::ops::Bound;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum SettingValue {
-    /// One text; numbers and booleans are kept as they print.
+    /// A string. Numbers and booleans are stored as strings too.
     One(String),
     /// A list.
     List(Vec<String>),
@@ -41,7 +41,7 @@ impl SettingValue {
         }
     }
 
-    /// The value as JSON, numbers and booleans as text, as OpenSearch answers them.
+    /// Converts to JSON. Numbers and booleans stay strings, as in OpenSearch's responses.
     pub fn to_json(&self) -> Value {
         match self {
             SettingValue::One(text) => text.as_str().into(),
@@ -51,7 +51,7 @@ impl SettingValue {
     }
 }
 
-/// A set of settings with flat keys, in the order of their keys.
+/// A map of settings, sorted by their flat keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Settings {
@@ -59,7 +59,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// No settings.
+    /// Creates empty settings.
     pub fn new() -> Self {
         Self::default()
     }
@@ -67,7 +67,7 @@ impl Settings {
     /// Reads nested or flat JSON: `{"index": {"number_of_shards": 2}}` and `{"index.number_of_shards": "2"}` are the same.
     ///
     /// # Errors
-    /// A body that is no object.
+    /// The body is neither an object nor null.
     pub fn from_json(body: &Value) -> Result<Self> {
         let mut settings = Self::new();
         match body {
@@ -107,7 +107,7 @@ impl Settings {
         }
     }
 
-    /// Sets one text.
+    /// Sets a string value.
     pub fn set(&mut self, key: impl Into<String>, value: impl Into<String>) -> &mut Self {
         self.values.insert(key.into(), SettingValue::One(value.into()));
         self
@@ -128,24 +128,24 @@ impl Settings {
         self.values.get(key).filter(|value| !matches!(value, SettingValue::Null))
     }
 
-    /// The value as one text; a list has none.
+    /// Returns the value as a string; `None` for a list.
     pub fn text(&self, key: &str) -> Option<&str> {
         self.get(key)?.text()
     }
 
-    /// The value as a list: a single text is split at commas, as OpenSearch does.
+    /// Returns the value as a list. A string is split at commas, as in OpenSearch.
     pub fn list(&self, key: &str) -> Option<Vec<String>> {
         self.get(key)?.list()
     }
 
-    /// Every key with its value, in the order of the keys.
+    /// Iterates over the settings in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &SettingValue)> {
         self.values.iter().map(|(key, value)| (key.as_str(), value))
     }
 
     /// Whether there are keys that begin with `prefix` and a dot.
     pub fn has_below(&self, prefix: &str) -> bool {
-        // Nothing is allocated: this is asked for each of thousands of indices.
+        // Avoids allocation: this is called for each of thousands of indices.
         let after = self.values.range::<str, _>((Bound::Excluded(prefix), Bound::Unbounded));
         after.map_while(|(key, _)| key.strip_prefix(prefix)).any(|rest| rest.starts_with('.'))
     }
@@ -155,12 +155,12 @@ impl Settings {
         self.values.is_empty()
     }
 
-    /// How many are set.
+    /// Returns the number of settings.
     pub fn len(&self) -> usize {
         self.values.len()
     }
 
-    /// Takes over every value of `changes`; null removes.
+    /// Applies `changes`. A null value removes the setting.
     pub fn apply(&mut self, changes: &Settings) {
         for (key, value) in &changes.values {
             if *value == SettingValue::Null {
@@ -176,20 +176,20 @@ impl Settings {
         }
     }
 
-    /// The same settings with `index.` before every key that lacks it.
+    /// Returns a copy with `index.` prepended to every key that lacks it.
     #[must_use]
     pub fn with_index_prefix(&self) -> Settings {
         let prefixed = |key: &String| if key.starts_with("index.") { key.clone() } else { format!("index.{key}") };
         Settings { values: self.values.iter().map(|(key, value)| (prefixed(key), value.clone())).collect() }
     }
 
-    /// The settings whose key starts with `prefix`, the prefix kept.
+    /// Returns the settings whose keys start with `prefix`, without stripping it.
     #[must_use]
     pub fn under(&self, prefix: &str) -> Settings {
         Settings { values: self.values.iter().filter(|(key, _)| key.starts_with(prefix)).map(|(k, v)| (k.clone(), v.clone())).collect() }
     }
 
-    /// As nested JSON, in the order of the keys.
+    /// Converts to nested JSON, in key order.
     pub fn to_nested_json(&self) -> Value {
         let mut root = Map::new();
         for (key, value) in &self.values {
@@ -198,7 +198,7 @@ impl Settings {
             let last = parts.pop().unwrap_or_default();
             let mut taken = false;
             for (depth, part) in parts.iter().enumerate() {
-                // A key that is both a value and a prefix (`a` and `a.b`) stays flat below the value.
+                // If both `a` and `a.b` are set, `a.b` stays a flat key next to `a`.
                 if at.get(*part).is_some_and(|inner| !inner.is_object()) {
                     let rest = key.split('.').skip(depth).collect::<Vec<_>>().join(".");
                     at.insert(rest, value.to_json());
@@ -218,7 +218,7 @@ impl Settings {
         Value::Object(root)
     }
 
-    /// As flat JSON.
+    /// Converts to flat JSON.
     pub fn to_flat_json(&self) -> Value {
         Value::Object(self.values.iter().map(|(key, value)| (key.clone(), value.to_json())).collect())
     }
@@ -237,7 +237,7 @@ fn text_of(value: &Value) -> String {
     }
 }
 
-/// `true` or `false` and nothing else.
+/// Parses exactly `true` or `false`.
 pub fn parse_bool(text: &str) -> Result<bool> {
     match text {
         "true" => Ok(true),
@@ -246,8 +246,8 @@ pub fn parse_bool(text: &str) -> Result<bool> {
     }
 }
 
-/// The known keys that `key` was probably meant to be, the nearest first: those that share more than 0.7 of their letters
-/// by Levenshtein's measure, as OpenSearch's `AbstractScopedSettings` has it.
+/// Returns "did you mean" candidates for `key`, closest first: the known keys with a Levenshtein similarity above 0.7, as in OpenSearch's
+/// `AbstractScopedSettings`.
 pub fn near<'a>(known: impl IntoIterator<Item = &'a str>, key: &str) -> Vec<&'a str> {
     let mut close: Vec<(usize, &str)> = known
         .into_iter()
@@ -258,12 +258,12 @@ pub fn near<'a>(known: impl IntoIterator<Item = &'a str>, key: &str) -> Vec<&'a 
     close.into_iter().map(|(_, candidate)| candidate).collect()
 }
 
-/// The nearest of [`near`].
+/// Returns the closest candidate from [`near`].
 pub fn nearest<'a>(known: impl IntoIterator<Item = &'a str>, key: &str) -> Option<&'a str> {
     near(known, key).first().copied()
 }
 
-/// Levenshtein's distance between two texts, in characters.
+/// Returns the Levenshtein distance between two strings, in characters.
 pub fn edit_distance(a: &str, b: &str) -> usize {
     let b: Vec<char> = b.chars().collect();
     let mut row: Vec<usize> = (0..=b.len()).collect();

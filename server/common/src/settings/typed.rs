@@ -1,4 +1,4 @@
-//! Reading a setting as a value of its type.
+//! Typed access to settings.
 
 use super::{Definition, SettingKind, SettingValue, Settings, parse_bool};
 use crate::units;
@@ -45,7 +45,7 @@ impl<T: SettingType> Setting<T> {
         Self { definition, value: PhantomData }
     }
 
-    /// Its definition.
+    /// Returns the setting's definition.
     pub const fn definition(&self) -> &'static Definition {
         self.definition
     }
@@ -55,7 +55,7 @@ impl<T: SettingType> Setting<T> {
         self.explicit(source).unwrap_or_else(|| self.default_value())
     }
 
-    /// The value if it is set. One that cannot be parsed counts as unset.
+    /// Returns the value if it is set. An unparsable value counts as unset.
     pub fn explicit(&self, source: &impl SettingSource) -> Option<T> {
         T::of_value(self, source.setting(self.key)?)
     }
@@ -95,12 +95,12 @@ impl<T> fmt::Display for Setting<T> {
     }
 }
 
-/// A type that settings have. Raft commands and routing read settings, so what a stored text parses to must never change.
+/// The value type of a setting. Raft commands and routing read settings, so the way a stored string parses must never change.
 pub trait SettingType: Default {
-    /// Parses a text.
+    /// Parses a string.
     fn of_text(definition: &Definition, text: &str) -> Option<Self>;
 
-    /// Parses a text or a list.
+    /// Parses a string or a list.
     fn of_value(definition: &Definition, value: &SettingValue) -> Option<Self> {
         Self::of_text(definition, value.text()?)
     }
@@ -134,7 +134,7 @@ impl SettingType for usize {
     }
 }
 
-/// A time, with `None` for -1.
+/// A duration, with `None` for -1.
 impl SettingType for Option<Duration> {
     fn of_text(definition: &Definition, text: &str) -> Option<Self> {
         units::parse_time(text, definition.key).ok()
@@ -152,7 +152,7 @@ impl SettingType for String {
     }
 }
 
-/// A text is split at commas.
+/// A string is split at commas.
 impl SettingType for Vec<String> {
     fn of_text(_: &Definition, text: &str) -> Option<Self> {
         SettingValue::One(text.to_owned()).list()

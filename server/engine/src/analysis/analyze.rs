@@ -1,4 +1,4 @@
-//! What `_analyze` asks and answers: the tokens of some texts, by an analyzer of an index or one put together for the request.
+//! The `_analyze` API: tokenizes texts with a named analyzer or one built for the request.
 
 use super::analyzer::Analyzer;
 use super::chain::{Chain, Filter, utf16_length};
@@ -15,28 +15,27 @@ use std::sync::Arc;
 use tandem_common::mapping::ANALYSIS_LANGUAGES;
 use tandem_common::{Error, Result, Settings};
 
-/// A part of an analyzer, in a request.
+/// A tokenizer, token filter or char filter in a request.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ComponentRef {
     /// By name.
     Name(String),
-    /// By its settings, `type` among them.
+    /// An inline definition, including `type`.
     Definition(Map<String, Value>),
 }
 
-/// How a field's text is read.
+/// How a field is analyzed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FieldAnalysis {
-    /// By an analyzer, with so many empty positions between two values; its own number unless given.
+    /// With the named analyzer, optionally overriding its position increment gap.
     Analyzer(String, Option<usize>),
-    /// By a normalizer.
+    /// With the named normalizer.
     Normalizer(String),
-    /// As it is.
+    /// As a single unchanged token.
     Keyword,
 }
 
-/// What to analyze, and how. Of the ways to say how the first that is given counts: analyzer, parts, normalizer, field; the
-/// `default` analyzer of the index else.
+/// An `_analyze` request. The precedence is: `analyzer`, custom components, `normalizer`, `field`, the index's `default` analyzer.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct AnalyzeRequest {
     /// The texts; positions and offsets run on from one to the next.
@@ -51,33 +50,33 @@ pub struct AnalyzeRequest {
     pub char_filters: Vec<ComponentRef>,
     /// The name of a normalizer.
     pub normalizer: Option<String>,
-    /// How a field is read, if the request names one.
+    /// How the requested field is analyzed, if the request names one.
     pub field: Option<FieldAnalysis>,
-    /// Show every step.
+    /// Whether to return the output of every stage.
     pub explain: bool,
-    /// Whether names are looked up in an index; in the refusals they are called global otherwise.
+    /// Whether the request targets an index. If not, error messages call the components "global".
     pub of_index: bool,
     /// `index.analyze.max_token_count`.
     pub token_count_max: usize,
 }
 
-/// The tokens after one step.
+/// The tokens after one stage of analysis.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StageTokens {
-    /// The name of the step.
+    /// The name of the stage.
     pub name: String,
-    /// Its tokens; offsets in UTF-16 units.
+    /// The tokens, with offsets in UTF-16 code units.
     pub tokens: Vec<Token>,
-    /// Whether a step so far knows of words that stemmers leave alone.
+    /// Whether this or an earlier stage uses the `keyword` attribute, which protects tokens from stemming.
     pub shows_keyword: bool,
 }
 
-/// Every step.
+/// The output of `explain`.
 #[derive(Clone, Debug, PartialEq)]
 pub enum AnalyzeDetail {
-    /// An analyzer that is one step.
+    /// A built-in analyzer, shown as one stage.
     Analyzer(StageTokens),
-    /// An analyzer of parts.
+    /// A custom analyzer, shown stage by stage.
     Custom {
         /// The name of each char filter, and the texts after it.
         char_filters: Vec<(String, Vec<String>)>,
@@ -88,20 +87,20 @@ pub enum AnalyzeDetail {
     },
 }
 
-/// What came of it.
+/// The result of an `_analyze` request.
 #[derive(Clone, Debug, PartialEq)]
 pub enum AnalyzeOutcome {
-    /// The tokens; offsets in UTF-16 units.
+    /// The tokens, with offsets in UTF-16 code units.
     Tokens(Vec<Token>),
-    /// Every step.
+    /// The output of `explain`.
     Detail(AnalyzeDetail),
 }
 
 impl AnalyzerRegistry {
-    /// Answers a request.
+    /// Runs an `_analyze` request.
     ///
     /// # Errors
-    /// Parts that do not exist or are badly made; more tokens than allowed.
+    /// An unknown or invalid component, or too many tokens.
     pub fn answer(&self, request: &AnalyzeRequest) -> Result<AnalyzeOutcome> {
         let (name, analyzer, gap) = self.chosen(request)?;
         if !request.explain {
@@ -112,12 +111,12 @@ impl AnalyzerRegistry {
             let stage = StageTokens { name, tokens: tokens(&analyzer, request, gap)?, shows_keyword };
             return Ok(AnalyzeOutcome::Detail(AnalyzeDetail::Analyzer(stage)));
         };
-        // Step by step, parts that were put together for the request leave no gap.
+        // With `explain`, an analyzer built for the request has no position increment gap.
         let gap = if name.is_empty() { 0 } else { gap };
         explained(&parts, request, gap).map(AnalyzeOutcome::Detail)
     }
 
-    /// The analyzer that a request means, with its name and the empty positions between texts.
+    /// Resolves the request's analyzer. Returns its name, the analyzer and the position increment gap.
     fn chosen(&self, request: &AnalyzeRequest) -> Result<(String, Arc<Analyzer>, usize)> {
         let global = if request.of_index { "" } else { "global " };
         let named = |name: &str| {
@@ -161,7 +160,7 @@ impl AnalyzerRegistry {
     }
 }
 
-/// The tokens of all texts, one behind the other.
+/// Returns the concatenated tokens of all texts.
 fn tokens(analyzer: &Analyzer, request: &AnalyzeRequest, gap: usize) -> Result<Vec<Token>> {
     let (mut tokens, mut next_position, mut offset) = (Vec::new(), 0, 0);
     for text in &request.texts {
@@ -220,7 +219,7 @@ fn explained(parts: &Arc<AnalyzerComponents>, request: &AnalyzeRequest, gap: usi
     Ok(AnalyzeDetail::Custom { char_filters, tokenizer, filters: stages })
 }
 
-/// An analyzer put together for one request.
+/// Builds an analyzer for one request.
 struct Temporary<'a> {
     request: &'a AnalyzeRequest,
     settings: &'a Settings,
@@ -229,7 +228,7 @@ struct Temporary<'a> {
 
 impl<'a> Temporary<'a> {
     fn new(registry: &'a AnalyzerRegistry, request: &'a AnalyzeRequest) -> Temporary<'a> {
-        // An index knows types by their names, without one the names that have fixed settings count.
+        // With an index, a bare name means a filter type. Without one, it means a pre-configured filter.
         let bare = if request.of_index { Bare::Type } else { Bare::PreConfigured };
         Temporary { request, settings: registry.settings(), bare }
     }
@@ -239,7 +238,7 @@ impl<'a> Temporary<'a> {
         Error::illegal_argument(format!("failed to find {global}{kind} under [{name}]"))
     }
 
-    /// Without an index, what needs settings cannot be named.
+    /// Rejects a named component that needs settings if the request has no index.
     fn refuse_unconfigured(&self, needs: bool) -> Result<()> {
         if needs && !self.request.of_index {
             return Err(Error::illegal_argument("Analysis settings required - can't instantiate analysis factory"));
@@ -247,7 +246,7 @@ impl<'a> Temporary<'a> {
         Ok(())
     }
 
-    /// The settings of an anonymous part: its type, and what to call it.
+    /// Returns the type and settings of an inline component definition.
     fn definition(&self, kind: &str, fields: &Map<String, Value>) -> Result<(String, Settings)> {
         let settings = Settings::from_json(&Value::Object(fields.clone()))?;
         match settings.text("type") {

@@ -12,11 +12,11 @@ pub struct Analyzer {
     pub(super) char_filters: Vec<Arc<dyn CharFilter>>,
     pub(super) tokenizer: Arc<dyn Tokenizer>,
     pub(super) filters: Vec<Filter>,
-    /// The empty positions between the values of one field.
+    /// The position gap between the values of a multi-valued field.
     pub(super) position_increment_gap: usize,
-    /// The empty units between the values of one field.
+    /// The offset gap between those values, in UTF-16 code units.
     pub(super) offset_gap: usize,
-    /// The names of its parts, when it was put together in settings.
+    /// The named components of a custom analyzer or a normalizer.
     pub(super) parts: Option<Arc<super::components::AnalyzerComponents>>,
 }
 
@@ -25,7 +25,7 @@ impl Analyzer {
         Analyzer { char_filters: Vec::new(), tokenizer, filters, position_increment_gap: 0, offset_gap: 1, parts: None }
     }
 
-    /// Every token of a text, offsets in its bytes.
+    /// Returns the tokens of `text`, with byte offsets.
     pub fn tokens(&self, text: &str) -> Vec<Token> {
         let mut chain = Chain::new(self, text, true);
         let mut bytes = Bytes { text, byte: 0, unit: 0, is_plain: text.is_ascii() };
@@ -50,7 +50,7 @@ impl Analyzer {
     }
 }
 
-/// Turns UTF-16 units of a text into its bytes, in nearly rising order.
+/// Converts UTF-16 offsets to byte offsets. Efficient when the offsets are mostly ascending.
 struct Bytes<'t> {
     text: &'t str,
     byte: usize,
@@ -81,7 +81,7 @@ impl Bytes<'_> {
     }
 }
 
-/// The analyzer as the index library wants it.
+/// Adapts an analyzer to tantivy's tokenizer trait.
 #[derive(Clone)]
 pub(super) struct IndexTokenizer(pub(super) Arc<Analyzer>);
 
@@ -97,13 +97,13 @@ struct Stream<'a> {
     chain: Chain<'a>,
     word: Word,
     token: IndexToken,
-    /// One more than the position of the token before.
+    /// The previous token's position plus one.
     next_position: usize,
 }
 
 impl TokenStream for Stream<'_> {
     fn advance(&mut self) -> bool {
-        // The two texts change places, so that neither is allocated anew for each token.
+        // Swap the string buffers to avoid an allocation per token.
         std::mem::swap(&mut self.word.text, &mut self.token.text);
         if !self.chain.next(&mut self.word) {
             return false;

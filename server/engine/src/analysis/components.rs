@@ -4,7 +4,7 @@ use super::chain::{Filter, Tokenizer};
 use super::char_filters::CharFilter;
 use std::sync::Arc;
 
-/// The parts, in the order in which a text goes through them.
+/// The components of an analyzer, in processing order.
 #[derive(Clone, Debug)]
 pub(super) struct AnalyzerComponents {
     pub(super) char_filters: Vec<(String, Arc<dyn CharFilter>)>,

@@ -13,18 +13,18 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::{Error, Result, Settings};
 
-/// The empty positions between the values of a field, unless settings say otherwise.
+/// The default position gap between the values of a multi-valued field.
 pub(super) const POSITION_INCREMENT_GAP: usize = 100;
-/// How deeply filters may name other filters.
+/// The maximum depth of filters that reference other filters.
 const NESTING_MAX: usize = 8;
 
-/// The settings of an index, and how its parts are found by name.
+/// Builds analysis components by name from index settings.
 pub(super) struct AnalyzerFactory<'s> {
     pub(super) settings: &'s Settings,
     limits: Limits,
 }
 
-/// What stands before a filter in its analyzer.
+/// The tokenizer and filters that precede a filter in its analyzer.
 #[derive(Clone, Copy)]
 pub(super) struct Before<'a> {
     pub(super) tokenizer: &'a Arc<dyn Tokenizer>,
@@ -32,12 +32,12 @@ pub(super) struct Before<'a> {
     pub(super) filters: &'a [NamedFilter],
 }
 
-/// How a name without settings of its own is taken.
+/// How to resolve a filter name that the index settings do not define.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Bare {
-    /// As the filter that has this name everywhere.
+    /// As the pre-configured filter of that name.
     PreConfigured,
-    /// As a type without settings.
+    /// As a filter type with default settings.
     Type,
 }
 
@@ -53,7 +53,7 @@ impl<'s> AnalyzerFactory<'s> {
         names.collect()
     }
 
-    /// The settings of one part.
+    /// Returns the settings of one component.
     pub(super) fn section(&self, kind: &str, name: &str) -> Section<'s> {
         Section::new(self.settings, format!("index.analysis.{kind}.{name}."), name, self.limits)
     }
@@ -63,7 +63,7 @@ impl<'s> AnalyzerFactory<'s> {
         self.settings.iter().any(|(key, _)| key.starts_with(&prefix))
     }
 
-    /// A char filter by name; `None` where there is none.
+    /// Builds the named char filter; `None` if the name is unknown.
     pub(super) fn char_filter(&self, name: &str) -> Result<Option<Arc<dyn CharFilter>>> {
         let section = self.section("char_filter", name);
         if !self.is_defined("char_filter", name) {
@@ -76,7 +76,7 @@ impl<'s> AnalyzerFactory<'s> {
         }
     }
 
-    /// A tokenizer by name; `None` where there is none.
+    /// Builds the named tokenizer; `None` if the name is unknown.
     pub(super) fn tokenizer(&self, name: &str) -> Result<Option<Made>> {
         let section = self.section("tokenizer", name);
         if !self.is_defined("tokenizer", name) {
@@ -89,7 +89,7 @@ impl<'s> AnalyzerFactory<'s> {
         }
     }
 
-    /// What settings make of a filter, before it knows what stands before it; with its type. `None` where there is none.
+    /// Returns the named filter's type and definition, not yet bound to the preceding chain; `None` if the name is unknown.
     pub(super) fn part(&self, name: &str, bare: Bare) -> Result<Option<(String, Part)>> {
         let section = self.section("filter", name);
         if self.is_defined("filter", name) {
@@ -110,14 +110,14 @@ impl<'s> AnalyzerFactory<'s> {
         Ok(filters::build(name, &section)?.map(|part| (name.to_owned(), part)))
     }
 
-    /// A filter by name, behind others; `None` where there is none.
+    /// Builds the named filter to run after `before`; `None` if the name is unknown.
     pub(super) fn filter(&self, name: &str, bare: Bare, before: Before<'_>, nesting: usize) -> Result<Option<NamedFilter>> {
         let Some((type_name, part)) = self.part(name, bare)? else { return Ok(None) };
         let filter = self.finish(name, part, before, nesting)?;
         Ok(Some(NamedFilter { name: name.to_owned(), type_name, filter }))
     }
 
-    /// A filter that knows what stands before it.
+    /// Builds a filter from its definition and the preceding chain, which synonym rules are analyzed with.
     pub(super) fn finish(&self, name: &str, part: Part, before: Before<'_>, nesting: usize) -> Result<Filter> {
         match part {
             Part::Ready(filter) => Ok(filter),
@@ -161,7 +161,7 @@ impl<'s> AnalyzerFactory<'s> {
         }
     }
 
-    /// Filters within another one, by name and in their order.
+    /// Builds the inner filter chain of a `multiplexer` or `condition` filter.
     fn row<'n>(
         &self,
         names: impl Iterator<Item = &'n str>,
@@ -177,10 +177,10 @@ impl<'s> AnalyzerFactory<'s> {
         Ok(named.into_iter().skip(before.filters.len()).map(|filter| filter.filter).collect())
     }
 
-    /// An analyzer by name.
+    /// Builds the named analyzer.
     ///
     /// # Errors
-    /// Settings that make none.
+    /// Invalid analyzer settings.
     pub(super) fn analyzer(&self, name: &str) -> Result<Analyzer> {
         let section = self.section("analyzer", name);
         match section.text("type") {
@@ -217,10 +217,10 @@ impl<'s> AnalyzerFactory<'s> {
         Ok(analyzer)
     }
 
-    /// A normalizer by name.
+    /// Builds the named normalizer.
     ///
     /// # Errors
-    /// Settings that make none.
+    /// Invalid normalizer settings.
     pub(super) fn normalizer(&self, name: &str) -> Result<Analyzer> {
         let section = self.section("normalizer", name);
         match section.text("type") {
@@ -253,7 +253,7 @@ impl<'s> AnalyzerFactory<'s> {
         Ok(assemble(parts))
     }
 
-    /// A filter for a normalizer; `None` where there is none.
+    /// Builds the named filter and checks that normalizers may use it; `None` if the name is unknown.
     pub(super) fn normalizing_filter(&self, name: &str, bare: Bare, shown: &str) -> Result<Option<NamedFilter>> {
         let (_, tokenizer, _) = keyword();
         let before = Before { tokenizer: &tokenizer, own_filter: None, filters: &[] };
@@ -265,19 +265,19 @@ impl<'s> AnalyzerFactory<'s> {
     }
 }
 
-/// The `keyword` tokenizer as a part.
+/// Returns the `keyword` tokenizer as a component.
 pub(super) fn keyword() -> (String, Arc<dyn Tokenizer>, Option<Filter>) {
     ("keyword".to_owned(), Arc::new(tokenizers::runs::Keyword), None)
 }
 
-/// The normalizer that every index has.
+/// Returns the built-in `lowercase` normalizer.
 pub(super) fn lowercase_normalizer() -> Analyzer {
     let lowercase = Filter::word(filters::letters::Lowercase::Plain);
     let named = NamedFilter { name: "lowercase".to_owned(), type_name: "lowercase".to_owned(), filter: lowercase };
     assemble(AnalyzerComponents { char_filters: Vec::new(), tokenizer: keyword(), filters: vec![named] })
 }
 
-/// An analyzer of parts.
+/// Builds an analyzer from its components.
 pub(super) fn assemble(parts: AnalyzerComponents) -> Analyzer {
     let (_, tokenizer, own_filter) = &parts.tokenizer;
     let mut all: Vec<Filter> = own_filter.clone().into_iter().collect();

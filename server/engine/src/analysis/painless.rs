@@ -1,9 +1,11 @@
-//! The part of Painless that token filters use: types, values, operators and methods.
+//! The subset of Painless that token filters use: types, values, operators and methods.
 //!
-//! Types are checked before anything is evaluated, so that at a token only an index outside of a text and a division by
-//! zero can fail. Two rules of Painless surprise: a term is no `String` but a `CharSequence`, which has few methods and
-//! equals no text before `toString()`, and `'a'` is a `String`, so that `charAt` is compared with `(char)'a'`. Texts are
-//! counted in UTF-16 units; half a character that a script cuts off becomes U+FFFD.
+//! Scripts are type-checked before evaluation, so the only runtime errors are an out-of-bounds string index and division by zero. Strings
+//! are indexed in UTF-16 code units; a split surrogate pair becomes U+FFFD.
+//!
+//! Two Painless rules are surprising:
+//! - A term is a `CharSequence`, not a `String`. It has few methods, and never equals a string without `toString()`.
+//! - `'a'` is a `String`, so the result of `charAt` must be compared with `(char)'a'`.
 
 use super::java_regex::JavaRegex;
 use super::predicate::TokenView;
@@ -11,7 +13,7 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::fmt;
 
-/// The types of Painless. Numbers give way to those after them, and so do objects.
+/// The Painless types. Order matters: a numeric type widens to later numeric types, and a reference type to later reference types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Kind {
     Char,
@@ -29,13 +31,13 @@ impl Kind {
         ["char", "int", "long", "double", "boolean", "java.lang.String", "java.lang.CharSequence", "java.lang.Object"][self as usize]
     }
 
-    /// Whether a value of this type may stand where the other is wanted.
+    /// Whether this type converts implicitly to `wanted`.
     fn fits(self, wanted: Kind) -> bool {
         self == wanted || (self < wanted && (wanted <= Kind::Double || self >= Kind::String))
     }
 }
 
-/// What an expression comes to.
+/// The value of an expression.
 #[derive(Clone, Debug)]
 pub(super) enum Value<'v> {
     Boolean(bool),
@@ -51,7 +53,7 @@ pub(super) enum Value<'v> {
 
 type Evaluated<'v> = Result<Value<'v>, String>;
 
-/// Types were checked before: a value is never asked for what it is not.
+/// Type checking guarantees that these accessors are called only on values of a matching type.
 impl Value<'_> {
     fn text(&self) -> &str {
         match self {
@@ -89,7 +91,7 @@ impl Value<'_> {
     }
 }
 
-/// As it is added to a text, which reals never are: Java has its own way to write them.
+/// Formats a value for string concatenation. Doubles are never concatenated, because Java formats them differently.
 impl fmt::Display for Value<'_> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -103,22 +105,22 @@ impl fmt::Display for Value<'_> {
 }
 
 pub(super) type Property = for<'v> fn(&TokenView<'v>) -> Value<'v>;
-/// An operator or a method with its operands; those that it does not have are null.
+/// The implementation of an operator or method. Unused operands are null.
 pub(super) type Function = for<'v> fn(&Value<'v>, &Value<'v>, &Value<'v>) -> Evaluated<'v>;
 
-/// An expression whose types fit.
+/// A type-checked expression.
 #[derive(Debug)]
 pub(super) enum Node {
     Constant(Value<'static>),
     Property(Property),
     Call(Function, Box<[Node; 3]>),
-    /// The first decides between the others; `&&` and `||` are such, too.
+    /// A conditional: condition, then, else. `&&` and `||` compile to this too.
     Choice(Box<[Node; 3]>),
     Matches(Box<Node>, JavaRegex),
 }
 
 impl Node {
-    /// The answer of an expression that is true or false.
+    /// Evaluates a boolean expression.
     pub(super) fn holds(&self, token: &TokenView<'_>) -> Result<bool, String> {
         Ok(matches!(self.value(token)?, Value::Boolean(true)))
     }
@@ -135,7 +137,7 @@ impl Node {
     }
 }
 
-/// What `token` has, by name and by getter.
+/// The properties of `token`: name, getter name, type and accessor.
 pub(super) const PROPERTIES: &[(&str, &str, Kind, Property)] = &[
     ("term", "getTerm", Kind::CharSequence, |token| Value::Term(token.term)),
     ("type", "getType", Kind::String, |token| Value::Text(Cow::Borrowed(token.token_type))),
@@ -147,12 +149,11 @@ pub(super) const PROPERTIES: &[(&str, &str, Kind, Property)] = &[
     ("endOffset", "getEndOffset", Kind::Int, |token| Value::Whole(token.end_offset)),
 ];
 
-/// Operators from the loosest to the tightest.
+/// Binary operators, from lowest to highest precedence.
 pub(super) const OPERATORS: &[&[&str]] =
     &[&["||"], &["&&"], &["==", "!="], &["<", "<=", ">", ">="], &["=~", "==~"], &["+", "-"], &["*", "/", "%"]];
 
-/// Operators and methods: the types that they take, the object of a method first, and the type of the answer. The first
-/// that fits is taken.
+/// Operators and methods: name, operand types (receiver first), result type and implementation. The first matching overload wins.
 const FUNCTIONS: &[(&str, &[Kind], Kind, Function)] = {
     use Kind::{Boolean, Char, CharSequence, Double, Int, Long, Object, String};
     &[
@@ -246,12 +247,12 @@ fn same_letters(one: &str, other: &str) -> bool {
 /// An expression and its type.
 pub(super) type Typed = (Kind, Node);
 
-/// An expression where a type is wanted.
+/// Returns the expression if its type converts implicitly to `wanted`.
 pub(super) fn cast((kind, node): Typed, wanted: Kind) -> Result<Node, String> {
     if kind.fits(wanted) { Ok(node) } else { Err(format!("Cannot cast from [{}] to [{}].", kind.name(), wanted.name())) }
 }
 
-/// What an operator or a method makes of its operands.
+/// Resolves the overload of an operator or method and returns the typed call.
 pub(super) fn call(name: &str, operands: Vec<Typed>) -> Result<Typed, String> {
     let (kinds, mut nodes): (Vec<Kind>, Vec<Node>) = operands.into_iter().unzip();
     let fits = |wanted: &[Kind]| wanted.len() == kinds.len() && kinds.iter().zip(wanted).all(|(kind, wanted)| kind.fits(*wanted));

@@ -23,20 +23,20 @@ use tandem_common::settings::catalogue::{INDEX_ANALYSIS, MAX_NGRAM_DIFF, MAX_SHI
 use tandem_common::{Error, Result, Settings};
 use tantivy::tokenizer::{TextAnalyzer, TokenizerManager};
 
-/// The analyzers that need no settings, besides those of languages.
+/// The built-in analyzers other than the language analyzers.
 const ANALYZERS: [&str; 7] = ["fingerprint", "keyword", "pattern", "simple", "standard", "stop", "whitespace"];
 
-/// The analyzers that settings of an index give.
+/// The analyzers, normalizers and similarities of an index.
 #[derive(Clone, Debug)]
 pub struct AnalyzerRegistry {
     analyzers: BTreeMap<String, Arc<Analyzer>>,
     normalizers: BTreeMap<String, Arc<Analyzer>>,
     similarities: Arc<Similarities>,
-    /// The settings that they were made from: `index.analysis.*` and the limits.
+    /// The source settings: `index.analysis.*` and the n-gram and shingle limits.
     settings: Arc<Settings>,
 }
 
-/// What every index has, made once.
+/// The built-in analyzers and normalizers, shared by all indices.
 static BUILT_IN: LazyLock<AnalyzerRegistry> = LazyLock::new(|| {
     let settings = Settings::new();
     let section = Section::new(&settings, String::new(), "", Limits::of(&settings));
@@ -54,13 +54,13 @@ static BUILT_IN: LazyLock<AnalyzerRegistry> = LazyLock::new(|| {
 });
 
 impl Default for AnalyzerRegistry {
-    /// The analyzers that every index has.
+    /// Returns a registry with only the built-ins.
     fn default() -> Self {
         BUILT_IN.clone()
     }
 }
 
-/// The analyzer of a type; `None` for a type that does not exist.
+/// Builds an analyzer of a built-in type; `None` if the type is unknown.
 ///
 /// # Errors
 /// Bad settings.
@@ -111,11 +111,11 @@ impl AnalyzerRegistry {
     /// Reads `index.analysis.*` and `index.similarity.*`.
     ///
     /// # Errors
-    /// An analyzer or a similarity that does not exist or is not well made.
+    /// An unknown or invalid analyzer or similarity.
     pub fn new(settings: &Settings) -> Result<Self> {
         let mut registry = AnalyzerRegistry::default();
         let factory = AnalyzerFactory::new(settings);
-        // Every part is checked, whether or not an analyzer uses it.
+        // Validate every component, even if no analyzer uses it.
         for name in factory.names("char_filter") {
             factory.char_filter(&name)?;
         }
@@ -152,18 +152,18 @@ impl AnalyzerRegistry {
         Ok(registry)
     }
 
-    /// The name of an analyzer's tokenizer in the index.
+    /// Returns the tantivy tokenizer name of an analyzer.
     pub fn tokenizer_name(analyzer: &str) -> String {
         format!("analyzer/{analyzer}")
     }
 
-    /// The name of a normalizer's tokenizer in the index.
+    /// Returns the tantivy tokenizer name of a normalizer.
     pub fn normalizer_tokenizer_name(normalizer: &str) -> String {
         format!("normalizer/{normalizer}")
     }
 
-    /// Makes every analyzer known to an index under the name its fields use. Columns have a tokenizer manager of their own,
-    /// which needs the same names: call it for `index.tokenizers()` and for `index.fast_field_tokenizer()`.
+    /// Registers all analyzers and normalizers with tantivy. Doc values have a separate tokenizer manager that needs the same names, so
+    /// call this for both `index.tokenizers()` and `index.fast_field_tokenizer()`.
     pub fn register(&self, tokenizers: &TokenizerManager) {
         let wrap = |analyzer: &Arc<Analyzer>| TextAnalyzer::builder(IndexTokenizer(Arc::clone(analyzer))).build();
         for (name, analyzer) in &self.analyzers {
@@ -174,7 +174,7 @@ impl AnalyzerRegistry {
         }
     }
 
-    /// Makes the analyzers known that the texts of a mapping need that are searched while they are typed.
+    /// Registers the analyzers of the mapping's `search_as_you_type` sub-fields.
     pub fn register_typed(&self, mapping: &Mapping, tokenizers: &TokenizerManager) {
         for leaf in mapping.leaves().iter().filter(|leaf| leaf.field_type.is_implied()) {
             let options = leaf.options();
@@ -186,7 +186,7 @@ impl AnalyzerRegistry {
         }
     }
 
-    /// An analyzer with a filter behind it that joins its words.
+    /// Builds the analyzer of a `search_as_you_type` sub-field: the base analyzer plus a filter for shingles and prefixes.
     fn typed(&self, name: &str) -> Option<Analyzer> {
         let (base, size, keeps_beginnings) = split_typed_analyzer(name)?;
         let mut analyzer = Analyzer::clone(self.analyzers.get(base)?);
@@ -204,17 +204,17 @@ impl AnalyzerRegistry {
         self.normalizers.get(name)
     }
 
-    /// How the words of its texts are scored.
+    /// Returns the similarities of the index.
     pub fn similarities(&self) -> &Arc<Similarities> {
         &self.similarities
     }
 
-    /// The settings that its parts are looked up in.
+    /// Returns the settings that define the analysis components.
     pub(super) fn settings(&self) -> &Settings {
         &self.settings
     }
 
-    /// Every token of a text, offsets in its bytes.
+    /// Returns the tokens of `text` under the named analyzer, with byte offsets.
     ///
     /// # Errors
     /// `failed to find analyzer [x]`
@@ -225,15 +225,15 @@ impl AnalyzerRegistry {
         }
     }
 
-    /// What a normalizer makes of a keyword.
+    /// Applies the named normalizer to a keyword.
     pub fn normalize(&self, name: &str, text: &str) -> String {
         let tokens = self.normalizers.get(name).map(|normalizer| normalizer.tokens(text)).unwrap_or_default();
         tokens.into_iter().next().map_or_else(|| text.to_owned(), |token| token.text)
     }
 
-    /// The empty positions between the values of a field that is analyzed by this analyzer, unless its mapping says otherwise.
+    /// Returns the analyzer's position increment gap, which a field mapping may override.
     pub fn position_increment_gap(&self, name: &str) -> usize {
-        // Only an analyzer that an index has put together has a number of its own.
+        // Only custom analyzers have their own gap.
         let custom = self.analyzers.get(name).filter(|analyzer| analyzer.parts.is_some());
         custom.map_or(POSITION_INCREMENT_GAP, |analyzer| analyzer.position_increment_gap)
     }

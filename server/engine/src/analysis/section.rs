@@ -1,11 +1,11 @@
-//! The settings below one name, such as those of `index.analysis.filter.my_stop`, read with OpenSearch's errors.
+//! The settings of one analysis component, such as `index.analysis.filter.my_stop.*`, parsed with OpenSearch's error messages.
 
 use super::word_files::read_lines;
 use tandem_common::settings::catalogue::{MAX_NGRAM_DIFF, MAX_SHINGLE_DIFF};
 use tandem_common::settings::parse_bool;
 use tandem_common::{Error, Result, Settings};
 
-/// Limits of an index that analyzers must keep.
+/// Index-level limits on analysis components.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Limits {
     /// `index.max_ngram_diff`.
@@ -20,7 +20,7 @@ impl Limits {
     }
 }
 
-/// The settings of one part of an analyzer.
+/// The settings of one analysis component.
 pub(super) struct Section<'s> {
     settings: &'s Settings,
     prefix: String,
@@ -29,12 +29,12 @@ pub(super) struct Section<'s> {
 }
 
 impl<'s> Section<'s> {
-    /// The settings whose keys begin with `prefix`, for the part called `name`.
+    /// Creates a view of the settings under `prefix` for the component `name`.
     pub(super) fn new(settings: &'s Settings, prefix: String, name: &str, limits: Limits) -> Section<'s> {
         Section { settings, prefix, name: name.to_owned(), limits }
     }
 
-    /// What the part is called.
+    /// Returns the component's name.
     pub(super) fn name(&self) -> &str {
         &self.name
     }
@@ -55,7 +55,7 @@ impl<'s> Section<'s> {
         self.settings.get(&self.key(key)).is_some()
     }
 
-    /// A whole number of 32 bits.
+    /// Parses a 32-bit integer setting.
     pub(super) fn integer(&self, key: &str, default: i32) -> Result<i32> {
         match self.text(key) {
             None => Ok(default),
@@ -65,7 +65,7 @@ impl<'s> Section<'s> {
         }
     }
 
-    /// A whole number that counts something; below 0 counts as 0.
+    /// Parses a count. Negative values become 0.
     pub(super) fn count(&self, key: &str, default: usize) -> Result<usize> {
         let default = i32::try_from(default).unwrap_or(i32::MAX);
         Ok(usize::try_from(self.integer(key, default)?).unwrap_or(0))
@@ -85,7 +85,7 @@ impl<'s> Section<'s> {
         }
     }
 
-    /// As [`Section::lines`], without the comments of a file.
+    /// Like [`Section::lines`], but skips the `#` comment lines of a file.
     pub(super) fn words(&self, key: &str) -> Result<Option<Vec<String>>> {
         let is_file = self.has(&format!("{key}_path"));
         Ok(self.lines(key)?.map(|lines| lines.into_iter().filter(|line| !is_file || !line.starts_with('#')).collect()))

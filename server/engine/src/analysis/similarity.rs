@@ -1,4 +1,4 @@
-//! How the words of a text make a score: `index.similarity.*`.
+//! Similarities: the scoring models configured by `index.similarity.*`.
 
 use super::scoring::{AfterEffect, BasicModel, Distribution, Independence, Lambda, Model, Normalization};
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,12 +7,12 @@ use tandem_common::settings::catalogue::INDEX_SIMILARITY;
 use tandem_common::settings::parse_bool;
 use tandem_common::{Error, Result, Settings};
 
-/// One way to score.
+/// How matching terms are scored.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Similarity {
-    /// By a formula.
+    /// A scoring model such as BM25.
     Model(Model),
-    /// Every word that is there counts the same.
+    /// Every matching term scores the same.
     Boolean,
 }
 
@@ -22,7 +22,7 @@ impl Default for Similarity {
     }
 }
 
-/// The similarities that the settings of an index name.
+/// The similarities defined in the index settings, by name.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Similarities(BTreeMap<String, Similarity>);
 
@@ -30,7 +30,7 @@ impl Similarities {
     /// Reads `index.similarity.*`.
     ///
     /// # Errors
-    /// A similarity that does not exist, has no such settings, or has the name of one that every index has.
+    /// An unknown similarity type, an invalid setting, or a redefinition of a built-in similarity.
     pub fn new(settings: &Settings) -> Result<Self> {
         let names: BTreeSet<&str> =
             settings.iter().filter_map(|(key, _)| key.strip_prefix(INDEX_SIMILARITY.prefix())?.split('.').next()).collect();
@@ -42,7 +42,7 @@ impl Similarities {
         Ok(Similarities(found))
     }
 
-    /// The similarity of a field that names one, or none.
+    /// Returns the named similarity, or the index's default for `None`.
     pub fn of(&self, name: Option<&str>) -> Similarity {
         match name {
             Some("boolean") => Similarity::Boolean,
@@ -107,7 +107,7 @@ impl<'s> Section<'s> {
         }))
     }
 
-    /// A formula of somebody's own would have to be run, and nothing here runs scripts.
+    /// Always fails: scripted similarities are not supported.
     fn scripted(&self) -> Result<Similarity> {
         if !self.keys().any(|key| key == "script.source" || key == "script.id") {
             return refused("must specify either [source] for an inline script or [id] for a stored script".to_owned());
@@ -116,7 +116,7 @@ impl<'s> Section<'s> {
     }
 
     fn bm25(&self, model: fn(f32, f32) -> Model) -> Result<Model> {
-        // Words in one place never count for the length here.
+        // `discount_overlaps` is only validated: tokens at the same position never add to the field length.
         self.text("discount_overlaps").map(parse_bool).transpose()?;
         let (k1, b) = (self.number("k1", 1.2)?, self.number("b", 0.75)?);
         check_size("k1", k1)?;
@@ -204,7 +204,7 @@ impl<'s> Section<'s> {
         text.parse().map_err(|_| Error::Settings { reason: format!("Failed to parse float setting [{key}] with value [{text}]") })
     }
 
-    /// A number that cannot be below zero; `name` is what an error calls it.
+    /// Parses a finite, non-negative number. `name` is used in the error message.
     fn size(&self, key: &str, name: &str, default: f32) -> Result<f32> {
         let number = self.number(key, default)?;
         check_size(name, number)?;
@@ -219,7 +219,7 @@ fn check_size(name: &str, number: f32) -> Result<()> {
     refused(format!("illegal {name} value: {}, must be a non-negative finite value", shown(number)))
 }
 
-/// With the digits that the number has as a float, not those that it gets as a double.
+/// Formats an `f32` as Java does, without the extra digits that widening to `f64` would add.
 fn shown(number: f32) -> String {
     java_double(number.to_string().parse().unwrap_or_else(|_| f64::from(number)))
 }

@@ -13,10 +13,10 @@ use tandem_common::{Error, Result};
 use tantivy::DocId;
 use tantivy::query::{EnableScoring, Query as IndexQuery};
 
-/// What the aggregations of a search find on a shard; none where there are none.
+/// Runs a search's aggregations on one shard. The partial results are `None` if the search has no aggregations.
 ///
 /// # Errors
-/// Aggregations that do not fit the mapping, and more memory or buckets than are allowed.
+/// An aggregation is invalid for the mapping, or exceeds the memory or bucket limit.
 pub(super) fn aggregate(
     context: &QueryContext<'_>,
     query: &dyn IndexQuery,
@@ -49,7 +49,7 @@ fn check(wanted: &Wanted) -> Result<()> {
     Err(Error::TaskCancelled { reason: "nobody waits for the aggregations".to_owned() })
 }
 
-/// Gives what a filter matches to the aggregations: whole blocks of documents as ranges.
+/// Feeds a filter's matches to the aggregations. Fully matching blocks are passed as doc id ranges.
 fn filtered(context: &QueryContext<'_>, filter: &Filter, aggregating: &mut Aggregating<'_>, all: bool, wanted: &Wanted) -> Result<()> {
     let mut docs: Vec<DocId> = Vec::with_capacity(BLOCK);
     for place in SegmentContext::all(context.shard) {
@@ -86,7 +86,7 @@ fn filtered(context: &QueryContext<'_>, filter: &Filter, aggregating: &mut Aggre
     Ok(())
 }
 
-/// Gives what a query matches to the aggregations, with scores.
+/// Feeds a query's matches and their scores to the aggregations.
 fn scored(
     context: &QueryContext<'_>,
     query: &dyn IndexQuery,

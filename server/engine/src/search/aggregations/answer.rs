@@ -1,10 +1,10 @@
-//! The finished results of aggregations: what is shown, and the numbers that pipeline aggregations read of it.
+//! Final aggregation results: the response content, and the numbers that pipeline aggregations read.
 
 use super::partial::Key;
 use serde_json::{Map, Value};
 use std::borrow::Cow;
 
-/// What is shown of an aggregation.
+/// The final result of one aggregation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AggregationResult {
     pub(super) name: String,
@@ -21,13 +21,13 @@ pub(in crate::search) enum Body {
     Buckets(BucketList),
 }
 
-/// Values without buckets.
+/// The result of a metric aggregation.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::search) struct Metric {
-    /// What stands before the name in answers with `typed_keys`.
+    /// The type prefix of the name under `typed_keys`.
     pub(super) typed: &'static str,
     pub(super) fields: Map<String, Value>,
-    /// The numbers by the names that paths use; what is not there is not a number.
+    /// The values by their names in bucket paths. A missing value is NaN.
     pub(super) numbers: Vec<(Cow<'static, str>, f64)>,
 }
 
@@ -36,11 +36,11 @@ pub(in crate::search) struct Metric {
 pub(in crate::search) struct TopHits {
     pub(super) total: u64,
     pub(super) max_score: Value,
-    /// Each as JSON text.
+    /// The hits, serialized as JSON.
     pub(super) hits: Vec<String>,
 }
 
-/// One bucket that is always there.
+/// The result of a single-bucket aggregation.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::search) struct SingleBucket {
     pub(super) typed: &'static str,
@@ -48,31 +48,31 @@ pub(in crate::search) struct SingleBucket {
     pub(super) subs: Vec<AggregationResult>,
 }
 
-/// Buckets with keys.
+/// The result of a multi-bucket aggregation.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::search) struct BucketList {
     pub(super) typed: &'static str,
-    /// What stands before the buckets.
+    /// The response fields that precede `buckets`.
     pub(super) fields: Map<String, Value>,
     pub(super) rows: Vec<Row>,
-    /// Whether the buckets are an object by their names.
+    /// Whether `buckets` is rendered as an object keyed by name instead of an array.
     pub(super) keyed: bool,
 }
 
 /// A bucket with its key.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::search) struct Row {
-    /// Its name where buckets are an object.
+    /// The bucket's name in a keyed response.
     pub(super) name: String,
     pub(super) key: Key,
     pub(super) doc_count: u64,
-    /// All that is shown beside the sub-aggregations.
+    /// The response fields other than the sub-aggregations.
     pub(super) fields: Map<String, Value>,
     pub(super) subs: Vec<AggregationResult>,
 }
 
 impl Metric {
-    /// A result of one number, `null` where there is none.
+    /// Creates a single-value result. `None` is rendered as `null`.
     pub(super) fn single(typed: &'static str, value: Option<f64>, text: Option<String>) -> Metric {
         let mut fields = Map::new();
         fields.insert("value".to_owned(), value.map_or(Value::Null, super::format::number));
@@ -82,31 +82,31 @@ impl Metric {
         Metric { typed, fields, numbers: vec![("value".into(), value.unwrap_or(f64::NAN))] }
     }
 
-    /// The number of this name.
+    /// Returns the named value.
     pub(super) fn number(&self, name: &str) -> Option<f64> {
         self.numbers.iter().find(|(known, _)| known == name).map(|(_, value)| *value)
     }
 }
 
-/// What a path leads to.
+/// The result of resolving a bucket path.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Found {
-    /// A number; not one where a metric has no value.
+    /// A number; NaN if the metric has no value.
     Number(f64),
-    /// An aggregation of several numbers or none, of this name.
+    /// The named aggregation exists, but the path does not select a single number from it.
     Several(String),
-    /// Nothing of this name.
+    /// No such aggregation.
     Nothing,
 }
 
-/// The number behind a path such as `inner>price.avg` in the results of one bucket.
+/// Resolves a path such as `inner>price.avg` in the results of one bucket.
 pub(super) fn number_at(answers: &[AggregationResult], path: &str) -> Found {
     let (first, rest) = path.split_once('>').map_or((path, None), |(first, rest)| (first, Some(rest)));
     let exact = answers.iter().find(|answer| answer.name == first);
     let (answer, property) = match (exact, first.strip_suffix(']').and_then(|inner| inner.split_once('['))) {
         (Some(answer), _) => (Some(answer), ""),
         (None, Some((name, key))) => (answers.iter().find(|answer| answer.name == name), key.trim_matches(['\'', '"'])),
-        // Names may have dots themselves; the longest that is there counts.
+        // Aggregation names may contain dots. The longest existing name wins.
         (None, None) => {
             let dots = first.match_indices('.').rev().map(|(at, _)| (&first[..at], &first[at + 1..]));
             let mut named = dots.filter_map(|(name, property)| Some((answers.iter().find(|answer| answer.name == name)?, property)));
@@ -123,7 +123,7 @@ pub(super) fn number_at(answers: &[AggregationResult], path: &str) -> Found {
         (Body::Single(single), Some(rest)) => number_at(&single.subs, rest),
         (Body::Buckets(buckets), None) if property == "_bucket_count" => Found::Number(buckets.rows.len() as f64),
         (Body::Buckets(buckets), Some("_bucket_count")) => Found::Number(buckets.rows.len() as f64),
-        // One bucket of several, by its name.
+        // The path selects one bucket by name.
         (Body::Buckets(buckets), rest) if !property.is_empty() => match buckets.rows.iter().find(|row| row.name == property) {
             Some(row) => row.number(rest.unwrap_or("_count")),
             None => Found::Number(f64::NAN),
@@ -133,7 +133,7 @@ pub(super) fn number_at(answers: &[AggregationResult], path: &str) -> Found {
 }
 
 impl Row {
-    /// The number that a path leads to from this bucket on: `_count`, `_key`, or something of its sub-aggregations.
+    /// Resolves a path relative to this bucket: `_count`, `_key`, or a sub-aggregation value.
     pub(super) fn number(&self, path: &str) -> Found {
         match path {
             "_count" => Found::Number(self.doc_count as f64),

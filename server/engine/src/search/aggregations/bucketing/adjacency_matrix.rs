@@ -12,13 +12,13 @@ use crate::search::query::{Query, failed_at};
 use serde_json::Map;
 use tandem_common::{Error, Result};
 
-/// `index.max_adjacency_matrix_filters` unless set.
+/// `index.max_adjacency_matrix_filters`, which supports only its default.
 const FILTERS_MAX: usize = 100;
 
 /// `adjacency_matrix` with its parameters.
 #[derive(Debug)]
 pub(in crate::search::aggregations) struct AdjacencyMatrixAggregation {
-    /// By their names.
+    /// Sorted by name.
     filters: Vec<(String, Query)>,
     separator: String,
     /// `show_only_intersecting`
@@ -27,7 +27,7 @@ pub(in crate::search::aggregations) struct AdjacencyMatrixAggregation {
 
 impl AdjacencyMatrixAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let mut filters: Vec<(String, Query)> = Vec::new();
         if let Some(node) = params.get("filters")? {
@@ -54,7 +54,7 @@ impl AdjacencyMatrixAggregation {
         Ok(AdjacencyMatrixAggregation { filters, separator, only_pairs })
     }
 
-    /// The key of the intersection of two filters, or of one with itself.
+    /// Returns the key of a bucket: one filter name, or two joined by the separator.
     fn name(&self, number: usize) -> Option<String> {
         let (first, _) = self.filters.get(number / self.filters.len())?;
         let (second, _) = self.filters.get(number % self.filters.len())?;
@@ -101,7 +101,7 @@ struct AdjacencyMatrixCollector<'s> {
     filters: Vec<Filter>,
     only_pairs: bool,
     buckets: Numbered<'s>,
-    /// The numbers of the filters that one document matches.
+    /// The positions in `filters` that the current document matches.
     matching: Vec<usize>,
 }
 

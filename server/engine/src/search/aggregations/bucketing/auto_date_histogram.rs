@@ -1,7 +1,7 @@
-//! `auto_date_histogram`: dates in intervals that are chosen so that there are at most so many buckets.
+//! `auto_date_histogram`: a date histogram that chooses its interval to stay within a target number of buckets.
 //!
-//! A shard starts with the finest rounding and goes on to coarser ones as its buckets become too many or span too much time. Buckets of
-//! finer roundings are kept until the shard is asked for its result, and merged then.
+//! A shard starts with the finest rounding and switches to coarser ones when its buckets become too many or span too much time. Buckets of
+//! finer roundings are merged only when the shard builds its result.
 
 use super::fill::fill;
 use super::histogram::finish_buckets;
@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 use tandem_common::mapping::field_types::{DateInterval, DateRounding, parse_zone};
 use tandem_common::{Error, Result};
 
-/// How many buckets there are at most unless asked otherwise.
+/// The default target number of buckets.
 const BUCKETS_DEFAULT: usize = 10;
 
 /// A unit of time with the multiples of it that an interval may have.
@@ -33,7 +33,7 @@ struct Unit {
     name: &'static str,
     short: &'static str,
     interval: DateInterval,
-    /// About how long it is.
+    /// The approximate duration.
     millis: i64,
     steps: &'static [usize],
 }
@@ -67,7 +67,7 @@ pub(in crate::search::aggregations) struct AutoDateHistogramAggregation {
 
 impl AutoDateHistogramAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let buckets = whole(&params, "buckets", |count| (count <= 0).then(|| format!("buckets must be greater than 0 for [{name}]")))?;
@@ -93,7 +93,7 @@ impl AutoDateHistogramAggregation {
         self.units.len().saturating_sub(1)
     }
 
-    /// How many buckets of a unit can be merged into as many as are wanted.
+    /// Returns the most buckets of this unit that its longest step can merge down to the target count.
     fn buckets_max(&self, level: usize) -> usize {
         self.units.get(level).map_or(usize::MAX, |(unit, _)| self.buckets.saturating_mul(unit.longest_step()))
     }
@@ -128,7 +128,7 @@ impl AutoDateHistogramAggregation {
         Ok(())
     }
 
-    /// The finest unit from `level` on in which the buckets between two keys, empty ones included, are not too many.
+    /// Returns the finest level from `level` on at which the buckets from `first` to `last`, including empty ones, fit `buckets_max`.
     fn fitting(&self, level: usize, first: i64, last: i64) -> usize {
         if level >= self.last() {
             return level;
@@ -136,7 +136,7 @@ impl AutoDateHistogramAggregation {
         let is_enough = |(at, (unit, _)): &(usize, &(Unit, DateRounding))| {
             (last.saturating_sub(first) / unit.millis) < i64::try_from(self.buckets_max(*at)).unwrap_or(i64::MAX)
         };
-        // An estimate first: it takes long to count seconds one by one.
+        // Estimate first: counting one-second buckets one by one is slow.
         let estimate = self.units.iter().enumerate().skip(level + 1).find(is_enough).map_or(level, |(at, _)| at - 1);
         let fits = |level: &usize| {
             let starts = std::iter::successors(Some(first), |start| Some(self.next(*level, *start)));
@@ -145,7 +145,7 @@ impl AutoDateHistogramAggregation {
         (estimate..self.last()).find(fits).unwrap_or_else(|| self.last())
     }
 
-    /// Goes on to coarser units until the buckets are not too many.
+    /// Switches to coarser units until the bucket count fits `buckets_max`.
     fn reduce(&self, list: &mut Vec<Bucket>, level: &mut usize, subs: &Tree) -> Result<()> {
         while list.len() > self.buckets_max(*level) && *level < self.last() {
             *level += 1;
@@ -155,13 +155,13 @@ impl AutoDateHistogramAggregation {
     }
 }
 
-/// Adds the documents of a bucket to another one.
+/// Merges the bucket `other` into `into`.
 fn join(into: &mut Bucket, other: Bucket, subs: &Tree) -> Result<()> {
     into.doc_count += other.doc_count;
     subs.merge(&mut into.subs, other.subs)
 }
 
-/// The unit of partial results, which stands where other histograms have their bounds.
+/// Returns the rounding level of a partial result, which is stored in the `bounds` field.
 fn level_of(buckets: &Buckets) -> usize {
     let level = buckets.bounds.first().copied().flatten();
     level.and_then(|level| usize::try_from(level).ok()).unwrap_or_default()
@@ -173,7 +173,7 @@ impl Aggregation for AutoDateHistogramAggregation {
     }
 
     fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
-        // As many steps as the units before the last one have at most.
+        // The longest step of any unit but the coarsest.
         let steps = self.units.iter().rev().skip(1).map(|(unit, _)| unit.longest_step()).max().unwrap_or(1);
         let limit = building.memory.buckets_max() / steps;
         if self.buckets > limit {
@@ -240,10 +240,10 @@ impl Aggregation for AutoDateHistogramAggregation {
     }
 }
 
-/// The rounding of an owning bucket so far.
+/// The current rounding of an owning bucket.
 struct Span {
     level: usize,
-    /// The keys of its buckets in that unit.
+    /// The bucket keys, rounded at `level`.
     starts: BTreeSet<i64>,
     first: i64,
     last: i64,
@@ -263,12 +263,12 @@ struct AutoDateHistogramCollector<'s> {
     values: Longs,
     table: BucketTable,
     chosen: Chosen,
-    /// By owning bucket.
+    /// Indexed by owning bucket ordinal.
     spans: Vec<Span>,
 }
 
 impl AutoDateHistogramCollector<'_> {
-    /// The interval of a date, in the current unit of its owning bucket.
+    /// Returns the start and end of a date's interval, first coarsening the owning bucket's rounding if needed.
     fn interval(&mut self, owning: u32, millis: i64) -> (i64, i64) {
         let asked = self.asked;
         let at = owning as usize;
@@ -301,7 +301,7 @@ impl Collector for AutoDateHistogramCollector<'_> {
         self.values.read(batch.docs);
         self.chosen.clear();
         let read = std::mem::take(&mut self.values.read);
-        // The interval and the bucket of the value before, and its document.
+        // `known` caches the previous value's owning bucket, interval and ordinal. `last` holds its document and ordinal.
         let mut known: Option<(u32, (i64, i64), u32)> = None;
         let mut last = None;
         for (at, millis) in read.at.iter().zip(&read.values) {

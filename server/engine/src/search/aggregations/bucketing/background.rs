@@ -1,4 +1,4 @@
-//! Background frequencies of terms: how many documents of the whole shard, or of `background_filter`, have them.
+//! Background frequencies: the document frequencies of terms in the whole shard, or within `background_filter`.
 
 use crate::search::aggregations::collector::each_list;
 use crate::search::aggregations::filter::Filter;
@@ -13,23 +13,23 @@ use tandem_common::mapping::FieldType;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet as _, SegmentReader, TERMINATED, Term};
 
-/// Without a filter deleted documents count too, as they do in the document frequencies of terms.
+/// The background set. Without a filter it includes deleted documents, as term document frequencies do.
 pub(super) struct Background<'s> {
     context: QueryContext<'s>,
     filter: Option<Filter>,
-    /// The field, if it is in the inverted index, which has the document frequencies.
+    /// The field, if the inverted index can supply its document frequencies.
     terms: Option<Field>,
-    /// By the codes of the values.
+    /// Frequencies by value code.
     counts: HashMap<u64, u64, RandomState>,
     size: u64,
     is_counted: bool,
 }
 
 impl<'s> Background<'s> {
-    /// All documents, or those that match `filter`.
+    /// Creates a background set of all documents, or of those that match `filter`.
     ///
     /// # Errors
-    /// A query that does not fit the mapping.
+    /// The filter is invalid for the mapping.
     pub(super) fn new(field: &str, filter: Option<&Query>, context: &QueryContext<'s>) -> Result<Self> {
         let schema = &context.shard.schema;
         let terms = schema.mapping().field(field).and_then(|(number, leaf)| {
@@ -50,20 +50,20 @@ impl<'s> Background<'s> {
         Ok(Background { context: context.clone(), filter, terms, counts: HashMap::default(), size, is_counted: false })
     }
 
-    /// How many documents there are.
+    /// Returns the number of documents in the background set.
     pub(super) fn size(&self) -> u64 {
         self.size
     }
 
-    /// Announces a value whose frequency will be asked for.
+    /// Registers a value to count. Must precede the first call to `count`.
     pub(super) fn expect(&mut self, code: u64) {
         self.counts.entry(code).or_default();
     }
 
-    /// The frequency of a value. The first call counts all that were announced.
+    /// Returns the background frequency of a value. The first call counts all registered values.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn count(&mut self, code: u64, keys: &mut Keys) -> Result<u64> {
         if !self.is_counted {
             self.is_counted = true;
@@ -82,7 +82,7 @@ impl<'s> Background<'s> {
     /// As [`Background::count`], for the tokens of a text field.
     ///
     /// # Errors
-    /// The same.
+    /// The index cannot be read.
     pub(super) fn count_word(&mut self, code: u64, words: &[String]) -> Result<u64> {
         if !self.is_counted {
             self.is_counted = true;
@@ -121,7 +121,7 @@ impl<'s> Background<'s> {
         Ok(())
     }
 
-    /// Counts by the doc values of all documents.
+    /// Counts by scanning the doc values of all documents.
     fn scan(&mut self, keys: &mut Keys) -> Result<()> {
         for place in SegmentContext::all(self.context.shard) {
             keys.open(place)?;

@@ -25,10 +25,10 @@ use tandem_common::{Error, Result, units};
 
 const SIZE_DEFAULT: i32 = 10;
 
-/// Where documents without a value come.
+/// Where the bucket of documents without a value sorts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum MissingOrder {
-    /// As if the value were lower than all.
+    /// As the lowest value.
     Default,
     First,
     Last,
@@ -38,7 +38,7 @@ enum MissingOrder {
 enum SourceKind {
     Terms,
     Histogram(f64),
-    /// The intervals, or what shards say in place of a result.
+    /// The rounding, or the error message that each shard will fail with.
     Dates(std::result::Result<DateRounding, String>),
     Tiles(Cells),
 }
@@ -63,7 +63,7 @@ pub(in crate::search::aggregations) struct CompositeAggregation {
 
 impl CompositeAggregation {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let Some(node) = params.get("sources")? else {
             return Err(Error::illegal_argument("Required [sources]"));
@@ -106,7 +106,7 @@ impl CompositeAggregation {
         each.into_iter().find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
     }
 
-    /// The first keys of a page.
+    /// Keeps the `size` buckets that sort first, in no particular order.
     fn page(&self, list: &mut Vec<Bucket>) {
         if list.len() > self.size {
             list.select_nth_unstable_by(self.size, |a, b| self.compare(&a.key, &b.key));
@@ -170,7 +170,7 @@ impl Source {
         Ok(Source { name: name.to_owned(), values, kind, descending, missing_bucket, missing_order })
     }
 
-    /// The value of `after` as the keys have it.
+    /// Converts this source's `after` value to a key.
     fn after(&self, field: &ValuesField, value: &Value, now_millis: i64) -> Result<Key> {
         if value.is_null() && self.missing_bucket {
             return Ok(Key::Null);
@@ -201,7 +201,7 @@ impl Source {
     }
 }
 
-/// `+6h`, `-1d`, or milliseconds.
+/// Parses an offset: `+6h`, `-1d`, or milliseconds.
 pub(super) fn offset_millis(text: &str) -> Result<i64> {
     if let Ok(millis) = text.parse() {
         return Ok(millis);
@@ -262,7 +262,7 @@ impl Aggregation for CompositeAggregation {
                 continue;
             };
             after.push(given.map_or(Ok(Key::Null), |value| source.after(&field, value, now_millis))?);
-            // Dates are numbers unless a format was asked for.
+            // Date keys are numbers unless the request gives a format.
             formats.push(match (&source.values.format, &field.format) {
                 (None, Format::Date { .. }) => Format::Long,
                 _ => field.format.clone(),
@@ -319,7 +319,7 @@ impl CompositeAggregation {
                 return (source.name.clone(), cells.name(*cell).into());
             }
             let value = match printer {
-                // Booleans are told as what they are.
+                // Boolean keys are rendered as JSON booleans.
                 Printer::Boolean => key.number().map_or(Value::Null, |number| (number != 0.0).into()),
                 _ => printer.key(key).map_or_else(|| key.to_json(), Value::from),
             };
