@@ -1,4 +1,4 @@
-//! Sends a question to one node of the cluster. The local node answers without the network.
+//! Sends a request to one node of the cluster. The local node is called directly, without the network.
 
 use super::Services;
 use super::write::wire::decode;
@@ -17,19 +17,19 @@ pub(crate) const FIGURES_LIMIT: Duration = Duration::from_secs(5);
 
 /// A catalogue of node-level requests. They travel as JSON, so the names of variants and fields must not change between releases.
 pub trait Question: Serialize + DeserializeOwned + Send + 'static {
-    /// What a node needs in order to answer.
+    /// The services that a node needs to handle the request.
     type Services: Borrow<Services> + Sync;
     /// The response.
     type Answer: Serialize + DeserializeOwned;
 
-    /// Answers on the local node.
+    /// Handles the request on the local node.
     fn answer<'a>(self, services: &'a Self::Services, context: &'a Context) -> BoxFuture<'a, Result<Self::Answer>>;
 
     /// Calls the RPC that carries this catalogue.
     fn send(calls: &ShardCalls, request: wire::AskRequest, limit: Duration) -> BoxFuture<'_, Result<wire::AskResponse>>;
 }
 
-/// Asks `node`, and waits at most `limit` if it is not the local one.
+/// Sends the request to `node`. The timeout `limit` applies only to a remote node.
 ///
 /// # Errors
 /// The node's own error; the node has left or does not answer.
@@ -53,10 +53,10 @@ pub(crate) fn ask<'a, Q: Question>(
     })
 }
 
-/// Answers the question of another node.
+/// Handles a request from another node.
 ///
 /// # Errors
-/// A question that cannot be decoded, or the error of answering it.
+/// The request cannot be parsed, or its handler fails.
 pub async fn answer_wire<Q: Question>(services: &Q::Services, context: &Context, request: wire::AskRequest) -> Result<wire::AskResponse> {
     let question: Q = decode(&request.question)?;
     Ok(wire::AskResponse { answer: to_bytes(&question.answer(services, context).await?)? })

@@ -1,8 +1,8 @@
-//! How much memory the requests in flight take, node-wide, and how much they may.
+//! Node-wide accounting and limits for the memory of in-flight requests.
 //!
-//! A request holds a [`Permit`] from before its body is read until it is answered. Over a limit it is refused before anything
-//! was read for it, so that a flood costs nearly nothing and what was let in is finished. Two limits hold: one for all bodies
-//! (OpenSearch's breaker `in_flight_requests`) and one for those of writes (its indexing pressure).
+//! A request holds a [`Permit`] from before its body is read until it is answered. A request over a limit is rejected before its body is
+//! read, so a flood costs almost nothing and admitted requests can finish. There are two limits: one for all bodies (OpenSearch's
+//! `in_flight_requests` breaker) and one for write bodies (indexing pressure).
 
 use super::Services;
 use serde::{Deserialize, Serialize};
@@ -14,12 +14,12 @@ use tandem_common::settings::{Setting, Settings};
 use tandem_common::{Action, Error, Result, units};
 use tandem_engine::search::{AggregationLimits, AggregationMemory};
 
-/// A body is in memory as it came and once more as it was understood.
+/// A body counts twice: once raw and once parsed.
 pub const OVERHEAD: u64 = 2;
-/// What `cluster:` actions may take beyond the limit: whoever wants to look after a flooded node must get through.
+/// How far `cluster:` actions may exceed the limit, so that operators can still reach an overloaded node.
 const RESERVE_BYTES: u64 = 16 << 20;
 
-/// The account of a node. Cheap to clone.
+/// The request memory accounting of a node. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct RequestMemory {
     shared: Arc<Shared>,
@@ -36,7 +36,7 @@ struct Shared {
     aggregations: Arc<AggregationMemory>,
 }
 
-/// One kind of memory.
+/// The counters for one memory limit.
 #[derive(Debug, Default)]
 struct Account {
     used: AtomicU64,
@@ -44,21 +44,21 @@ struct Account {
     refused: AtomicU64,
 }
 
-/// One kind of memory, as statistics show it. All but the last in bytes.
+/// The statistics of one memory limit. All fields except `refused` are in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemoryUse {
     /// In use now.
     pub used: u64,
-    /// The sum of all that was ever taken.
+    /// The cumulative total of all reservations.
     pub taken: u64,
-    /// What may be in use; the largest number for no limit.
+    /// The limit; `u64::MAX` if unlimited.
     pub limit: u64,
     /// How many requests were refused.
     pub refused: u64,
 }
 
 impl Account {
-    /// Takes `bytes` if `limit` allows it; else what would then be in use.
+    /// Reserves `bytes` if they fit within `limit`. The error holds the usage that would have resulted.
     fn take(&self, bytes: u64, limit: u64) -> Result<(), u64> {
         let fits = |used: u64| used.checked_add(bytes).filter(|wanted| *wanted <= limit);
         match self.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fits) {
@@ -84,10 +84,10 @@ impl Account {
 }
 
 impl RequestMemory {
-    /// The account of a node with these settings.
+    /// Creates the accounting with the limits from the node settings.
     ///
     /// # Errors
-    /// A limit that is neither a size nor a share.
+    /// A limit is neither a byte size nor a percentage.
     pub fn new(settings: &Settings) -> Result<Self> {
         Self::of(settings, memory::total())
     }
@@ -101,8 +101,7 @@ impl RequestMemory {
         Ok(Self { shared: Arc::new(shared) })
     }
 
-    /// A permit for a request that does `action`, without bytes yet. `setting` is what the cluster says about the limit on all
-    /// bodies, if it says anything.
+    /// Returns an empty permit for a request of `action`. `setting` is the dynamic cluster setting for the in-flight limit, if set.
     pub fn enter(&self, action: Action, setting: Option<&str>) -> Permit {
         let reserve = if action.0.starts_with("cluster:") { RESERVE_BYTES } else { 0 };
         let limit = self.in_flight_limit(setting).saturating_add(reserve);
@@ -117,12 +116,12 @@ impl RequestMemory {
 }
 
 impl Services {
-    /// A permit for a request that does `action`; bytes are added as they become known.
+    /// Returns an empty permit for a request of `action`. The caller grows it as the body size becomes known.
     pub fn enter(&self, action: Action) -> Permit {
         self.memory.enter(action, IN_FLIGHT_LIMIT.explicit_text(&self.cluster.state()))
     }
 
-    /// What the aggregations of a search may take.
+    /// Returns the bucket and memory limits for the aggregations of a search.
     pub fn aggregation_limits(&self) -> AggregationLimits {
         let buckets_max = MAX_BUCKETS.get(&self.cluster_settings());
         AggregationLimits::new(buckets_max, Arc::clone(&self.memory.shared.aggregations), self.aggregations_limit())
@@ -135,13 +134,13 @@ impl Services {
         changed.unwrap_or(self.memory.shared.aggregations_limit)
     }
 
-    /// What aggregations take.
+    /// Returns the memory statistics of aggregations.
     pub fn aggregations_memory(&self) -> MemoryUse {
         let (used, refused) = self.memory.shared.aggregations.figures();
         MemoryUse { used, taken: 0, limit: self.aggregations_limit(), refused }
     }
 
-    /// The bodies in flight, those of all requests and those of writes.
+    /// Returns the memory statistics of in-flight bodies: (all requests, writes).
     pub fn memory_use(&self) -> (MemoryUse, MemoryUse) {
         let shared = &self.memory.shared;
         let limit = self.memory.in_flight_limit(IN_FLIGHT_LIMIT.explicit_text(&self.cluster.state()));
@@ -149,7 +148,7 @@ impl Services {
     }
 }
 
-/// What one request has taken; given back when it is dropped.
+/// The memory reserved by one request. Released on drop.
 #[derive(Debug)]
 pub struct Permit {
     memory: RequestMemory,
@@ -159,10 +158,11 @@ pub struct Permit {
 }
 
 impl Permit {
-    /// Takes `bytes` more for the body.
+    /// Reserves `bytes` more for the body.
     ///
     /// # Errors
-    /// `circuit_breaking_exception`, `rejected_execution_exception` for a write; nothing was taken then.
+    /// `circuit_breaking_exception`, or `rejected_execution_exception` if a write exceeds the indexing pressure limit. The permit is
+    /// unchanged.
     pub fn grow(&mut self, bytes: u64) -> Result<()> {
         let shared = &self.memory.shared;
         let doubled = bytes.saturating_mul(OVERHEAD);
@@ -177,7 +177,7 @@ impl Permit {
         Ok(())
     }
 
-    /// Gives `bytes` back before the request ends.
+    /// Releases `bytes` before the request ends.
     pub fn shrink(&mut self, bytes: u64) {
         let bytes = bytes.min(self.bytes);
         self.bytes -= bytes;
@@ -187,18 +187,18 @@ impl Permit {
         }
     }
 
-    /// A permit on the same account without bytes, for a part of the work; see [`Permit::join`].
+    /// Returns an empty permit with the same limits, for a part of the request; see [`Permit::join`].
     #[must_use]
     pub fn split(&self) -> Permit {
         Permit { memory: self.memory.clone(), bytes: 0, ..*self }
     }
 
-    /// Takes over what `part` has taken.
+    /// Moves the reservation of `part` into this permit.
     pub fn join(&mut self, mut part: Permit) {
         self.bytes = self.bytes.saturating_add(std::mem::take(&mut part.bytes));
     }
 
-    /// How much it has taken, in bytes of the body.
+    /// Returns the number of body bytes reserved.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }

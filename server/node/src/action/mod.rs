@@ -29,45 +29,45 @@ use tandem_common::env::machine::Machine;
 use tandem_common::settings::SettingSource;
 use tandem_common::{Settings, Tasks};
 
-/// What the actions work with. Cheap to clone.
+/// The node services that actions use. Cheap to clone.
 #[derive(Clone)]
 pub struct Services {
-    /// What the cluster agrees on.
+    /// Reads and changes the cluster state.
     pub cluster: ClusterService,
     /// The shard copies of this node.
     pub indices: Arc<IndicesService>,
     /// Connections to other clusters.
     pub remotes: RemoteClusters,
-    /// Searchers that are kept for other nodes.
+    /// Searchers held for other nodes between the query and fetch phases.
     pub contexts: Arc<ReaderContexts>,
-    /// Background duties.
+    /// Background tasks.
     pub tasks: Tasks,
-    /// The requests that run now.
+    /// The registry of running requests.
     pub task_manager: Arc<task_manager::TaskManager>,
     /// The node's own configuration.
     pub settings: Arc<Settings>,
-    /// What the requests in flight take.
+    /// Memory accounting for in-flight requests.
     pub memory: memory::RequestMemory,
-    /// Which nodes answer searches soonest.
+    /// Search response times per node, for adaptive replica selection.
     pub response_times: Arc<read::replica_selection::ResponseTimes>,
-    /// Which searches take next to no time.
+    /// Tracks which kinds of search are fast enough to run inline.
     pub light_searches: Arc<read::light::LightSearches>,
-    /// What the machine is doing.
+    /// Operating system and process statistics.
     pub machine: Arc<Machine>,
-    /// The requests that this node has coordinated.
+    /// Counts the requests that this node has coordinated.
     pub requests: Arc<monitor::request_stats::RequestCounter>,
-    /// Who is connected to the REST door.
+    /// The connection counts of the REST listener.
     pub connections: Arc<ConnectionCounts>,
 }
 
 impl Services {
-    /// The cluster settings as they hold on this node: the cluster state overrides the node's configuration.
+    /// Returns the effective cluster settings: the cluster state overrides the node's configuration.
     pub fn cluster_settings(&self) -> impl SettingSource + use<> {
         (self.cluster.state(), Arc::clone(&self.settings))
     }
 }
 
-/// Connections of clients, counted by the door.
+/// Client connections, counted by the REST listener.
 #[derive(Debug, Default)]
 pub struct ConnectionCounts {
     /// Open now.
@@ -76,30 +76,30 @@ pub struct ConnectionCounts {
     pub opened: AtomicU64,
 }
 
-/// How an operation's `refresh` parameter reads.
+/// The `refresh` parameter of a write.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum RefreshPolicy {
-    /// `false`: become searchable in time.
+    /// `false`: do not refresh or wait.
     #[default]
     None,
-    /// `true` or empty: be searchable at once.
+    /// `true` or empty: refresh before responding.
     Immediate,
-    /// `wait_for`: answer when searchable.
+    /// `wait_for`: respond once a refresh has made the write searchable.
     WaitFor,
 }
 
-/// The `_shards` part of an answer.
+/// The `_shards` section of a response.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ShardsHeader {
-    /// Copies, or shards of a search.
+    /// The number of shard copies or, for a search, of shards.
     pub total: u32,
-    /// How many did it.
+    /// How many succeeded.
     pub successful: u32,
     /// How many were skipped (searches only).
     pub skipped: u32,
     /// How many failed.
     pub failed: u32,
-    /// Why.
+    /// The details of the failures.
     pub failures: Vec<tandem_common::error::ShardFailure>,
 }
 
@@ -127,8 +127,8 @@ impl Default for IndicesOptions {
 /// An index expression: names, wildcards, exclusions; empty for all.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct IndexNames {
-    /// The parts, as between the commas.
+    /// The comma-separated parts of the expression.
     pub names: Vec<String>,
-    /// What they may match.
+    /// Which indices the names may match.
     pub options: IndicesOptions,
 }

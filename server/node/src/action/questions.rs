@@ -1,4 +1,4 @@
-//! What a node is asked about its own copies, or is to do with them: a small catalogue, the same for this node and for others.
+//! Requests about one node and its shard copies. Local and remote requests use the same handlers.
 
 use super::Services;
 use super::ask::{FIGURES_LIMIT, Question, ask};
@@ -19,91 +19,91 @@ use tandem_common::{Context, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, 
 use tandem_engine::shard::{Fork, Lineage, RetentionLease, SegmentStats, ShardStats};
 use tandem_proto::shard as wire;
 
-/// A question, or an order.
+/// A node-level request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum NodeQuestion {
-    /// One copy: show what is acknowledged.
+    /// Refreshes one copy, making all acknowledged writes searchable.
     Refresh(IndexUuid, u32),
-    /// One copy: make the index durable.
+    /// Flushes one copy.
     Flush(IndexUuid, u32),
-    /// One copy: merge down to so many segments.
+    /// Force-merges one copy down to the given number of segments.
     ForceMerge(IndexUuid, u32, usize),
-    /// The figures of the copies of these indices.
+    /// The statistics of the copies of these indices.
     Figures(Vec<IndexUuid>),
     /// The segments of the copies of these indices.
     Segments(Vec<IndexUuid>),
-    /// Whether a copy serves under a term at least this high.
+    /// Waits until a copy is active under at least this primary term.
     ActiveSince(IndexUuid, u32, PrimaryTerm),
-    /// The figures of the node itself.
+    /// The node statistics.
     NodeFigures,
-    /// How the copies of these indices came, or come, to be.
+    /// The recovery progress of the copies of these indices.
     Recoveries(Vec<IndexUuid>),
-    /// Whether there is data of this shard.
+    /// Whether the node has a directory for this shard.
     HasStore(IndexUuid, u32),
-    /// The changes of the cluster state that wait at this node.
+    /// The cluster state changes queued on the node.
     PendingChanges,
-    /// The threads of the node, watched for so long.
+    /// Samples the node's threads for this interval.
     HotThreads(Duration),
-    /// The requests that run on the node.
+    /// Lists or cancels the node's tasks.
     Tasks(TasksOrder),
-    /// One request, which may have ended, and how long to wait for its end.
+    /// Gets one running or completed task, optionally waiting this long for it to complete.
     Task(u64, Option<Duration>),
     /// The stores of the copies of these indices.
     Stores(Vec<IndexUuid>),
 }
 
-/// An answer.
+/// The response to a `NodeQuestion`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum NodeAnswer {
-    /// It is done.
+    /// Success, with no payload.
     Done,
-    /// Figures, by copy.
+    /// Statistics, by copy.
     Figures(Vec<CopyFigures>),
     /// Segments, by copy.
     Segments(Vec<CopySegments>),
-    /// The figures of a node.
+    /// Node statistics.
     NodeFigures(Box<NodeFigures>),
-    /// How far copies have come.
+    /// Recovery progress, by copy.
     Recoveries(Vec<(ShardKey, Numbers)>),
     /// Yes or no.
     Flag(bool),
-    /// Changes in their order.
+    /// Pending cluster state changes, in queue order.
     PendingChanges(Vec<PendingChange>),
     /// Threads, the busiest first.
     HotThreads(BusyThreads),
-    /// Requests in the order of their numbers.
+    /// Tasks, sorted by number.
     Tasks(Vec<TaskInfo>),
-    /// A request.
+    /// One task.
     Task(Box<Task>),
     /// Stores, by copy.
     Stores(Vec<(ShardKey, Store)>),
 }
 
-/// The figures of one copy.
+/// The statistics of one shard copy.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CopyFigures {
-    /// Its index.
+    /// The index UUID.
     pub uuid: IndexUuid,
-    /// Its shard.
+    /// The shard number.
     pub shard: u32,
-    /// What it counts.
+    /// The shard statistics.
     pub stats: ShardStats,
-    /// What it keeps for others.
+    /// The retention leases.
     pub leases: Vec<RetentionLease>,
-    /// The highest op term in its log.
+    /// The highest op term in the translog.
     pub last_op_term: Option<PrimaryTerm>,
-    /// Where it last left the history of another cluster, or of its own before a restore; of a primary that takes writes.
+    /// The latest fork, from another cluster's history or from the shard's own before a restore. Set only on a primary that accepts writes.
     pub fork: Option<ForkFigures>,
 }
 
-/// Where a copy left a history.
+/// The point where a copy forked from a history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ForkFigures {
-    /// That history.
+    /// The parent history.
     pub parent: HistoryId,
-    /// The last operation that is in both.
+    /// The last operation shared with the parent.
     pub last: SeqNo,
-    /// Under which term it was sequenced.
+    /// The op term of that operation.
     pub op_term: Option<PrimaryTerm>,
 }
 
@@ -117,11 +117,11 @@ impl ForkFigures {
 /// The segments of one copy.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CopySegments {
-    /// Its index.
+    /// The index UUID.
     pub uuid: IndexUuid,
-    /// Its shard.
+    /// The shard number.
     pub shard: u32,
-    /// By their numbers.
+    /// The segments, sorted by number.
     pub segments: Vec<SegmentStats>,
 }
 
@@ -138,7 +138,7 @@ impl Question for NodeQuestion {
     }
 }
 
-/// Asks every node that has a copy of one of the indices for figures. A node that does not answer is left out.
+/// Fetches shard statistics from every node that has a copy of these indices. Omits nodes that do not respond.
 #[tandem_common::boxed]
 pub async fn figures(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), CopyFigures> {
     let nodes = nodes_of(services, &uuids);
@@ -159,7 +159,7 @@ pub async fn figures(services: &Services, context: &Context, uuids: Vec<IndexUui
     found
 }
 
-/// The nodes that have copies of some indices.
+/// Returns the nodes that have copies of these indices.
 pub(crate) fn nodes_of(services: &Services, uuids: &[IndexUuid]) -> Vec<NodeId> {
     let state = services.cluster.state();
     let copies = uuids.iter().flat_map(|uuid| state.shards(uuid).iter().flatten());
@@ -183,7 +183,7 @@ async fn answer(services: &Services, context: &Context, question: NodeQuestion) 
             let open = services.indices.open_copies(&uuids);
             let figures = open.into_iter().map(|((uuid, shard), copy)| {
                 let lineage = copy.history().lineage;
-                // Before it takes writes its last fork is an earlier one.
+                // Until the copy accepts writes, its lineage may still end with an older fork.
                 let active = services.indices.active(&(uuid.clone(), shard));
                 let fork = active.filter(|(_, role, _)| *role == Role::Primary).and_then(|_| ForkFigures::of(&lineage));
                 let last_op_term = lineage.last_op_term();
@@ -213,10 +213,10 @@ async fn answer(services: &Services, context: &Context, question: NodeQuestion) 
     Ok(NodeAnswer::Done)
 }
 
-/// Another node's wish that a copy here shows an operation.
+/// Handles another node's request to make an operation searchable on a local copy.
 ///
 /// # Errors
-/// The copy is not here; the deadline passes first.
+/// The copy is not on this node, or the deadline passes.
 #[tandem_common::boxed]
 pub async fn answer_refresh(services: &Services, context: &Context, request: wire::RefreshRequest) -> Result<wire::RefreshResponse> {
     let shard = services.indices.serving(context, &(IndexUuid(request.index_uuid), request.shard)).await?;

@@ -1,4 +1,4 @@
-//! The verbs: start, stop, pause, resume, status.
+//! The replication API for one index: start, stop, pause, resume, update, status.
 
 use super::CcrServices;
 use super::follower::metadata;
@@ -26,22 +26,22 @@ use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, S
 use tandem_engine::analysis::AnalyzerRegistry;
 use tandem_proto::history as wire;
 
-/// How long one question to the leader may take.
+/// The timeout for one request to the leader.
 const ASK_LIMIT: Duration = Duration::from_secs(10);
-/// How long giving up a lease may take; a leader that is gone must not hold up a stop.
+/// The timeout for releasing a retention lease. An unreachable leader must not hold up a stop.
 const RELEASE_LIMIT: Duration = Duration::from_secs(2);
-/// How often it is tried: a connection may have broken while nobody used it, and the next question finds another.
+/// The maximum attempts to release a lease. An idle connection may have broken, and a retry uses another.
 const RELEASE_ATTEMPTS: usize = 3;
-/// The pause before it is tried again.
+/// The delay between those attempts.
 const RELEASE_PAUSE: Duration = Duration::from_millis(50);
-/// How long a start or resume waits for the shards.
+/// How long a start waits for the shards.
 const START_LIMIT: Duration = Duration::from_secs(30);
 /// How long a pause waits for a bootstrap to complete.
 const BOOTSTRAP_WAIT: Duration = Duration::from_secs(5);
-/// Whoever waits for a primary that has moved looks again after this, or when the cluster knows more.
+/// How long to wait for a newer cluster state before looking up a moved primary again.
 const MOVED_WAIT: Duration = Duration::from_millis(50);
 
-/// `indices:admin/plugins/replication/index/start`: what to follow. The body's shape was checked by the door.
+/// An `indices:admin/plugins/replication/index/start` request. The REST layer has checked the shape of the body.
 #[derive(Clone, Debug, Default)]
 pub struct StartRequest {
     /// The follower index.
@@ -50,18 +50,18 @@ pub struct StartRequest {
     pub leader_alias: Option<String>,
     /// The leader index; `None` when absent.
     pub leader_index: Option<String>,
-    /// `use_roles` with only one of its two roles.
+    /// Whether `use_roles` has only one of its two roles.
     pub half_roles: bool,
     /// Settings that override the leader's.
     pub settings: Settings,
-    /// Answer only when it follows.
+    /// Whether to respond only after the bootstrap or delta resync completes.
     pub wait_for_restore: bool,
-    /// The key of the rule that asks for it, if one does.
+    /// The key of the auto-follow rule that made the request, if any.
     pub rule: Option<String>,
 }
 
-/// Starts following: the entry and the follower index come into being together; the copy is made in the background. An index
-/// that is there already and shares its history with the leader's follows by what differs.
+/// Starts replication. Creates the replication entry and the follower index atomically; the bootstrap runs in the background. An existing
+/// index that shares history with the leader gets a delta resync instead.
 ///
 /// # Errors
 /// In the order of the checks: missing parameters, names, roles, the alias, the leader index, blocks, the follower index,
@@ -94,7 +94,7 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     if restored { Ok(()) } else { Err(Error::IllegalState { reason: "Timed out when waiting for persistent task after 30s".into() }) }
 }
 
-/// Asks the leader what the index is, and whether it can be followed.
+/// Fetches the metadata of the leader index and checks that it can be followed.
 pub(super) async fn ask_leader(
     services: &CcrServices,
     request: &StartRequest,
@@ -109,7 +109,7 @@ pub(super) async fn ask_leader(
     Ok((answer, described))
 }
 
-/// Works out the new follower index.
+/// Builds the command that creates the follower index.
 fn new_follower(
     state: &ClusterState,
     request: &StartRequest,
@@ -119,7 +119,7 @@ fn new_follower(
     described: &IndexMetadata,
 ) -> StartReplication {
     let mut index = follower_index(request, &alias, &leader, described);
-    // As later, when it follows: the name of an index here is not an alias as well.
+    // Drop aliases that collide with a local index name, as later metadata syncs do.
     index.aliases.retain(|alias, _| !state.indices.contains_key(alias));
     StartReplication {
         follower_index: request.follower_index.clone(),
@@ -151,7 +151,7 @@ fn checked_names(request: &StartRequest) -> Result<(String, String)> {
     if request.half_roles {
         return Err(Error::invalid_request("Need roles for leader_cluster_role and follower_cluster_role"));
     }
-    // What the rules above leave out: that there is a name at all.
+    // The checks above do not catch an empty name.
     index_names::validate(&request.follower_index)?;
     Ok((alias.clone(), leader.clone()))
 }
@@ -174,8 +174,8 @@ fn check_leader(
     if !answer.primaries_active {
         return Err(Error::Validation { reasons: vec![format!("Primary shards in the Index[{alias}:{leader}] are not active")] });
     }
-    // Following the leader's own leaders must not come back to this index. A rule follows nothing that came from here: two that
-    // face each other would make copies of copies for ever.
+    // Reject cycles: the chain of leaders must not lead back to this index. An auto-follow rule also rejects any index that came from this
+    // cluster, or two clusters that auto-follow each other would replicate copies of copies forever.
     let follower = &request.follower_index;
     let here = format!("{}/", state.cluster_uuid);
     let this = state.indices.get(follower).map(|index| format!("{here}{}", index.uuid));
@@ -187,13 +187,13 @@ fn check_leader(
     Ok(())
 }
 
-/// The follower index: the leader's settings with the overrides, its mapping with its versions, its aliases without the
-/// write index.
+/// Builds the follower index from the leader's settings plus the overrides, its mapping including versions, and its aliases with
+/// `is_write_index` turned off.
 fn follower_index(request: &StartRequest, alias: &str, leader: &str, leader_metadata: &IndexMetadata) -> CreateIndex {
     let uuid = IndexUuid::random();
     let mut settings = metadata::handed_on(leader_metadata);
     settings.apply(&request.settings);
-    // Overrides that were stored earlier may name the shards of a leader that was made anew since.
+    // Stored overrides may have stale shard counts if the leader index has been recreated.
     for key in overrides::ROUTING {
         match leader_metadata.settings.get(key) {
             Some(value) => settings.insert(*key, value.clone()),
@@ -215,10 +215,10 @@ pub(super) fn entry_of<'a>(state: &'a ClusterState, index: &str) -> Result<&'a R
         .ok_or_else(|| Error::illegal_argument(format!("No replication in progress for index:{index}")))
 }
 
-/// Stops following: the index becomes an ordinary one, with all it holds and a history of its own. Works without the leader.
+/// Stops replication. The follower keeps its data and becomes a regular index with its own history. Works without the leader.
 ///
 /// # Errors
-/// Nothing in progress; the index did not open for writes in time (it will).
+/// No replication is in progress, or the index did not become writable in time (it still will).
 #[tandem_common::boxed]
 pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
     let state = services.cluster.state();
@@ -240,13 +240,13 @@ pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Res
     let is_reachable = !planted::is(Bug::LeaseLeftBehind) && release_leases(services, &state, &entry, &follower).await;
     let opened = wait_open(services, context, &after, &follower).await;
     if is_reachable {
-        // A primary that had not heard of the end may have taken its lease anew meanwhile.
+        // A primary that had not yet seen the stop may have reacquired its lease.
         release_leases(services, &state, &entry, &follower).await;
     }
     opened
 }
 
-/// Waits until every primary of what was a follower takes writes.
+/// Waits until every primary of the former follower accepts writes.
 async fn wait_open(services: &CcrServices, context: &Context, after: &ClusterState, follower: &IndexMetadata) -> Result<()> {
     let Some(opened) = after.index_by_uuid(&follower.uuid) else { return Ok(()) };
     for (number, shard) in (0u32..).zip(&opened.shards) {
@@ -257,8 +257,8 @@ async fn wait_open(services: &CcrServices, context: &Context, after: &ClusterSta
     Ok(())
 }
 
-/// Waits until the primary of a shard is active under this term or a later one; whether it is. Its node may die meanwhile, and come
-/// back without it: so it is asked for where it is now. A shard of which no copy is left is not waited for.
+/// Waits until the shard's primary is active under at least `primary_term`. Returns `false` on timeout. Each attempt looks the primary up
+/// again, because its node may die and rejoin without it. Returns `true` at once if the primary is unassigned.
 async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, number: u32, primary_term: PrimaryTerm) -> bool {
     let primary = |state: &ClusterState| state.primary(uuid, number).and_then(|copy| copy.node.clone());
     while !context.remaining().is_zero() {
@@ -276,13 +276,13 @@ async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, nu
     false
 }
 
-/// The highest op term in the logs of a follower index; chains of followers bring along terms of several clusters.
+/// Returns the highest op term in the follower's translogs. With chained replication, they hold op terms from several clusters.
 async fn highest_op_term(services: &CcrServices, context: &Context, follower: &IndexMetadata) -> PrimaryTerm {
     let figures = figures(services, context, vec![follower.uuid.clone()]).await;
     figures.values().filter_map(|copy| copy.last_op_term).max().unwrap_or(PrimaryTerm(0))
 }
 
-/// Gives up the leases on the leader, as far as it can be reached; whether it could.
+/// Tries to release the retention leases on the leader. Returns whether all were released.
 async fn release_leases(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry, follower: &IndexMetadata) -> bool {
     let Ok(remote) = services.remotes.get(state, &entry.leader_alias) else { return false };
     let released = (0..follower.number_of_shards()).map(async |number| {
@@ -298,7 +298,7 @@ async fn release_leases(services: &CcrServices, state: &ClusterState, entry: &Re
                 attempts += 1;
             }
         };
-        // The limit holds for the connection as well: machines that are gone do not even refuse one.
+        // The timeout also covers connecting, which hangs if the host is down.
         let answer = clock::timeout(RELEASE_LIMIT, release).await;
         answer.unwrap_or_else(|| Err(Error::Timeout { reason: format!("[{}] does not answer", entry.leader_alias) }))
     });
@@ -310,10 +310,10 @@ async fn release_leases(services: &CcrServices, state: &ClusterState, entry: &Re
     all
 }
 
-/// Pauses; `reason` is shown in the status. Works without the leader.
+/// Pauses replication. `reason` is shown in the status. Works without the leader.
 ///
 /// # Errors
-/// Nothing in progress; already paused; failed; the bootstrap does not complete within [`BOOTSTRAP_WAIT`].
+/// Replication is not in progress, is already paused or has failed; the bootstrap does not complete within [`BOOTSTRAP_WAIT`].
 #[tandem_common::boxed]
 pub async fn pause(services: &CcrServices, context: &Context, index: &str, reason: Option<String>) -> Result<()> {
     let state = services.cluster.state();
@@ -335,9 +335,9 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str, reaso
     services.cluster.submit(context, Command::PauseReplication(command)).await.map(|_| ())
 }
 
-/// Resumes by operations. A lease that has expired is taken anew while its history is still there; when it is not, `force` has
-/// the shards come to the leader's state by what differs, and answer searches meanwhile. Where nothing is shared with the leader,
-/// the copy is made anew and takes the place of the old one under its name.
+/// Resumes replication by replaying operations. An expired retention lease is reacquired if the leader still has the operations. Otherwise
+/// `force` starts a delta resync, during which the shards serve searches. If no history is shared with the leader, `force` bootstraps a new
+/// index that replaces the old one under the same name.
 ///
 /// # Errors
 /// As [`way_on`].
@@ -353,10 +353,10 @@ pub async fn resume(services: &CcrServices, context: &Context, index: &str, forc
     }
 }
 
-/// How a paused follower can go on: with these deltas, or `None` when only by a copy that is made anew.
+/// Plans the resume of a paused follower. Returns the delta resyncs it needs, or `None` if it needs a new bootstrap.
 ///
 /// # Errors
-/// Nothing in progress; already running; the alias, the leader index or its history is gone.
+/// Replication is not in progress or is already running; the alias, the leader index or its history is gone.
 pub(super) async fn way_on(
     services: &CcrServices,
     context: &Context,
@@ -382,7 +382,8 @@ pub(super) async fn way_on(
     resync::plan(services, context, (state, entry, &described), &gone, force).await
 }
 
-/// Moves the lease of every shard to where the shard is; the shards for which the history that they lack is gone.
+/// Renews each shard's retention lease just above its global checkpoint. Returns the shards whose missing operations the leader no longer
+/// retains.
 async fn take_leases(
     services: &CcrServices,
     context: &Context,
@@ -394,7 +395,7 @@ async fn take_leases(
     let follower = state.index(index)?;
     let figures = figures(services, context, vec![follower.uuid.clone()]).await;
     let mut gone = Vec::new();
-    // A shard that waits for a delta is not yet where the leader could go on.
+    // Skip shards with a pending delta resync: they will not resume from their current checkpoint.
     for number in (0..follower.number_of_shards()).filter(|number| !resync::waits(entry, *number)) {
         let primary = state.primary(&follower.uuid, number);
         let node = primary.and_then(|copy| copy.node.clone());
@@ -416,7 +417,7 @@ async fn take_leases(
     Ok(gone)
 }
 
-/// Begins again with a copy of the whole leader index, under the stored settings.
+/// Replaces the follower with a new bootstrap from the leader index, keeping the stored overrides.
 async fn start_anew(services: &CcrServices, context: &Context, entry: &ReplicationEntry, index: &str) -> Result<()> {
     let request = StartRequest {
         follower_index: index.to_owned(),
@@ -432,10 +433,10 @@ async fn start_anew(services: &CcrServices, context: &Context, entry: &Replicati
     services.cluster.submit(context, Command::StartReplication(Box::new(command))).await.map(|_| ())
 }
 
-/// Replaces the settings that override the leader's; they are applied as soon as the index follows.
+/// Replaces the settings that override the leader's. They take effect as soon as replication is running.
 ///
 /// # Errors
-/// Unknown settings and bad values; nothing in progress; failed.
+/// A setting is unknown or invalid; replication is not in progress or has failed.
 #[tandem_common::boxed]
 pub async fn update(services: &CcrServices, context: &Context, index: &str, overrides: Settings) -> Result<()> {
     index_settings::check_overrides(&overrides)?;
@@ -444,7 +445,7 @@ pub async fn update(services: &CcrServices, context: &Context, index: &str, over
     resolve::refuse_read_only(&state)?;
     entry_of(&state, index)?;
     if let Some(follower) = state.indices.get(index) {
-        // An index whose analyzers cannot be made does not open again.
+        // Validate the analyzers now: with invalid ones, the index would fail to reopen.
         let mut changed = Settings::clone(&follower.settings);
         changed.apply(&overrides);
         AnalyzerRegistry::new(&changed)?;

@@ -1,7 +1,7 @@
-//! The verbs for many indices at once: they answer with the name of a task that goes on by itself.
+//! Bulk start, stop, pause and resume. Each returns the id of a background task.
 //!
-//! A task is known to the node that it runs on, which is in its name, so that any node can be asked for it. It does not outlive
-//! the process; what it has done for an index does. One runs at a time in a cluster.
+//! Only the node that runs a task tracks it. The task id names that node, so any node can forward a request for it. A task does not survive
+//! a restart, but its completed changes do. A cluster runs one bulk task at a time.
 
 use super::CcrServices;
 use super::api::{self, StartRequest};
@@ -21,29 +21,29 @@ use tandem_common::settings::catalogue::{BULK_BATCH_SIZE, BULK_POLL_MINUTES};
 use tandem_common::{Action, Context, Error, Result, Subject, pattern};
 use tandem_proto::history as wire;
 
-/// How long the leader may take to tell its indices.
+/// The timeout for listing the leader's indices.
 const ASK_LIMIT: Duration = Duration::from_secs(10);
-/// How long the histories of existing indices are compared with their leaders' before the task begins …
+/// The total time allowed for comparing existing indices with their leaders before the task starts.
 const CHECK_LIMIT: Duration = Duration::from_secs(5);
-/// … for so many of them at once.
+/// How many indices are compared concurrently.
 const CHECKS: usize = 32;
-/// How long one index may take.
+/// The timeout for one attempt on one index.
 const ONE_LIMIT: Duration = Duration::from_secs(60);
-/// How often an index is tried again whose failure may pass, …
+/// The maximum retries per index after transient errors.
 const RETRIES: usize = 3;
-/// … and how long after.
+/// The delay between retries.
 const RETRY_WAIT: Duration = Duration::from_secs(5);
 
-/// What is done to each index.
+/// The operation to apply to each index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Verb {
-    /// Follow it.
+    /// Start replication.
     Start,
-    /// Make it an ordinary index.
+    /// Stop replication, leaving a regular index.
     Stop,
-    /// Hold it still.
+    /// Pause replication.
     Pause,
-    /// Let it go on.
+    /// Resume replication.
     Resume,
 }
 
@@ -67,23 +67,23 @@ impl Verb {
     }
 }
 
-/// The body of a bulk verb.
+/// The body of a bulk replication request.
 #[derive(Clone, Debug, Default)]
 pub struct BulkRequest {
-    /// Which indices.
+    /// The index name pattern.
     pub pattern: Option<String>,
-    /// Of which cluster, for a start.
+    /// The alias of the leader cluster (start only).
     pub leader_alias: Option<String>,
-    /// Which not.
+    /// Patterns of indices to exclude.
     pub excludes: Vec<String>,
-    /// `use_roles` with only one of its two roles.
+    /// Whether `use_roles` has only one of its two roles.
     pub half_roles: bool,
 }
 
-/// Begins a verb; answers with the name of its task.
+/// Starts a bulk operation and returns its task id.
 ///
 /// # Errors
-/// What the request lacks or gets wrong; the alias; nothing matched; nothing that matched can be done; another one runs.
+/// The request is invalid; the leader is unknown or unreachable; no index matches or is eligible; another bulk task is running.
 #[tandem_common::boxed]
 pub async fn begin(services: &CcrServices, context: &Context, verb: Verb, request: BulkRequest) -> Result<TaskId> {
     let (asked, alias) = checked(verb, &request)?;
@@ -132,7 +132,7 @@ pub async fn begin(services: &CcrServices, context: &Context, verb: Verb, reques
             std::future::pending().await
         };
         tokio::select! {
-            // What is under way when somebody cancels is brought to its end, so that it counts as what it is.
+            // After a cancellation, in-flight operations still finish, so that their real outcome is counted.
             () = run(&services, verb, alias, &todo, &task) => {}
             () = cancelled => {}
             () = stopping.cancelled() => {}
@@ -171,7 +171,7 @@ fn local_names(state: &ClusterState, asked: &str) -> Vec<String> {
     open.map(|index| index.name.clone()).filter(|name| pattern::matches(asked, name)).collect()
 }
 
-/// Each index with why it cannot be done, as far as that is seen beforehand.
+/// Prechecks the indices. Returns each name with the reason to reject it, if any.
 async fn refusals(
     services: &CcrServices,
     state: &ClusterState,
@@ -192,7 +192,7 @@ async fn refusals(
     found
 }
 
-/// Why a paused follower cannot go on. A leader that has not answered by then may do so later: then the task finds out.
+/// Returns why a paused follower cannot resume. If the leader has not responded by `until`, returns `None` and leaves it to the task.
 async fn no_way_on(services: &CcrServices, state: &ClusterState, index: &str, until: Instant) -> Option<String> {
     let left = until.saturating_duration_since(clock::now());
     let context = Context::with_timeout(Subject::Node, Verb::Resume.action(), left);
@@ -204,7 +204,7 @@ async fn no_way_on(services: &CcrServices, state: &ClusterState, index: &str, un
     }
 }
 
-/// Why an existing index cannot follow by a delta resync. What is not known in time is left to the task.
+/// Returns why an existing index cannot be delta-resynced. If that is not known by `until`, returns `None` and leaves it to the task.
 async fn no_resync(services: &CcrServices, alias: &str, index: &str, until: Instant) -> Option<String> {
     let left = until.saturating_duration_since(clock::now());
     let context = Context::with_timeout(Subject::Node, Verb::Start.action(), left);
@@ -220,7 +220,7 @@ fn name_taken(index: &str) -> String {
     format!("Can't use same index again for replication. Delete the index:{index}")
 }
 
-/// Why an index cannot be done, as far as the cluster state tells. Pure.
+/// Returns why the cluster state rules out the operation for an index. Pure.
 fn refusal(state: &ClusterState, verb: Verb, index: &str) -> Option<String> {
     let entry = state.replications.get(index);
     match (verb, entry.map(|entry| entry.state)) {
@@ -250,7 +250,7 @@ async fn run(services: &CcrServices, verb: Verb, alias: Option<String>, todo: &[
             }
             match one(services, verb, alias.as_ref(), name, task).await {
                 Ok(()) => task.succeeded(),
-                // It would have been tried again: that counts as cancelled.
+                // The cancellation prevented a retry, so the index counts as cancelled.
                 Err(error) if error.is_retryable() && task.is_cancelled() => {}
                 Err(error) => task.failed(name, error.to_string()),
             }
@@ -288,7 +288,7 @@ async fn one(services: &CcrServices, verb: Verb, alias: Option<&String>, index: 
     }
 }
 
-/// How a task stands, whichever node it runs on.
+/// Returns the status of a bulk task on any node.
 ///
 /// # Errors
 /// `resource_not_found_exception`.
@@ -300,7 +300,7 @@ pub async fn task_status(services: &CcrServices, context: &Context, id: &str) ->
     }
 }
 
-/// Has a task end: what it has not done counts as cancelled.
+/// Cancels a bulk task. Its unprocessed indices count as cancelled.
 ///
 /// # Errors
 /// `resource_not_found_exception`.
@@ -324,10 +324,10 @@ fn unknown(id: &str) -> Error {
     Error::ResourceNotFound { reason: format!("Task {id} not found or already completed") }
 }
 
-/// How every index that matches stands, those that do not follow too; by the number behind the last `-`, then by name.
+/// Returns the replication status of every matching index, including non-followers. Sorted by the number after the last `-`, then by name.
 ///
 /// # Errors
-/// A pattern that is no name.
+/// The pattern is empty, starts with `_`, or is an invalid index name without a wildcard.
 #[tandem_common::boxed]
 pub async fn status_of(services: &CcrServices, context: &Context, asked: &str) -> Result<Vec<(String, status::ReplicationStatus)>> {
     if asked.is_empty() {

@@ -1,4 +1,4 @@
-//! The verbs for many follower indices that go on by themselves; written by their tasks, read by whoever asks for one.
+//! The registry of this node's bulk replication tasks and their progress.
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -7,31 +7,31 @@ use std::sync::Arc;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Error, Result};
 
-/// How many tasks that have ended are remembered.
+/// How many finished tasks are retained.
 const FINISHED_MAX: usize = 100;
-/// Why a second one is refused.
+/// The error message for a second concurrent task.
 pub(super) const RUNNING_ALREADY: &str = "A bulk replication task is already running. Only one bulk task is allowed at a time.";
 
-/// How a bulk task stands.
+/// The progress of a bulk task.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BulkStatus {
     /// `bulk_start_replication` and the like.
     pub operation_type: String,
-    /// What was asked for.
+    /// The requested index pattern.
     pub pattern: String,
     /// Milliseconds since 1970.
     pub start_time: i64,
-    /// Indices that are done.
+    /// The number of indices that succeeded.
     pub succeeded: u64,
-    /// Indices that are to be done.
+    /// The number of indices still to process.
     pub pending: u64,
-    /// Indices that a cancellation came before.
+    /// The number of indices skipped because the task was cancelled.
     pub cancelled: u64,
     /// Indices that failed, with the reason.
     pub failed: Vec<(String, String)>,
 }
 
-/// The bulk tasks of this node, those that have ended too.
+/// The running and finished bulk tasks of this node.
 #[derive(Debug, Default)]
 pub(super) struct BulkTasks {
     tasks: Mutex<BTreeMap<u64, Arc<BulkTask>>>,
@@ -42,20 +42,20 @@ pub(super) struct BulkTasks {
 pub(super) struct BulkTask {
     status: Mutex<BulkStatus>,
     cancel: CancellationToken,
-    /// Cancelled once it has ended.
+    /// Triggered when the task has finished.
     done: CancellationToken,
 }
 
 impl BulkTasks {
-    /// Whether one runs.
+    /// Returns whether any task is running.
     pub(super) fn is_running(&self) -> bool {
         self.tasks.lock().values().any(|task| !task.done.is_cancelled())
     }
 
-    /// Takes a task in, which is to be ended with [`BulkTask::end`].
+    /// Registers a task. The caller must finish it with [`BulkTask::end`].
     ///
     /// # Errors
-    /// Another one runs.
+    /// Another task is running.
     pub(super) fn begin(&self, id: u64, status: BulkStatus, cancel: CancellationToken) -> Result<Arc<BulkTask>> {
         let mut tasks = self.tasks.lock();
         if tasks.values().any(|task| !task.done.is_cancelled()) {
@@ -69,12 +69,12 @@ impl BulkTasks {
         Ok(task)
     }
 
-    /// How a task stands.
+    /// Returns the status of a task, if it is known.
     pub(super) fn status(&self, id: u64) -> Option<BulkStatus> {
         Some(self.tasks.lock().get(&id)?.status.lock().clone())
     }
 
-    /// Has a task end before the next index; whether it was still running.
+    /// Cancels a task before its next batch of indices. Returns whether it was still running.
     pub(super) fn cancel(&self, id: u64) -> bool {
         let task = self.tasks.lock().get(&id).filter(|task| !task.done.is_cancelled()).cloned();
         task.inspect(|task| task.cancel.cancel()).is_some()
@@ -82,36 +82,36 @@ impl BulkTasks {
 }
 
 impl BulkTask {
-    /// An index is done.
+    /// Records that an index succeeded.
     pub(super) fn succeeded(&self) {
         let mut status = self.status.lock();
         status.succeeded += 1;
         status.pending -= 1;
     }
 
-    /// An index failed.
+    /// Records that an index failed.
     pub(super) fn failed(&self, index: &str, reason: String) {
         let mut status = self.status.lock();
         status.failed.push((index.to_owned(), reason));
         status.pending -= 1;
     }
 
-    /// Has it end before the next index.
+    /// Cancels the task before its next batch of indices.
     pub(super) fn cancel(&self) {
         self.cancel.cancel();
     }
 
-    /// Whether it is to end.
+    /// Returns whether the task was cancelled.
     pub(super) fn is_cancelled(&self) -> bool {
         self.cancel.is_cancelled()
     }
 
-    /// Resolves when it is to end.
+    /// Waits until the task is cancelled.
     pub(super) async fn cancelled(&self) {
         self.cancel.cancelled().await;
     }
 
-    /// It has ended; what was not done counts as cancelled.
+    /// Marks the task as finished. Pending indices count as cancelled.
     pub(super) fn end(&self) {
         let mut status = self.status.lock();
         status.cancelled += std::mem::take(&mut status.pending);

@@ -1,4 +1,4 @@
-//! What a follower shard knows of its leader; written by its task, read by the status.
+//! The replication progress of a follower shard. The shard task writes it and the status API reads it.
 
 use parking_lot::Mutex;
 use std::time::Duration;
@@ -7,22 +7,22 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, SeqNo};
 use tokio::sync::watch;
 
-/// The progress of one follower shard since this node has it.
+/// The progress of one follower shard during its time on this node.
 #[derive(Debug, Default)]
 pub(super) struct FollowProgress {
     inner: Mutex<Progress>,
-    /// Beyond this nothing is written for now.
+    /// While set, operations above this sequence number are held back.
     held: watch::Sender<Option<SeqNo>>,
-    /// What went wrong last and when; `None` once the leader answers again.
+    /// The last error and its time; `None` once the leader responds again.
     failure: Mutex<Option<(Error, i64)>>,
 }
 
-/// Its numbers.
+/// The statistics of a follower shard.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Progress {
-    /// The leader's global checkpoint as last heard of.
+    /// The leader's last reported global checkpoint.
     pub(super) leader_checkpoint: Option<SeqNo>,
-    /// Since when it has been behind; `None` while it is level.
+    /// When the follower fell behind; `None` while it is caught up.
     pub(super) behind_since: Option<Instant>,
     /// Operations received.
     pub(super) operations_read: u64,
@@ -30,25 +30,24 @@ pub(super) struct Progress {
     pub(super) operations_written: u64,
     /// Pulls that failed.
     pub(super) failed_reads: u64,
-    /// Of those, the ones that the leader refused because it had too much to do.
+    /// Failed pulls that the leader rejected with status 429.
     pub(super) throttled_reads: u64,
     /// Batches that could not be written.
     pub(super) failed_writes: u64,
     /// How long writing took, in milliseconds.
     pub(super) write_millis: u64,
-    /// About how many bytes the leader had beyond what was here, as last heard of.
+    /// The approximate lag in bytes, as last reported by the leader.
     pub(super) bytes_behind: u64,
     /// When the leader last answered, in milliseconds since 1970.
     pub(super) answered_millis: Option<i64>,
-    /// The same on the clock that only goes forward.
+    /// The time of the last response, on the monotonic clock.
     answered: Option<Instant>,
-    /// Since when the leader has not been heard, if following is interrupted.
+    /// When contact with the leader was lost, if replication is interrupted.
     silent_since: Option<Instant>,
 }
 
 impl Progress {
-    /// For how long it has been behind, in seconds. What a leader that is not heard has written since is not known, so from its
-    /// last answer on it counts as behind.
+    /// Returns the lag in seconds. An unreachable leader may have new writes, so the time since the last contact counts as lag.
     pub(super) fn seconds_behind(&self) -> f64 {
         let since = [self.behind_since, self.silent_since].into_iter().flatten().min();
         since.map_or(0.0, |since| clock::now().saturating_duration_since(since).as_secs_f64())
@@ -56,12 +55,12 @@ impl Progress {
 }
 
 impl FollowProgress {
-    /// The numbers now.
+    /// Returns the current statistics.
     pub(super) fn get(&self) -> Progress {
         *self.inner.lock()
     }
 
-    /// Holds following where it is; whether it was not held already.
+    /// Holds back all further operations, unless a hold is already set. Returns whether this call set the hold.
     pub(super) fn hold(&self) -> bool {
         self.held.send_if_modified(|held| {
             let free = held.is_none();
@@ -70,30 +69,30 @@ impl FollowProgress {
         })
     }
 
-    /// Lets following go on up to here, or altogether.
+    /// Allows operations up to `checkpoint`. `None` releases the hold.
     pub(super) fn hold_at(&self, checkpoint: Option<SeqNo>) {
         self.held.send_replace(checkpoint);
     }
 
-    /// Waits until the operation `first` may be written; the last that may be.
+    /// Waits until operation `first` may be written. Returns the highest sequence number that may be written.
     ///
     /// # Cancel safety
-    /// It may be dropped and asked again at any time.
+    /// The future may be dropped and the call repeated at any time.
     pub(super) async fn let_through(&self, first: SeqNo) -> SeqNo {
         let mut held = self.held.subscribe();
         let open = held.wait_for(|held| held.is_none_or(|last| last >= first)).await;
-        // The sender lives as long as this.
+        // The wait cannot fail, because `self` owns the sender.
         open.ok().and_then(|last| *last).unwrap_or(SeqNo(i64::MAX))
     }
 
-    /// Takes note of both checkpoints.
+    /// Records the leader's checkpoint and whether the follower is behind it.
     pub(super) fn note(&self, leader: SeqNo, follower: SeqNo) {
         let mut inner = self.inner.lock();
         inner.leader_checkpoint = Some(leader);
         if follower >= leader {
             inner.behind_since = None;
         } else if inner.behind_since.is_none() {
-            // What was written while the leader was not heard is as old as that silence, at most.
+            // Writes made while the leader was unreachable may date back to the loss of contact.
             inner.behind_since = inner.silent_since.or_else(|| Some(clock::now()));
         }
     }
@@ -103,7 +102,7 @@ impl FollowProgress {
         self.inner.lock().operations_read += operations as u64;
     }
 
-    /// The leader has answered.
+    /// Records a response from the leader and clears the last failure.
     pub(super) fn note_answer(&self, bytes_behind: u64) {
         let mut inner = self.inner.lock();
         inner.bytes_behind = bytes_behind;
@@ -114,11 +113,11 @@ impl FollowProgress {
         *self.failure.lock() = None;
     }
 
-    /// Following was interrupted.
+    /// Records an error that interrupted replication.
     pub(super) fn note_failure(&self, error: &Error) {
         let mut inner = self.inner.lock();
         let now = clock::now();
-        // Nothing was written while a question waited on a connection that stood: the leader would have answered.
+        // Time spent in a long poll on a live connection is not lag: the leader would have responded to any write.
         let stood = now.checked_sub(REMOTE_SILENCE_MAX).filter(|_| !matches!(error, Error::Timeout { .. }));
         let heard = inner.answered.map_or(now, |answered| stood.map_or(answered, |stood| stood.max(answered)));
         inner.silent_since.get_or_insert(heard);
@@ -126,7 +125,7 @@ impl FollowProgress {
         *self.failure.lock() = Some((error.clone(), clock::wall_millis()));
     }
 
-    /// What went wrong last and when, in milliseconds since 1970, unless the leader has answered since.
+    /// Returns the last error and its time in epoch milliseconds, unless the leader has responded since.
     pub(super) fn failure(&self) -> Option<(Error, i64)> {
         self.failure.lock().clone()
     }

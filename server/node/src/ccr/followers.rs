@@ -1,4 +1,4 @@
-//! Who follows the indices of this cluster, what is kept for them, and how one is forgotten that will not come back.
+//! Lists the followers of this cluster's indices and the history retained for them, and removes the leases of abandoned followers.
 
 use crate::action::questions::{CopyFigures, figures};
 use crate::action::resolve::{self, Purpose};
@@ -14,39 +14,40 @@ use tandem_common::settings::catalogue::RETENTION_LEASE_PERIOD;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo};
 use tandem_proto::history as wire;
 
-/// An index of another cluster that follows one of this.
+/// A remote index that follows a local one.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Follower {
-    /// The name of its cluster.
+    /// The name of the follower cluster.
     pub cluster_name: String,
-    /// The identity of its cluster.
+    /// The UUID of the follower cluster.
     pub cluster_uuid: String,
-    /// Its name.
+    /// The name of the follower index.
     pub index: String,
-    /// What each shard keeps for it, in the order of the shards.
+    /// The history retained for the follower, in shard order.
     pub shards: Vec<KeptHistory>,
 }
 
-/// What a shard keeps for a follower.
+/// The history that a shard retains for a follower.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct KeptHistory {
     /// The shard.
     pub shard: u32,
-    /// The lease.
+    /// The retention lease id.
     pub lease_id: String,
-    /// The first operation that is kept for it.
+    /// The lowest retained sequence number.
     pub retaining_seq_no: i64,
-    /// How many operations there are from there on.
+    /// The number of operations from `retaining_seq_no` through the global checkpoint.
     pub operations: u64,
-    /// About how many bytes they take.
+    /// The approximate size of those operations.
     pub bytes: u64,
     /// How long ago the lease was renewed.
     pub age: Duration,
-    /// When it ends if nobody renews it.
+    /// The time until the lease expires unless renewed.
     pub time_left: Duration,
 }
 
-/// Who is behind a lease: the parts of its id, `replication:<cluster>:<cluster uuid>:[<index>/<index uuid>][<shard>]`.
+/// The holder of a retention lease, parsed from the lease id:
+/// `replication:<cluster>:<cluster uuid>:[<index>/<index uuid>][<shard>]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Holder<'a> {
     cluster_name: &'a str,
@@ -64,7 +65,7 @@ impl<'a> Holder<'a> {
     }
 }
 
-/// The followers of the indices that an expression names, by the names of these.
+/// Returns the followers of the matching indices, by leader index name.
 ///
 /// # Errors
 /// No such index.
@@ -99,7 +100,7 @@ async fn of(services: &Services, context: &Context, indices: &[Arc<IndexMetadata
     found
 }
 
-/// The followers of one index by the figures of its primaries. Pure.
+/// Derives the followers of an index from the retention leases of its primaries. Pure.
 fn followers_of<'a>(index: &IndexMetadata, primaries: impl Iterator<Item = &'a CopyFigures>, now_millis: i64) -> Vec<Follower> {
     let period = RETENTION_LEASE_PERIOD.get(&index.settings);
     let mut followers: BTreeMap<Holder<'_>, Follower> = BTreeMap::new();
@@ -128,11 +129,11 @@ fn followers_of<'a>(index: &IndexMetadata, primaries: impl Iterator<Item = &'a C
     followers.into_values().collect()
 }
 
-/// Gives up what an index keeps for a follower, which its cluster (by name or identity) and its own name tell. One that still
-/// follows takes its leases anew. Returns how many leases went.
+/// Removes the retention leases of the index `follower` in `cluster` (a name or UUID), and returns how many were removed. A follower that
+/// is still running reacquires its leases.
 ///
 /// # Errors
-/// No such index; nobody of that name follows it; a shard that cannot be reached.
+/// No such index or follower, or a shard is unreachable.
 #[tandem_common::boxed]
 pub async fn forget(services: &Services, context: &Context, index: &str, cluster: &str, follower: &str) -> Result<usize> {
     let state = services.cluster.state();

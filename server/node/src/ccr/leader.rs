@@ -1,4 +1,4 @@
-//! What a follower cluster may ask of its leader beside the data: what an index is, and what it follows itself.
+//! Serves the metadata requests of follower clusters: the cluster's nodes, its indices, and the upstream leaders of an index.
 
 use crate::action::Services;
 use crate::indices::history::check_caller;
@@ -11,12 +11,12 @@ use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, Result};
 use tandem_proto::history as wire;
 
-/// How long asking one leader up the chain may take.
+/// The timeout for a request to an upstream leader.
 const CHAIN_LIMIT: Duration = Duration::from_secs(5);
-/// The longest a caller may wait for other indices.
+/// The maximum wait of a long poll for index changes.
 const WATCH_MAX: Duration = Duration::from_secs(60);
 
-/// Who this cluster is, and where its nodes are.
+/// Returns this cluster's UUID, name and transport addresses.
 pub fn describe_cluster(services: &Services, _context: &Context) -> wire::DescribeClusterResponse {
     let state = services.cluster.state();
     wire::DescribeClusterResponse {
@@ -26,7 +26,7 @@ pub fn describe_cluster(services: &Services, _context: &Context) -> wire::Descri
     }
 }
 
-/// Describes an index: its metadata, whether it can be read, and the chain of what it follows.
+/// Returns the metadata of an index, whether its primaries are active, and its chain of upstream leaders.
 ///
 /// # Errors
 /// `index_not_found_exception`.
@@ -37,17 +37,18 @@ pub async fn describe(services: &Services, context: &Context, request: wire::Des
     if !state.indices.contains_key(&request.index)
         && let Some(aliased) = state.alias(&request.index).first()
     {
-        // A name that is an alias is told apart by the name of what is behind it.
+        // The caller detects an alias because the returned index has a different name.
         return describe_index(services, aliased).await;
     }
     let index = state.index(&request.index)?;
     describe_index(services, index).await
 }
 
-/// Which indices, and if that is wanted templates, there are, as soon as that is not what the caller knows; after its time in any case.
+/// Serves a long poll for the indices and, if requested, the templates. Responds once their fingerprint differs from `request.known`, or
+/// when the wait expires.
 ///
 /// # Errors
-/// The caller may not follow; no cluster manager confirms an answer that has to be current.
+/// The caller is not authorized to follow, or `request.current` is set and no cluster manager confirms the state.
 #[tandem_common::boxed]
 pub async fn watch(services: &Services, context: &Context, request: wire::WatchIndicesRequest) -> Result<wire::WatchIndicesResponse> {
     check_caller(services, context)?;
@@ -72,11 +73,11 @@ pub async fn watch(services: &Services, context: &Context, request: wire::WatchI
     })
 }
 
-/// The indices as a follower cluster sees them, and what stands for exactly these, and for the templates if they count.
+/// Returns a fingerprint and the list of indices for a follower cluster. With `with_templates`, the fingerprint also covers the templates.
 fn watched(state: &ClusterState, with_templates: bool) -> (String, Vec<wire::WatchedIndex>) {
     let mut hasher = std::hash::DefaultHasher::new();
     if with_templates {
-        // A template that cannot be written is none that could be sent.
+        // Ignore serialization errors here: such templates could not be sent either.
         to_bytes(&*state.templates).unwrap_or_default().hash(&mut hasher);
     }
     let indices: Vec<wire::WatchedIndex> = state
@@ -119,7 +120,7 @@ async fn describe_index(services: &Services, index: &IndexMetadata) -> Result<wi
     })
 }
 
-/// What an index follows, nearest first, as `cluster uuid/index uuid`. A leader that cannot be asked ends the chain.
+/// Returns the upstream leaders of an index, nearest first, as `cluster uuid/index uuid`. The chain ends before an unreachable leader.
 async fn chain(services: &Services, index: &IndexMetadata) -> Vec<String> {
     let state = services.cluster.state();
     let Some(entry) = state.replications.get(&index.name).filter(|entry| entry.follows(index)) else { return Vec::new() };
@@ -135,10 +136,10 @@ async fn chain(services: &Services, index: &IndexMetadata) -> Vec<String> {
     }
 }
 
-/// The metadata inside an answer.
+/// Parses the index metadata in a response.
 ///
 /// # Errors
-/// An answer that cannot be read.
+/// The metadata cannot be parsed.
 pub fn metadata_of(answer: &wire::DescribeIndexResponse) -> Result<IndexMetadata> {
     serde_json::from_slice(&answer.metadata)
         .map_err(|error| Error::Corrupt { reason: format!("the leader's index metadata cannot be read: {error}") })

@@ -35,13 +35,13 @@ use tandem_cluster::ClusterState;
 use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject};
 use tandem_engine::shard::IndexShard;
 
-/// How long a question about a shard waits until its primary serves.
+/// How long a shard-level request waits for the primary to become active.
 const PRIMARY_WAIT: Duration = Duration::from_secs(10);
 
-/// The primary of a shard that the cluster knows on this node, once it serves: this node may hear of that later than whoever asks.
+/// Waits until the local primary of a shard is active, and returns it. This node may learn of the assignment later than the requester.
 ///
 /// # Errors
-/// It does not serve, or the index is gone.
+/// The primary is not active in time, or the index is gone.
 async fn primary_here(services: &Services, state: &ClusterState, uuid: &IndexUuid, shard: u32) -> Result<Arc<IndexShard>> {
     let index = state.index_by_uuid(uuid).ok_or_else(|| Error::IndexNotFound { index: uuid.to_string() })?;
     let context = Context::with_timeout(Subject::Node, Action("internal:replication/primary"), PRIMARY_WAIT);

@@ -1,4 +1,4 @@
-//! The settings that override a leader's in a new follower, and what is refused of them.
+//! Validates the settings that override the leader's in a new follower.
 
 use tandem_cluster::IndexMetadata;
 use tandem_cluster::settings as index_settings;
@@ -8,11 +8,11 @@ use tandem_common::settings::catalogue::{
 use tandem_common::{Error, Result, Settings};
 use tandem_engine::analysis::has_word_file;
 
-/// The settings by which a document finds its shard.
+/// The settings that determine document routing.
 pub(super) const ROUTING: &[&str] =
     &[NUMBER_OF_SHARDS.definition().key, NUMBER_OF_ROUTING_SHARDS.definition().key, ROUTING_PARTITION_SIZE.definition().key];
 
-/// Checks them as those of any new index; but what it follows may be named, which has no effect.
+/// Validates overrides like the settings of any new index, except that the leader index setting is accepted and ignored.
 ///
 /// # Errors
 /// Unknown or private settings, bad values.
@@ -22,7 +22,7 @@ pub(super) fn check(overrides: &Settings) -> Result<()> {
     index_settings::check_create(&own)
 }
 
-/// Checks that none names a place for data, or a file for an analyzer that this node lacks.
+/// Rejects overrides that set a data path or name an analyzer file that this node lacks.
 ///
 /// # Errors
 /// `validation_exception` for data, `resource_not_found_exception` for analyzers.
@@ -36,10 +36,10 @@ pub(super) fn refuse_files(overrides: &Settings) -> Result<()> {
     }
 }
 
-/// Checks that the copy has the leader's shards and finds documents in them as it does.
+/// Checks that the follower keeps the leader's shard count and document routing.
 ///
 /// # Errors
-/// An override says otherwise.
+/// An override differs from the leader's value.
 pub(super) fn refuse_other_shards(overrides: &Settings, leader: &IndexMetadata) -> Result<()> {
     let other = |key: &&&str| overrides.text(key).is_some_and(|wanted| leader.settings.text(key) != Some(wanted));
     match ROUTING.iter().find(other) {

@@ -1,7 +1,7 @@
-//! Promotes follower indices: they become the ones that are written to.
+//! Promotes follower indices to writable indices.
 //!
-//! For each: what the leader has and the follower has not is waited for, if the leader answers; then the replication is
-//! stopped, which opens the index under a history of its own. What could not be had is told, shard by shard.
+//! Each follower first gets time to catch up, if its leader is reachable. Replication is then stopped, which makes the index writable with
+//! its own history. The response reports the missing operations per shard.
 
 use super::CcrServices;
 use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, status};
@@ -15,61 +15,61 @@ use tandem_common::env::clock;
 use tandem_common::planted::{self, Bug};
 use tandem_common::{Context, Error, Result, pattern};
 
-/// How long one look at the leader is after another.
+/// The polling interval while waiting for catch-up or for the promoted primaries.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 /// How many indices are promoted at once.
 const AT_ONCE: usize = 8;
-/// How long the primaries of a promoted index may take to serve, before it is told what was lost.
+/// How long to wait for the promoted primaries to become active before reporting the missing operations.
 const FORK_LIMIT: Duration = Duration::from_secs(10);
-/// How long an index may take to open.
+/// How long an index may take to become writable.
 const OPEN_LIMIT: Duration = Duration::from_secs(30);
 
-/// What is to be promoted.
+/// A promote request.
 #[derive(Clone, Debug, Default)]
 pub struct PromoteRequest {
-    /// A pattern, …
+    /// An index name pattern. Mutually exclusive with `indices`.
     pub pattern: Option<String>,
-    /// … or names.
+    /// Explicit index names.
     pub indices: Vec<String>,
-    /// How long the rest of the leader's operations is waited for.
+    /// How long to wait for a follower to catch up with its leader.
     pub drain_timeout: Duration,
 }
 
-/// What became of one index.
+/// The result of promoting one index.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Promoted {
-    /// Its name.
+    /// The index name.
     pub index: String,
-    /// Why it was not promoted; `None` when it was.
+    /// The error, if the promotion failed.
     pub failure: Option<Error>,
-    /// Whether the leader told what it has.
+    /// Whether the leader reported its checkpoint for every shard.
     pub leader_answered: bool,
-    /// Each shard, as far as it is known.
+    /// The shards whose checkpoints are known.
     pub shards: Vec<PromotedShard>,
 }
 
-/// One shard.
+/// The checkpoints of one promoted shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PromotedShard {
     /// `[index][0]`.
     pub shard_id: String,
-    /// What the leader had, as last heard of.
+    /// The leader's last known global checkpoint.
     pub leader_checkpoint: i64,
-    /// What is here.
+    /// The sequence number of the last replicated operation.
     pub follower_checkpoint: i64,
 }
 
 impl PromotedShard {
-    /// How many operations of the leader are not here, as far as it is known.
+    /// Returns how many of the leader's operations are known to be missing.
     pub fn missing(&self) -> i64 {
         (self.leader_checkpoint - self.follower_checkpoint).max(0)
     }
 }
 
-/// Promotes them. An index that cannot be is told of in its place.
+/// Promotes the selected indices. The failure of an index is reported in its own entry.
 ///
 /// # Errors
-/// Neither a pattern nor names, or both; nothing follows that matches.
+/// The request has both or neither of `pattern` and `indices`, or no follower matches the pattern.
 #[tandem_common::boxed]
 pub async fn promote(services: &CcrServices, context: &Context, request: PromoteRequest) -> Result<Vec<Promoted>> {
     let state = services.cluster.state();
@@ -129,12 +129,12 @@ async fn promote_one(services: &CcrServices, context: &Context, index: &str, dra
     promoted
 }
 
-/// Until it was stopped the follower went on, and so did its leader: only the fork tells what the one has of the other. What
-/// cannot be told in time is left as it was seen before.
+/// Updates the reported checkpoints after the stop. Both sides may have advanced since the last poll, so only the fork shows exactly what
+/// was replicated. Values that cannot be fetched in time keep their last polled value.
 async fn look_back(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
     let Some(entry) = before.replications.get(&promoted.index) else { return };
     let deadline = clock::now() + FORK_LIMIT;
-    // A primary that has just been lost has a successor soon.
+    // Retry, because a primary that has just failed will soon be replaced.
     let (forks, shards) = loop {
         let state = services.cluster.state();
         let Some(index) = state.index_by_uuid(&entry.follower_uuid) else { return };
@@ -162,7 +162,7 @@ async fn look_back(services: &CcrServices, context: &Context, before: &ClusterSt
     }
 }
 
-/// Where the shards of a promoted index, as far as their primaries serve, have left the history of their leader.
+/// Returns where each shard of a promoted index forked from the leader's history. Omits shards without an active primary.
 async fn forks(services: &CcrServices, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Vec<(u32, ForkFigures)> {
     let uuid = &index.uuid;
     let figures = figures(services, context, vec![uuid.clone()]).await;
@@ -173,7 +173,7 @@ async fn forks(services: &CcrServices, context: &Context, state: &ClusterState, 
     (0..index.number_of_shards()).filter_map(fork).collect()
 }
 
-/// What is known of the shards, and whether all of their leaders answered. Pure.
+/// Returns whether all leader shards responded, and the known checkpoints of each shard. Pure.
 fn seen(details: &StatusDetails) -> (bool, Vec<PromotedShard>) {
     let mut answered = !details.shards.is_empty();
     let mut shards = Vec::new();

@@ -1,4 +1,4 @@
-//! What a node is asked about its part in following other clusters: a small catalogue, the same for this node and for others.
+//! Node-level requests for cross-cluster replication. Local and remote requests use the same handlers.
 
 use super::CcrServices;
 use super::bulk_tasks::BulkStatus;
@@ -14,37 +14,37 @@ use tandem_cluster::transport::ShardCalls;
 use tandem_common::{Context, Result};
 use tandem_proto::shard as wire;
 
-/// A question, or an order.
+/// A node-level replication request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum CcrQuestion {
-    /// How a shard of a follower index gets on whose primary is on the node.
+    /// The status of a follower shard whose primary is on the node.
     Status(String, u32),
-    /// What the node has read, written and been asked for.
+    /// The node's replication statistics.
     Figures,
-    /// Whether a follower shard holds what its leader holds.
+    /// Verifies that a follower shard has the same contents as its leader.
     Verify(String, u32),
-    /// What a shard whose primary is on the node has in common with one elsewhere.
+    /// Compares the history of a primary on the node with that of a leader shard.
     CompareHistory(ShardPair),
-    /// How a bulk verb stands.
+    /// The status of a bulk task.
     BulkStatus(u64),
-    /// It is to end.
+    /// Cancels a bulk task.
     BulkCancel(u64),
 }
 
-/// An answer.
+/// The response to a `CcrQuestion`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum CcrAnswer {
-    /// How a shard gets on, if it is here.
+    /// The shard status, if the shard is on the node.
     Status(Option<ShardStatus>),
-    /// What the node knows.
+    /// The node's replication statistics.
     Figures(Box<ReplicationFigures>),
-    /// What a comparison came to.
+    /// The result of the verification.
     Verified(VerifiedShard),
-    /// What two shards have in common.
+    /// The result of the history comparison.
     Compared(Compared),
-    /// How a bulk verb stands, if it is known.
+    /// The status of the bulk task, if it is known.
     BulkStatus(Option<BulkStatus>),
-    /// Whether there was something to cancel.
+    /// Whether the bulk task was still running.
     Cancelled(bool),
 }
 

@@ -28,27 +28,27 @@ pub struct ShardPair {
     pub uuid: IndexUuid,
     /// The shard.
     pub shard: u32,
-    /// The connection.
+    /// The remote cluster alias.
     pub leader_alias: String,
-    /// The other index.
+    /// The name of the leader index.
     pub leader_index: String,
-    /// Its identity.
+    /// The UUID of the leader index.
     pub leader_uuid: IndexUuid,
 }
 
-/// What two shards have in common.
+/// The result of comparing the histories of two shards.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Compared {
     /// Whether they share a history at all.
     pub shares: bool,
-    /// Whether the local shard can catch up by operations.
+    /// Whether the local shard can catch up by replaying operations.
     pub by_operations: bool,
-    /// Whether it cannot because the leader's history has forked from the local one.
+    /// Whether replay is impossible because the leader's history has forked from the local one.
     pub forked: bool,
 }
 
 impl ShardPair {
-    /// A shard of a follower, and the one that it follows.
+    /// Pairs a follower shard with its leader shard.
     pub(super) fn of(entry: &ReplicationEntry, shard: u32) -> Self {
         Self {
             uuid: entry.follower_uuid.clone(),
@@ -60,7 +60,7 @@ impl ShardPair {
     }
 }
 
-/// Where the leader is, and what it is.
+/// The remote alias, cluster UUID and metadata of a leader index.
 pub(super) struct Leader<'a> {
     pub(super) alias: &'a str,
     pub(super) cluster: &'a str,
@@ -77,7 +77,7 @@ pub(super) enum Obstacle {
 }
 
 impl Obstacle {
-    /// The refusal. An index that may hold writes lost in a failover is never recommended for deletion.
+    /// Returns the error for the client. It never advises deleting an index that may hold writes lost in a failover.
     pub(super) fn error(self, index: &str) -> Error {
         Error::illegal_argument(match self {
             Obstacle::NameTaken => format!("Cant use same index again for replication. Delete the index:{index}"),
@@ -88,7 +88,7 @@ impl Obstacle {
     }
 }
 
-/// What an auto-follow rule reports of an existing index: a resync drops writes, so only an operator starts one.
+/// Returns the error that an auto-follow rule reports for an existing index. A resync drops writes, so only an operator may start one.
 pub(super) fn left_to_operator(leader_index: &str, index: &str) -> Error {
     let call = if leader_index == index {
         "POST /_plugins/_replication/_bulk_start".to_owned()
@@ -101,7 +101,7 @@ pub(super) fn left_to_operator(leader_index: &str, index: &str) -> Error {
     ))
 }
 
-/// What stands in the way of a start onto the existing index `name`. Changes nothing.
+/// Returns the obstacle, if any, to starting replication onto the existing index `name`. Changes nothing.
 ///
 /// # Errors
 /// The leader index cannot be followed; a shard or its leader does not answer.
@@ -149,11 +149,11 @@ async fn obstacle(
     Ok(None)
 }
 
-/// Makes an existing index the follower of one whose history it shares. It answers searches throughout, and takes no writes
-/// from here on.
+/// Makes an existing index the follower of a leader with which it shares history. The index keeps serving searches but rejects writes from
+/// now on.
 ///
 /// # Errors
-/// It follows already, is closed, or shares no history, or a field of it has another type: `illegal_argument_exception`.
+/// `illegal_argument_exception` if the index is already a follower, is closed, shares no history, or has a conflicting field type.
 pub(super) async fn start(services: &CcrServices, context: &Context, request: &StartRequest, leader: &Leader<'_>) -> Result<()> {
     let state = services.cluster.state();
     let name = &request.follower_index;
@@ -165,7 +165,7 @@ pub(super) async fn start(services: &CcrServices, context: &Context, request: &S
         return Err(left_to_operator(&leader.index.name, name));
     }
     overrides::check(&request.settings)?;
-    // The store takes over the documents of both, so each field must mean the same in both.
+    // The new store holds documents from both indices, so their mappings must be compatible.
     here.mapping.merge(&leader.index.mapping.to_json(), &MappingRules::default())?;
     let command = FollowAgain {
         follower_index: name.clone(),
@@ -182,7 +182,7 @@ pub(super) async fn start(services: &CcrServices, context: &Context, request: &S
     services.cluster.submit(context, Command::FollowAgain(Box::new(command))).await.map(|_| ())
 }
 
-/// Waits until no shard of a follower waits for a delta.
+/// Waits until a follower has no pending delta resync. Returns `false` on timeout.
 pub(super) async fn wait_for_deltas(services: &CcrServices, context: &Context, name: &str) -> bool {
     let done = |state: &ClusterState| {
         let entry = state.replications.get(name);
@@ -191,11 +191,11 @@ pub(super) async fn wait_for_deltas(services: &CcrServices, context: &Context, n
     services.cluster.wait_for(context, done).await.is_some()
 }
 
-/// Works out how the shards of a paused follower can go on; `gone` are those whose operations the leader no longer has. `None` when one
-/// of them shares nothing with the leader's, so that the copy has to be made anew.
+/// Decides which shards of a paused follower need a delta resync. `gone` lists the shards whose missing operations the leader no longer
+/// retains. Returns `None` if a shard shares no history with the leader, so the index needs a new bootstrap.
 ///
 /// # Errors
-/// Something would be given up and `force` is not wanted; a shard or its leader does not answer.
+/// Resuming could discard data and `force` is not set; a shard or its leader does not respond.
 pub(super) async fn plan(
     services: &CcrServices,
     context: &Context,
@@ -221,7 +221,7 @@ pub(super) async fn plan(
     Ok(Some(wanted(shards, leader)))
 }
 
-/// Deltas for these shards.
+/// Builds the delta resync request for these shards.
 pub(super) fn wanted(shards: Vec<u32>, leader: &IndexMetadata) -> WantedDeltas {
     let mapping = (!shards.is_empty()).then(|| Mapping::clone(&leader.mapping));
     WantedDeltas { id: rng::next_u64(), shards, mapping }
@@ -234,12 +234,12 @@ fn parted(index: &str) -> Error {
     ))
 }
 
-/// Whether a shard waits for a delta already.
+/// Returns whether a shard has a pending delta resync.
 pub(super) fn waits(entry: &ReplicationEntry, shard: u32) -> bool {
     entry.deltas.get(&shard).is_some_and(|delta| delta.wanted().is_some())
 }
 
-/// Asks the node of a shard's primary to compare it.
+/// Runs the history comparison on the node of the shard's primary.
 async fn compare(services: &CcrServices, context: &Context, state: &ClusterState, pair: &ShardPair) -> Result<Compared> {
     let primary = state.primary(&pair.uuid, pair.shard).filter(|copy| copy.is_started());
     let node = primary.and_then(|copy| copy.node.clone());
@@ -251,7 +251,7 @@ async fn compare(services: &CcrServices, context: &Context, state: &ClusterState
     }
 }
 
-/// Compares a shard whose primary is here with the other one.
+/// Compares the history of a local primary with that of its leader shard.
 pub(super) async fn compare_here(services: &CcrServices, pair: &ShardPair) -> Result<Compared> {
     let state = services.cluster.state();
     let shard = super::primary_here(services, &state, &pair.uuid, pair.shard).await?;

@@ -1,4 +1,4 @@
-//! The cluster manager looks how full the disks of the nodes are, and says so when something follows from it.
+//! The cluster manager polls the disk usage of the data nodes and updates the cluster state when a disk crosses a watermark.
 
 use super::node_stats::{self, Disk};
 use crate::action::Services;
@@ -12,14 +12,15 @@ use tandem_common::settings::SettingSource;
 use tandem_common::settings::catalogue::{DISK_CHECK_INTERVAL, DISK_FLOOD, DISK_HIGH, DISK_LOW, DISK_THRESHOLD};
 use tandem_common::{Action, Context, NodeId, Result, Setting, units};
 
-/// The shortest interval that is heeded, as in OpenSearch.
+/// The minimum polling interval, as in OpenSearch.
 const INTERVAL_MIN: Duration = Duration::from_secs(10);
 const ACTION: Action = Action("cluster:monitor/nodes/info");
 
 struct Watermark {
     setting: Setting<String>,
     level: DiskLevel,
-    /// Until the watermark is set, a disk with this many bytes free is below it: a percentage of a large disk is more than anybody needs.
+    /// Caps the free bytes that the default watermark requires, since a percentage of a large disk is excessive. Ignored if the watermark
+    /// is set explicitly.
     headroom: u64,
 }
 
@@ -29,7 +30,7 @@ const WATERMARKS: [Watermark; 3] = [
     Watermark { setting: DISK_LOW, level: DiskLevel::Low, headroom: 10 << 30 },
 ];
 
-/// Begins to look.
+/// Starts the polling task.
 pub(crate) fn start(services: &Services) {
     let services = services.clone();
     services.tasks.clone().spawn("watch-disks", async move {
@@ -54,7 +55,7 @@ async fn look(services: &Services) -> Result<()> {
         for (node, figures) in node_stats::execute(services, &context, "data:true").await? {
             let pressure = match figures {
                 Ok(figures) => pressure(&settings, &figures.disk),
-                // What is not known now is what was known before.
+                // A node that does not respond keeps its last known level.
                 Err(_) => known.get(&node.id).copied(),
             };
             disks.extend(pressure.map(|pressure| (node.id, pressure)));
@@ -70,7 +71,7 @@ async fn look(services: &Services) -> Result<()> {
     Ok(())
 }
 
-/// The highest watermark that a disk has reached. Pure.
+/// Returns the highest watermark that a disk has reached. Pure.
 fn pressure(settings: &impl SettingSource, disk: &Disk) -> Option<DiskPressure> {
     if disk.total == 0 {
         return None;
@@ -81,7 +82,7 @@ fn pressure(settings: &impl SettingSource, disk: &Disk) -> Option<DiskPressure> 
     WATERMARKS.iter().find(reached).map(|mark| DiskPressure { level: mark.level, free_per_mille })
 }
 
-/// With less than this many bytes free a disk of `total` bytes has reached a watermark.
+/// Returns the free bytes below which a disk of `total` bytes has reached the watermark.
 fn free_at(settings: &impl SettingSource, mark: &Watermark, total: u64) -> u64 {
     match mark.setting.explicit_text(settings) {
         Some(text) => free_bytes(text, mark.setting.key, total),
@@ -89,7 +90,7 @@ fn free_at(settings: &impl SettingSource, mark: &Watermark, total: u64) -> u64 {
     }
 }
 
-/// The free bytes that a watermark such as `85%`, `0.85` or `10gb` asks for.
+/// Converts a watermark such as `85%`, `0.85` or `10gb` to the free bytes it requires.
 fn free_bytes(text: &str, key: &str, total: u64) -> u64 {
     let share = |used_per_mille: u64| {
         let free = u128::from(total) * u128::from(1_000u64.saturating_sub(used_per_mille)) / 1_000;
@@ -101,7 +102,7 @@ fn free_bytes(text: &str, key: &str, total: u64) -> u64 {
     if let Some(percent) = text.strip_suffix('%').and_then(|text| number(text, 10.0)) {
         return share(percent);
     }
-    // A share, as a fraction; or the bytes that must be free.
+    // Either a ratio of used space or a size of free space.
     match number(text, 1_000.0) {
         Some(fraction) => share(fraction),
         None => units::parse_bytes(text, key).ok().and_then(|bytes| u64::try_from(bytes).ok()).unwrap_or(0),
@@ -123,12 +124,12 @@ mod tests {
             }
             pressure(&settings, &Disk { path: String::new(), total, available }).map(|pressure| pressure.level)
         };
-        // Of a small disk the share counts.
+        // On a small disk the percentage applies.
         assert_eq!(level(None, 10 * gigabyte, 2 * gigabyte), None);
         assert_eq!(level(None, 10 * gigabyte, 1_400 << 20), Some(DiskLevel::Low));
         assert_eq!(level(None, 10 * gigabyte, 900 << 20), Some(DiskLevel::High));
         assert_eq!(level(None, 10 * gigabyte, 400 << 20), Some(DiskLevel::Flood));
-        // Of a large one what is free, unless a share was asked for.
+        // On a large disk the headroom applies, unless the watermark is set explicitly.
         assert_eq!(level(None, 1_000 * gigabyte, 20 * gigabyte), None);
         assert_eq!(level(Some((DISK_LOW.key, "85%")), 1_000 * gigabyte, 100 * gigabyte), Some(DiskLevel::Low));
         assert_eq!(level(Some((DISK_LOW.key, "0.5")), 1_000 * gigabyte, 400 * gigabyte), Some(DiskLevel::Low));

@@ -9,13 +9,13 @@ use std::time::Duration;
 use tandem_common::env::{clock, machine};
 use tandem_common::{Context, Error, Result, blocking};
 
-/// The longest that threads are watched.
+/// The maximum sampling interval.
 const INTERVAL_MAX: Duration = Duration::from_secs(10);
 
-/// The names of threads with the time that each was on a processor, the busiest first.
+/// Thread names with their CPU time, busiest first.
 pub type BusyThreads = Vec<(String, Duration)>;
 
-/// Watches the threads of the nodes that `filter` means for as long as `interval`, 10 s at most.
+/// Samples the threads of the nodes that match `filter` for `interval`, at most 10 s.
 #[tandem_common::boxed]
 pub async fn execute(
     services: &Services,
@@ -35,7 +35,7 @@ pub async fn execute(
     futures::future::join_all(asked).await
 }
 
-/// Watches those of this node.
+/// Samples the threads of this node.
 ///
 /// # Errors
 /// The node is stopping.
@@ -45,7 +45,7 @@ pub(in crate::action) async fn watch(interval: Duration) -> Result<BusyThreads> 
     Ok(difference(before, blocking::run(|| Ok(machine::threads())).await?))
 }
 
-/// What each thread has used between two looks. Pure.
+/// Returns the CPU time of each thread between two samples. Pure.
 fn difference(before: BTreeMap<u64, (String, Duration)>, after: BTreeMap<u64, (String, Duration)>) -> BusyThreads {
     let used = |id: &u64, now: Duration| now.saturating_sub(before.get(id).map_or(Duration::ZERO, |(_, then)| *then));
     let mut threads: BusyThreads = after.into_iter().map(|(id, (name, now))| (name, used(&id, now))).collect();

@@ -1,4 +1,4 @@
-//! `cluster:monitor/nodes/stats`: what nodes are doing.
+//! `cluster:monitor/nodes/stats`: node statistics.
 
 use super::nodes::{self, NodeDescription};
 use super::request_stats::RequestStats;
@@ -19,51 +19,51 @@ use tandem_common::env::{clock, fs, memory};
 use tandem_common::settings::catalogue::{DATA_PATH, INDEX_BUFFER_SIZE};
 use tandem_common::{Context, Error, Result, blocking};
 
-/// The figures that a node tells of itself, but for those of its shards.
+/// The statistics of one node, excluding shard statistics.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct NodeFigures {
-    /// When, milliseconds since 1970.
+    /// The time of the sample, in epoch milliseconds.
     pub timestamp: i64,
-    /// Since its start.
+    /// The time since the node started.
     pub uptime_millis: u64,
-    /// The id of its process.
+    /// The process id.
     pub process_id: u32,
-    /// What its machine is doing.
+    /// Operating system and process statistics.
     pub machine: MachineFigures,
-    /// How much memory its process may use, in bytes.
+    /// The memory available to the process, in bytes.
     pub memory_max: u64,
-    /// What its data directory has, in bytes.
+    /// The disk space of the data directory.
     pub disk: Disk,
-    /// The bodies of all requests in flight.
+    /// The memory of all in-flight request bodies.
     pub in_flight: MemoryUse,
-    /// Those of writes.
+    /// The memory of in-flight write bodies.
     pub writes: MemoryUse,
-    /// What aggregations take.
+    /// The memory of aggregations.
     #[serde(default)]
     pub aggregations: MemoryUse,
-    /// Connections of clients that are open.
+    /// Open client connections.
     pub connections_open: u64,
-    /// Those that ever were.
+    /// Client connections opened since the node started.
     pub connections_opened: u64,
-    /// How many threads of the machine it may use.
+    /// The number of available processors.
     pub processors: u32,
-    /// Its configuration as far as it was set, without the defaults: flat keys.
+    /// The explicitly configured node settings, with flat keys.
     pub settings: tandem_common::Settings,
-    /// How much memory all that is not yet searchable may take, in bytes.
+    /// The size of the indexing buffer, in bytes.
     pub index_buffer: u64,
-    /// What it knows of the nodes that it searches on, by their ids.
+    /// Adaptive replica selection statistics, by target node id.
     #[serde(default)]
     pub response_times: BTreeMap<String, ResponseStats>,
-    /// How busy those are who read history for other clusters.
+    /// The load on the readers that serve history to follower clusters.
     #[serde(default)]
     pub leader_readers: Readers,
-    /// The requests that it has coordinated.
+    /// Statistics of the requests that the node has coordinated.
     #[serde(default)]
     pub requests: RequestStats,
-    /// The release of its kernel.
+    /// The kernel release.
     #[serde(default)]
     pub os_version: String,
-    /// The volume of its data directory.
+    /// The volume of the data directory.
     #[serde(default)]
     pub volume: Option<Volume>,
 }
@@ -73,25 +73,25 @@ pub struct NodeFigures {
 pub struct Disk {
     /// The directory.
     pub path: String,
-    /// All of it, in bytes.
+    /// Total space, in bytes.
     pub total: u64,
-    /// What is left, in bytes.
+    /// Available space, in bytes.
     pub available: u64,
 }
 
-/// One node with its figures, or why there are none.
+/// A node with its statistics, or the error from fetching them.
 pub type NodeStatsResult = (NodeDescription, Result<NodeFigures>);
 
-/// The nodes that `filter` means, with their figures.
+/// Returns the statistics of the nodes that match `filter`.
 ///
 /// # Errors
-/// None so far: a node that does not answer is a failure in the answer.
+/// Never fails: a node that does not respond has an error in its own entry.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, filter: &str) -> Result<Vec<NodeStatsResult>> {
     Ok(collect_from_nodes(services, context, nodes::pick(services, filter)).await)
 }
 
-/// Asks each node for its figures, all at once.
+/// Fetches the statistics of the nodes concurrently.
 pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, nodes: Vec<NodeDescription>) -> Vec<NodeStatsResult> {
     let asked = nodes.into_iter().map(async |node| {
         let figures = match ask(services, context, &node.id, NodeQuestion::NodeFigures, FIGURES_LIMIT).await {
@@ -104,10 +104,10 @@ pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, n
     futures::future::join_all(asked).await
 }
 
-/// The figures of this node.
+/// Returns the statistics of this node.
 ///
 /// # Errors
-/// A data directory whose disk cannot be looked at.
+/// The disk space of the data directory cannot be read.
 #[tandem_common::boxed]
 pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
     let path = data_path(services);
@@ -150,10 +150,10 @@ pub(super) fn data_path(services: &Services) -> String {
     std::path::absolute(&path).map_or(path, |absolute| absolute.display().to_string())
 }
 
-/// The figures of every index there is, hidden and closed ones too.
+/// Returns the statistics of all indices, including hidden and closed ones.
 ///
 /// # Errors
-/// None so far.
+/// None at present.
 #[tandem_common::boxed]
 pub async fn all_indices(services: &Services, context: &Context) -> Result<Vec<IndexStats>> {
     let options = IndicesOptions { expand_closed: true, expand_hidden: true, ..IndicesOptions::default() };

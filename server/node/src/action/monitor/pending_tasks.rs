@@ -1,4 +1,4 @@
-//! `cluster:monitor/task`: the changes of the cluster state that wait at the cluster manager.
+//! `cluster:monitor/task`: the cluster state changes queued on the cluster manager.
 
 use crate::action::Services;
 use crate::action::ask::{FIGURES_LIMIT, ask};
@@ -6,7 +6,7 @@ use crate::action::questions::{NodeAnswer, NodeQuestion};
 pub use tandem_cluster::service::PendingChange;
 use tandem_common::{Context, Error, Result};
 
-/// They in their order.
+/// Returns the pending changes in queue order.
 ///
 /// # Errors
 /// The cluster manager is not known, or does not answer.

@@ -1,4 +1,4 @@
-//! `indices:monitor/recovery`, `indices:monitor/shard_stores`: how copies came to be, and what holds their data.
+//! `indices:monitor/recovery`, `indices:monitor/shard_stores`: how shard copies were recovered, and which nodes store them.
 
 use super::nodes::{self, NodeDescription};
 use crate::action::ask::{FIGURES_LIMIT, ask};
@@ -15,31 +15,31 @@ use tandem_cluster::state::{DiscoveryNode, IndexOrigin, IndexState, ShardRouting
 use tandem_common::env::clock;
 use tandem_common::{Context, IndexUuid, NodeId, Result};
 
-/// Where the data of a copy came from, in OpenSearch's words.
+/// The recovery source of a shard copy, as OpenSearch reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RecoverySource {
-    /// It was new.
+    /// A new, empty store.
     EmptyStore,
-    /// It was on the disk of its node.
+    /// A store already on the node's disk.
     ExistingStore,
-    /// It was copied from another node.
+    /// Peer recovery from another node.
     Peer,
-    /// It was copied from another cluster: clients know that as a snapshot.
+    /// A bootstrap from a leader cluster, reported to clients as a snapshot restore.
     Leader {
-        /// The connection.
+        /// The remote cluster alias.
         alias: String,
-        /// The index there.
+        /// The leader index.
         index: String,
-        /// The identity of the copy.
+        /// The UUID of the follower index.
         copy: IndexUuid,
     },
 }
 
-/// What the first copy of a follower comes from, as clients know it.
+/// The snapshot name reported for the bootstrap of a follower.
 pub const SNAPSHOT: &str = "replication-remote-snapshot";
 
 impl RecoverySource {
-    /// OpenSearch's word.
+    /// Returns OpenSearch's name for the recovery type.
     pub fn as_str(&self) -> &'static str {
         match self {
             RecoverySource::EmptyStore => "EMPTY_STORE",
@@ -49,7 +49,7 @@ impl RecoverySource {
         }
     }
 
-    /// The repository that clients know another cluster as.
+    /// Returns the snapshot repository name reported for a leader cluster.
     pub fn repository(&self) -> Option<String> {
         match self {
             RecoverySource::Leader { alias, .. } => Some(format!("replication-remote-repo-{alias}")),
@@ -58,26 +58,26 @@ impl RecoverySource {
     }
 }
 
-/// How one copy came to be.
+/// The recovery of one shard copy.
 #[derive(Clone, Debug)]
 pub struct ShardRecovery {
-    /// Its number.
+    /// The shard number.
     pub shard: u32,
-    /// Whether it is the primary.
+    /// Whether the copy is the primary or the primary's relocation target.
     pub primary: bool,
-    /// Where its data came from.
+    /// The recovery source.
     pub source: RecoverySource,
-    /// Whether it serves.
+    /// Whether the copy is started.
     pub done: bool,
-    /// Where it is.
+    /// The node that holds the copy.
     pub target: NodeDescription,
-    /// Where its data came from, when that is a node of this cluster.
+    /// The source node, if it is in this cluster.
     pub from: Option<NodeDescription>,
-    /// What was copied, and when.
+    /// Progress counters and timestamps.
     pub numbers: Numbers,
 }
 
-/// How the copies of each index came to be, in the order of their names; indices without copies on a node are left out.
+/// Returns the recoveries of each index, sorted by index name. Omits indices with no assigned copy.
 ///
 /// # Errors
 /// No such index.
@@ -117,7 +117,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     Ok(found)
 }
 
-/// How far the copies of some indices are, by node. A node that does not answer is left out.
+/// Fetches the recovery progress of these indices, by node and shard. Omits nodes that do not respond.
 async fn numbers(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), Numbers> {
     let nodes = nodes_of(services, &uuids);
     let asked = nodes.iter().map(async |node| {
@@ -148,7 +148,7 @@ fn source_of(services: &Services, index: &IndexMetadata, copy: &ShardRouting, mu
         RecoverySource::ExistingStore
     };
     if numbers.start_time == 0 {
-        // Opening a store takes no time worth telling: it was done when the index was made or the node started.
+        // Opening a local store is reported as instantaneous, at index creation or node start.
         let at = if copy.is_started() { index.creation_date.max(started) } else { clock::wall_millis() };
         let end = if copy.is_started() { at } else { 0 };
         (numbers.start_time, numbers.end_time) = (at, end);
@@ -168,7 +168,7 @@ pub struct ShardStore {
 /// The stores of one index by shard number.
 pub type IndexStores = (String, Vec<(u32, Vec<ShardStore>)>);
 
-/// What holds the data of each shard whose health is one of `wanted`, in the order of the names of indices.
+/// Returns the stores of each shard whose health is in `wanted`, sorted by index name.
 ///
 /// # Errors
 /// No such index.

@@ -10,23 +10,23 @@ use tandem_common::{Context, Result};
 /// One remote cluster.
 #[derive(Clone, Debug)]
 pub struct RemoteInfo {
-    /// Its alias here.
+    /// The remote cluster alias.
     pub alias: String,
-    /// How it is reached.
+    /// The connection settings.
     pub settings: RemoteSettings,
-    /// How long a start may wait for it, as this node's configuration has it.
+    /// The initial connect timeout from this node's configuration.
     pub initial_connect_timeout: String,
-    /// How the way there is, from this node.
+    /// The state of this node's connection to the cluster.
     pub contact: Contact,
 }
 
 /// How long a cluster may take to answer before it is shown as not connected.
 const GREETING_LIMIT: Duration = Duration::from_secs(1);
 
-/// Every configured remote cluster, in the order of the aliases. Each is asked whether it is there.
+/// Probes every configured remote cluster and returns them sorted by alias.
 ///
 /// # Errors
-/// None so far.
+/// Never fails.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, _context: &Context) -> Result<Vec<RemoteInfo>> {
     let remotes = services.remotes.list(&services.cluster.state());

@@ -1,4 +1,4 @@
-//! `indices:monitor/segments`: what the index of each shard is made of.
+//! `indices:monitor/segments`: the segments of each shard copy.
 
 use crate::action::ask::ask;
 use crate::action::questions::{NodeAnswer, NodeQuestion, nodes_of};
@@ -12,23 +12,22 @@ pub use tandem_engine::shard::SegmentStats;
 /// The segments of one shard copy.
 #[derive(Clone, Debug)]
 pub struct ShardSegments {
-    /// Its index.
+    /// The index name.
     pub index: String,
-    /// Its number.
+    /// The shard number.
     pub shard: u32,
     /// Whether it is the primary.
     pub primary: bool,
-    /// Where it is.
+    /// The node that holds the copy.
     pub node: NodeId,
-    /// By their numbers.
+    /// The segments, sorted by number.
     pub segments: Vec<SegmentStats>,
 }
 
-/// The segments of the copies of the indices that the expression names, by index and shard. A node that does not answer is left
-/// out.
+/// Returns the segments of each copy of the matching indices, sorted by index and shard.
 ///
 /// # Errors
-/// No such index, a closed one.
+/// An index is missing or closed, or the request to any node fails.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, indices: IndexNames) -> Result<(ShardsHeader, Vec<ShardSegments>)> {
     let state = services.cluster.state();

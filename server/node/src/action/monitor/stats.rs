@@ -1,4 +1,4 @@
-//! `indices:monitor/stats`: what shards hold and did.
+//! `indices:monitor/stats`: index and shard statistics.
 
 use super::health;
 use crate::action::questions::{CopyFigures, figures};
@@ -15,57 +15,57 @@ pub use tandem_engine::shard::{SearchTotals, ShardStats, Total};
 /// One retention lease.
 #[derive(Clone, Debug)]
 pub struct LeaseDescription {
-    /// Its id.
+    /// The lease id.
     pub id: String,
-    /// The first operation that it holds.
+    /// The lowest retained sequence number.
     pub retaining_seq_no: i64,
-    /// When it was last renewed, milliseconds since 1970.
+    /// The last renewal, in epoch milliseconds.
     pub timestamp: i64,
-    /// Who took it.
+    /// The component that acquired the lease.
     pub source: String,
 }
 
 /// One shard copy.
 #[derive(Clone, Debug)]
 pub struct ShardCopy {
-    /// Its number.
+    /// The shard number.
     pub shard: u32,
     /// Whether it is the primary.
     pub primary: bool,
-    /// What the cluster says of it.
+    /// The routing table entry.
     pub routing: ShardRouting,
     /// `STARTED`, `RELOCATING`, `INITIALIZING`, `UNASSIGNED`.
     pub state: &'static str,
-    /// Where it is on its way to.
+    /// The target node, if the copy is relocating.
     pub relocating_to: Option<NodeId>,
-    /// Where it is.
+    /// The node that the copy is assigned to.
     pub node: Option<NodeId>,
     /// The node's name.
     pub node_name: Option<String>,
-    /// Its figures, when it is open.
+    /// The statistics, if the copy is open.
     pub stats: Option<ShardStats>,
-    /// Its store, once [`super::stores::describe`] was asked.
+    /// The store, filled in by [`super::stores::describe`].
     pub store: Option<super::stores::Store>,
-    /// Its leases (primaries only).
+    /// The retention leases (primaries only).
     pub leases: Vec<LeaseDescription>,
     /// The primary term of the shard.
     pub primary_term: u64,
 }
 
-/// One index.
+/// The statistics of one index.
 #[derive(Clone, Debug)]
 pub struct IndexStats {
-    /// Its name.
+    /// The index name.
     pub index: String,
-    /// Its identity.
+    /// The index UUID.
     pub uuid: IndexUuid,
-    /// Its health.
+    /// The index health.
     pub health: health::HealthStatus,
     /// Open or closed.
     pub open: bool,
-    /// Shards.
+    /// The number of primary shards.
     pub number_of_shards: u32,
-    /// Replicas of each.
+    /// The number of replicas per shard.
     pub number_of_replicas: u32,
     /// Milliseconds since 1970.
     pub creation_date: i64,
@@ -73,7 +73,7 @@ pub struct IndexStats {
     pub copies: Vec<ShardCopy>,
 }
 
-/// The sum over those of the copies that have figures; `None` when none has.
+/// Sums the statistics of the copies. Returns `None` if no copy has any.
 pub fn sum_of<'a>(copies: impl IntoIterator<Item = &'a ShardCopy>) -> Option<ShardStats> {
     let mut sum: Option<ShardStats> = None;
     for stats in copies.into_iter().filter_map(|copy| copy.stats.as_ref()) {
@@ -82,13 +82,13 @@ pub fn sum_of<'a>(copies: impl IntoIterator<Item = &'a ShardCopy>) -> Option<Sha
     sum
 }
 
-/// The sum over the copies on one node.
+/// Sums the statistics of the copies on one node.
 pub fn sum_on(node: &NodeId, indices: &[IndexStats]) -> ShardStats {
     sum_of(indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.node.as_ref() == Some(node))).unwrap_or_default()
 }
 
-/// The figures of the indices that the expression names, in the order of their names. The header counts copies. A closed index
-/// that is named is an error with `forbid_closed`; the segments of one are counted, from its folder, `with_unloaded`.
+/// Returns the statistics of the matching indices, sorted by name. The header counts shard copies. With `forbid_closed`, naming a closed
+/// index is an error. With `with_unloaded`, the segments of closed copies on this node are counted from disk.
 ///
 /// # Errors
 /// No such index.
@@ -102,7 +102,7 @@ pub async fn execute(
 ) -> Result<(ShardsHeader, Vec<IndexStats>)> {
     let state = services.cluster.state();
     let found = resolve::indices(&state, &indices, if forbid_closed { Purpose::Open } else { Purpose::Metadata })?;
-    // The copies of an index that was closed just now may still be about to end.
+    // Skip closed indices: their copies may still be shutting down.
     let open = found.iter().filter(|index| index.state == IndexState::Open);
     let figures = figures(services, context, open.map(|index| index.uuid.clone()).collect()).await;
     let mut all: Vec<IndexStats> = found.iter().map(|index| index_stats(services, &state, index, &figures)).collect();

@@ -1,4 +1,4 @@
-//! Where shard copies are stored and what they have committed. It takes a file read per copy, so only shard-level answers ask.
+//! The data path and last commit of shard copies. Costs a file read per copy, so only shard-level responses include them.
 
 use super::node_stats::data_path;
 use super::stats::IndexStats;
@@ -20,7 +20,7 @@ pub struct Store {
     pub commit: Option<CommitStats>,
 }
 
-/// Fills in the store of every copy whose node tells it; one of an earlier release does not.
+/// Fills in the store of every copy whose node reports it. Nodes of older releases do not.
 #[tandem_common::boxed]
 pub async fn describe(services: &Services, context: &Context, indices: &mut [IndexStats]) {
     let uuids: Vec<IndexUuid> = indices.iter().map(|index| index.uuid.clone()).collect();
@@ -45,7 +45,7 @@ pub(crate) async fn local(services: &Services, uuids: &[IndexUuid]) -> Result<Ve
     let keys: Vec<ShardKey> = services.indices.open_copies(uuids).into_iter().map(|(key, _)| key).collect();
     let (indices, data_path) = (services.indices.clone(), data_path(services));
     let read = move |key| {
-        // A copy may be deleted or replaced meanwhile, which must not hide the others.
+        // A copy may be deleted or replaced concurrently. That must not fail the request for the others.
         let commit = CommitStats::read(&indices.shard_folder(&key)).ok().flatten();
         (key, Store { data_path: data_path.clone(), commit })
     };

@@ -1,6 +1,6 @@
-//! `cluster:monitor/task/get`, `cluster:monitor/tasks/lists`, `cluster:admin/tasks/cancel`: what runs here.
+//! `cluster:monitor/task/get`, `cluster:monitor/tasks/lists`, `cluster:admin/tasks/cancel`: the task management API.
 //!
-//! Each node knows its own requests. No request is a part of another one's here: only what runs for the cluster has a parent.
+//! Each node tracks its own tasks. Requests have no child tasks; only persistent tasks have a parent.
 
 use super::nodes::{self, NodeDescription};
 use crate::action::Services;
@@ -13,17 +13,17 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, NodeId, Result};
 
-/// The name of a task: `node:number`.
+/// A task id: `node:number`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TaskId {
-    /// Where it runs.
+    /// The node that runs the task.
     pub node: NodeId,
-    /// Its number there.
+    /// The task number on that node.
     pub id: u64,
 }
 
 impl TaskId {
-    /// Reads `node:number`.
+    /// Parses `node:number`.
     ///
     /// # Errors
     /// `malformed task id x`
@@ -35,42 +35,42 @@ impl TaskId {
     }
 }
 
-/// Which tasks, and whether to wait for their end.
+/// A request to list or cancel tasks.
 #[derive(Clone, Debug, Default)]
 pub struct TasksRequest {
-    /// Which nodes are asked, as [`nodes::pick`] reads it; empty for all.
+    /// A node filter for [`nodes::pick`]; empty for all nodes.
     pub nodes: String,
     /// Patterns of actions; empty for all.
     pub actions: Vec<String>,
-    /// Only the parts of this task.
+    /// Selects only the children of this task.
     pub parent: Option<TaskId>,
-    /// How long to wait until all of them have ended; `None` not to wait.
+    /// How long to wait for the tasks to complete; `None` not to wait.
     pub wait: Option<Duration>,
 }
 
-/// The tasks of one node in the order of their numbers, or why it could not tell them.
+/// The tasks of one node.
 #[derive(Clone, Debug)]
 pub struct NodeTasks {
-    /// The node; nothing but its id when the cluster does not know it.
+    /// The node, or only its id if it is not in the cluster.
     pub node: Result<NodeDescription, NodeId>,
-    /// Its answer.
+    /// The tasks sorted by number, or the node's error.
     pub tasks: Result<Vec<TaskInfo>>,
 }
 
-/// What a node is to do with the requests that run there.
+/// A node-level request to list or cancel tasks.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct TasksOrder {
-    /// Which of them.
+    /// Selects the tasks.
     pub filter: TaskFilter,
-    /// Whether those that can are told to end.
+    /// Whether to cancel the cancellable ones.
     pub cancel: bool,
-    /// How long to wait until all of them have ended; `None` not to wait.
+    /// How long to wait for the tasks to complete; `None` not to wait.
     pub wait: Option<Duration>,
-    /// The request that gives the order: it does not end before it has answered.
+    /// The task that sends this request. It is excluded from the wait, or it would wait for itself.
     pub asker: (NodeId, u64),
 }
 
-/// The running tasks of every node that is asked.
+/// Lists the running tasks of the selected nodes.
 #[tandem_common::boxed]
 pub async fn list(services: &Services, context: &Context, request: TasksRequest) -> Vec<NodeTasks> {
     order(services, context, request, false).await
@@ -120,10 +120,10 @@ async fn give(services: &Services, context: &Context, node: &NodeId, order: &Tas
     }
 }
 
-/// Does with the requests of this node what it is told.
+/// Lists or cancels the matching tasks of this node.
 ///
 /// # Errors
-/// The one task that is to be cancelled is not there, or cannot be; the others have not ended in time.
+/// A task to cancel by id is missing or not cancellable; a list request times out waiting for completion.
 pub(in crate::action) async fn obey(services: &Services, order: TasksOrder) -> Result<Vec<TaskInfo>> {
     let manager = &services.task_manager;
     let local = &services.cluster.local_node().id;
@@ -150,10 +150,10 @@ pub(in crate::action) async fn obey(services: &Services, order: TasksOrder) -> R
     Ok(tasks)
 }
 
-/// A task, which may have ended; waits for its end for `wait`.
+/// Returns a running or completed task. With `wait`, first waits up to that long for it to complete.
 ///
 /// # Errors
-/// `resource_not_found_exception` when nothing is known of it, or its node is not in the cluster.
+/// `resource_not_found_exception` if the task is unknown or its node is not in the cluster.
 #[tandem_common::boxed]
 pub async fn get(services: &Services, context: &Context, task: &TaskId, wait: Option<Duration>) -> Result<Task> {
     let (node, id) = (&task.node, task.id);
@@ -168,10 +168,10 @@ pub async fn get(services: &Services, context: &Context, task: &TaskId, wait: Op
     }
 }
 
-/// A task of this node, which may have ended; waits for its end for `wait`.
+/// Returns a running or completed task of this node. With `wait`, first waits up to that long for it to complete.
 ///
 /// # Errors
-/// It has not ended by then; `resource_not_found_exception` when nothing is known of it.
+/// The wait times out; `resource_not_found_exception` if the task is unknown.
 pub(in crate::action) async fn find(services: &Services, id: u64, wait: Option<Duration>) -> Result<Task> {
     let name = format!("{}:{id}", services.cluster.local_node().id);
     if let Some(wait) = wait

@@ -1,4 +1,4 @@
-//! `indices:admin/analyze`: the tokens of some texts.
+//! `indices:admin/analyze`: runs text through an analyzer.
 
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, IndicesOptions, Services};
@@ -8,21 +8,21 @@ use tandem_common::settings::catalogue::MAX_TOKEN_COUNT;
 use tandem_common::{Context, Error, Result, blocking};
 use tandem_engine::analysis::{AnalyzeOutcome, AnalyzeRequest, AnalyzerRegistry, FieldAnalysis};
 
-/// What is asked.
+/// An `_analyze` request.
 #[derive(Clone, Debug, Default)]
 pub struct AnalyzeTextRequest {
-    /// The index whose analyzers count.
+    /// The index whose analyzers to use.
     pub index: Option<String>,
-    /// The field whose analyzer counts.
+    /// The field whose analyzer to use.
     pub field: Option<String>,
-    /// The rest.
+    /// The texts and analysis options.
     pub analyze: AnalyzeRequest,
 }
 
-/// Analyzes.
+/// Analyzes the texts and returns their tokens.
 ///
 /// # Errors
-/// A request that contradicts itself, names what does not exist, or gives more tokens than allowed.
+/// The request has conflicting options, names an unknown index or component, or produces too many tokens.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, _context: &Context, request: AnalyzeTextRequest) -> Result<AnalyzeOutcome> {
     validate(&request)?;
@@ -45,7 +45,7 @@ pub async fn execute(services: &Services, _context: &Context, request: AnalyzeTe
     blocking::run(move || AnalyzerRegistry::new(&index.settings)?.answer(&analyze)).await
 }
 
-/// The one index of a name, which may be an alias but no pattern.
+/// Resolves an index name or alias to exactly one index. Wildcards are not expanded.
 fn index_named(services: &Services, name: String) -> Result<std::sync::Arc<IndexMetadata>> {
     if name == "_all" {
         return Err(Error::IndexNotFoundForWrite { index: name });
@@ -69,7 +69,7 @@ fn index_named(services: &Services, name: String) -> Result<std::sync::Arc<Index
     }
 }
 
-/// How a field is read; `None` for one that is not mapped.
+/// Returns how a field is analyzed, or `None` if it is unmapped.
 fn analysis_of(index: &IndexMetadata, field: &str) -> Result<Option<FieldAnalysis>> {
     let Some((_, leaf)) = index.mapping.field(field) else { return Ok(None) };
     let options = leaf.options();

@@ -1,4 +1,4 @@
-//! Which copy of a shard is asked: those that serve, in the order in which they are tried.
+//! Selects the started copies of a shard for a read, and the order in which to try them.
 
 use super::shards::Target;
 use crate::action::Services;
@@ -10,26 +10,25 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::ADAPTIVE_REPLICA_SELECTION;
 use tandem_common::{Context, Error, IndexUuid, NodeId, Result, pattern};
 
-/// How long a read waits for a shard of which no copy serves.
+/// How long a read waits when a shard has no started copy.
 pub(super) const NO_COPY_WAIT: Duration = Duration::from_secs(2);
-/// How long a read that met no copy waits for news of it before it looks again.
+/// How long a read whose copy has gone waits for a newer cluster state before it retries.
 const MOVED_WAIT: Duration = Duration::from_millis(50);
 
-/// A copy that serves.
+/// A started shard copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::action) struct Copy {
     pub(in crate::action) node: NodeId,
-    /// Where it is; `None` for this node.
+    /// The transport address; `None` for the local node.
     pub(in crate::action) address: Option<String>,
 }
 
 /// How copies are chosen (`preference`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::action) enum Preference {
-    /// Whichever answers soonest.
+    /// Any copy, ranked by adaptive replica selection if that is enabled.
     Any,
-    /// The one that knows the last operation, which is the primary. Where no cluster manager can say which that is, any copy,
-    /// the last known primary first.
+    /// The primary, which has the latest operation. Without a valid node lease: any copy, the last known primary first.
     Latest,
     Primary {
         only: bool,
@@ -44,15 +43,15 @@ pub(in crate::action) enum Preference {
         names: Vec<String>,
         only: bool,
     },
-    /// Always the same for this text, while it serves.
+    /// A custom string. It selects the same copy as long as the started copies do not change.
     Session(String),
 }
 
 impl Preference {
-    /// Reads it. `_shards:` only says which shards are asked, and is read elsewhere.
+    /// Parses `preference`. Skips a `_shards:` prefix, which `shards_of` parses.
     ///
     /// # Errors
-    /// A word that begins with `_` and is none of the known.
+    /// An unknown value that starts with `_`.
     pub(in crate::action) fn parse(text: Option<&str>) -> Result<Preference> {
         let Some(text) = text.filter(|text| !text.is_empty()) else { return Ok(Preference::Any) };
         let names = |list: &str| list.split(',').map(str::to_owned).collect();
@@ -79,7 +78,7 @@ impl Preference {
         })
     }
 
-    /// Whether a copy is preferred, and whether the others are not asked at all.
+    /// Returns (whether this copy is preferred, whether only preferred copies may be used).
     fn prefers(&self, copy: &ShardRouting, node: &DiscoveryNode, me: &NodeId) -> (bool, bool) {
         match self {
             Preference::Any | Preference::Session(_) => (true, false),
@@ -95,8 +94,7 @@ impl Preference {
     }
 }
 
-/// The copies of a shard that serve, in the order in which they are to be tried. Pure but for `turn`, which differs from call to
-/// call.
+/// Returns the started copies of a shard in the order to try them. `turn` is the round-robin counter. Pure.
 fn ordered(state: &ClusterState, index: &IndexUuid, shard: u32, me: &NodeId, preference: &Preference, turn: usize) -> Vec<Copy> {
     let copies = state.copies(index, shard);
     let serving = copies.iter().filter(|copy| copy.is_started());
@@ -121,10 +119,10 @@ fn ordered(state: &ClusterState, index: &IndexUuid, shard: u32, me: &NodeId, pre
     first
 }
 
-/// The copies of a shard to try, in order; waits a moment while none serves.
+/// Returns the copies of a shard in the order to try them. Waits briefly if none is started.
 ///
 /// # Errors
-/// None serves.
+/// No started copy matches the preference.
 pub(in crate::action) async fn of_shard(
     services: &Services,
     context: &Context,
@@ -138,7 +136,7 @@ pub(in crate::action) async fn of_shard(
     let me = &services.cluster.local_node().id;
     let without_manager = *preference == Preference::Latest && services.cluster.check_lease().is_err();
     let preference = if without_manager { &Preference::Primary { only: false } } else { preference };
-    // Of a copy of another cluster's index, either all shards are here or nothing is read.
+    // An index copied from another cluster is not readable until all of its shards have been copied.
     let is_part = |state: &ClusterState| {
         let copied = index.origin != IndexOrigin::Empty;
         copied && state.index_by_uuid(&index.uuid).is_some_and(|now| now.origin != IndexOrigin::Empty && !now.was_whole())
@@ -159,8 +157,8 @@ pub(in crate::action) async fn of_shard(
     Ok(found)
 }
 
-/// The copies of a shard, one after the other, for a question that one of them is to answer. When none did and the last was gone from
-/// where it was looked for, the cluster may have another by now: so they are looked for again, for as long as there is patience.
+/// Iterates over the copies of a shard until one serves a read. If all fail and the last one was missing from its node, the shard may have
+/// moved, so the copies are resolved again until `patience` runs out.
 pub(super) struct Round<'a> {
     services: &'a Services,
     context: &'a Context,
@@ -168,7 +166,7 @@ pub(super) struct Round<'a> {
     shard: u32,
     preference: &'a Preference,
     until: Instant,
-    /// The version of the cluster state in which they were looked for.
+    /// The cluster state version that the copies were resolved from.
     seen: u64,
     left: std::vec::IntoIter<Copy>,
     missed: Option<Error>,
@@ -186,10 +184,10 @@ impl<'a> Round<'a> {
         Self { services, context, index, shard, preference, until, seen: 0, left: Vec::new().into_iter(), missed: None }
     }
 
-    /// The next copy to ask.
+    /// Returns the next copy to try.
     ///
     /// # Errors
-    /// None serves; what the last one said, when there is no other to ask.
+    /// No copy is started, or all have failed, in which case the last error is returned.
     pub(super) async fn next(&mut self) -> Result<Copy> {
         loop {
             if let Some(copy) = self.left.next() {
@@ -208,10 +206,10 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Takes what the copy said that was asked last.
+    /// Records the error of the copy that was just tried.
     ///
     /// # Errors
-    /// What no other copy would answer differently.
+    /// Returns `error` if it is not retryable on another copy.
     pub(super) fn missed(&mut self, error: Error) -> Result<()> {
         if !error.is_retryable() {
             return Err(error);
@@ -225,10 +223,10 @@ fn no_active_copy(index: &IndexMetadata, shard: u32) -> Error {
     Error::NoShardAvailable { reason: format!("no active copy of shard [{}][{shard}]", index.name) }
 }
 
-/// The shards that `_shards:` of a preference names; all when it does not.
+/// Returns the shard numbers of a `_shards:` preference, or `None` for all shards.
 ///
 /// # Errors
-/// What is no list of numbers.
+/// An entry is not a number.
 pub(in crate::action) fn shards_of(preference: Option<&str>) -> Result<Option<Vec<u32>>> {
     let Some(list) = preference.and_then(|text| text.strip_prefix("_shards:")) else { return Ok(None) };
     let list = list.split_once('|').map_or(list, |(list, _)| list);

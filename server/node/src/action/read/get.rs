@@ -16,55 +16,55 @@ use tandem_engine::search::{SourceFilter, StoredValues};
 use tandem_engine::shard::GetResult;
 use tandem_proto::shard as wire;
 
-/// How long a copy without a primary waits for the end of an operation.
+/// How long a realtime get without a known primary waits for a pending operation to be acknowledged.
 const UNHEARD_WAIT: Duration = Duration::from_millis(100);
 
-/// Which document.
+/// A get request.
 #[derive(Clone, Debug)]
 pub struct GetRequest {
     /// Index or alias of one index.
     pub index: String,
-    /// The document.
+    /// The document id.
     pub id: String,
-    /// Its routing.
+    /// The routing value.
     pub routing: Option<String>,
-    /// See what is acknowledged but not yet searchable (the default).
+    /// Whether to see acknowledged writes that are not yet refreshed (the default).
     pub realtime: bool,
-    /// See every operation that was acknowledged anywhere before this one was asked for, whatever became of the primary since.
+    /// Whether to see every write acknowledged before this request, even across a primary failover.
     pub linearizable: bool,
     /// Refresh first.
     pub refresh: bool,
-    /// The version that it must have, else a conflict.
+    /// The expected version. A mismatch is a conflict.
     pub version: Option<i64>,
-    /// Which copy answers when the answer need not know the last operation.
+    /// Selects the copy for a non-realtime get.
     pub preference: Option<String>,
-    /// What of the source is wanted; `None` for all of it, untouched.
+    /// The `_source` filter; `None` returns the source unchanged.
     pub source_filter: Option<SourceFilter>,
-    /// The stored fields that are wanted. Beside them the source is shown only when it is asked for, here or by the filter.
+    /// The stored fields to return. If set, `_source` is returned only when listed here or requested by `source_filter`.
     pub stored_fields: Option<Vec<String>>,
 }
 
-/// The document, found or not.
+/// A get response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GetResponse {
     /// The concrete index.
     pub index: String,
-    /// The document.
+    /// The document id.
     pub id: String,
-    /// What was found.
+    /// The document, if it exists.
     pub found: Option<FoundDocument>,
-    /// The stored fields that it has, by name.
+    /// The requested stored fields, by name.
     pub fields: Map<String, Value>,
 }
 
 /// A document that was found.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FoundDocument {
-    /// Its version.
+    /// The document version.
     pub version: i64,
-    /// Its last operation.
+    /// The sequence number of the document's last write.
     pub seq_no: SeqNo,
-    /// That operation's term.
+    /// The op term of that write.
     pub primary_term: PrimaryTerm,
     /// Its routing, if it was given.
     pub routing: Option<String>,
@@ -72,10 +72,10 @@ pub struct FoundDocument {
     pub source: Option<Bytes>,
 }
 
-/// Gets it.
+/// Gets a document.
 ///
 /// # Errors
-/// No such index, missing routing, a version conflict. A missing document is an answer.
+/// No such index, missing routing, a version conflict. A missing document is not an error.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: GetRequest) -> Result<GetResponse> {
     if request.id.is_empty() {
@@ -119,7 +119,7 @@ pub async fn execute(services: &Services, context: &Context, request: GetRequest
     Ok(GetResponse { index: index.name.clone(), id: request.id, found: Some(found), fields })
 }
 
-/// The document as a copy of its shard has it: the primary's for a realtime answer, any copy's for one from the index.
+/// Reads the document from the primary for a realtime get, otherwise from any copy.
 async fn find(
     services: &Services,
     context: &Context,
@@ -134,7 +134,7 @@ async fn find(
         _ => asked,
     };
     let key = (index.uuid.clone(), number);
-    // There is no answer without the document, so this waits for as long as whoever asked.
+    // A get has no partial result, so retry until the request's deadline.
     let mut copies = copies::Round::new(services, context, (index, number), &preference, context.remaining());
     loop {
         let found = match copies.next().await?.address {
@@ -163,7 +163,7 @@ async fn get_here(services: &Services, context: &Context, key: &ShardKey, reques
         let state = services.cluster.read_index(context).await?;
         let primary_term = state.index_by_uuid(&key.0).and_then(|index| index.shards.get(key.1 as usize)).map(|shard| shard.primary_term);
         let (_, own) = services.indices.active_primary(key)?;
-        // Whoever else is the primary by now has a higher term.
+        // A newer primary would have raised the primary term.
         if primary_term != Some(own) {
             return Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard has moved", key.0, key.1) });
         }
@@ -174,8 +174,8 @@ async fn get_here(services: &Services, context: &Context, key: &ShardKey, reques
     shard.get(&request.id, request.realtime, context.deadline).await
 }
 
-/// The document as the copy on this node knows it, while no cluster manager can say where the primary is. Of an operation whose
-/// end it does not hear nothing is shown.
+/// Reads the document from the local copy while no cluster manager can confirm the primary. If a pending operation is not acknowledged in
+/// time, falls back to a non-realtime get, which does not see it.
 async fn get_as_known(services: &Services, context: &Context, key: &ShardKey, request: &GetRequest) -> Result<Option<GetResult>> {
     let shard = services.indices.serving(context, key).await?;
     match shard.get(&request.id, true, context.deadline.min(clock::now() + UNHEARD_WAIT)).await {
@@ -210,10 +210,10 @@ async fn get_there(
     }))
 }
 
-/// The other node's side.
+/// Handles a get from another node.
 ///
 /// # Errors
-/// The copy is not open here, or is not what was asked for.
+/// The copy is not open on this node, or the request needs the primary and the copy is not.
 #[tandem_common::boxed]
 pub async fn answer(services: &Services, context: &Context, request: wire::GetRequest) -> Result<wire::GetResponse> {
     let asked = GetRequest {
@@ -240,7 +240,7 @@ pub async fn answer(services: &Services, context: &Context, request: wire::GetRe
     })
 }
 
-/// The one index that a name stands for.
+/// Resolves an index name or alias to exactly one index.
 fn single_index(state: &ClusterState, name: &str) -> Result<Arc<IndexMetadata>> {
     if name.contains('*') || name == "_all" {
         return Err(Error::IndexNotFoundForWrite { index: name.to_owned() });
@@ -265,7 +265,7 @@ fn single_index(state: &ClusterState, name: &str) -> Result<Arc<IndexMetadata>> 
 
 fn check_version(request: &GetRequest, result: &GetResult, index: &IndexMetadata, shard: u32) -> Result<()> {
     let Some(wanted) = request.version else { return Ok(()) };
-    // Whoever gives the versions, a reader means this one.
+    // A read requires an exact match for every version type.
     if result.version == wanted {
         return Ok(());
     }

@@ -16,10 +16,10 @@ use tandem_engine::search::{
 };
 use tandem_engine::shard::{IndexShard, ShardSearcher};
 
-/// With more documents an aggregation is no light search: it may look at a whole segment before it asks whether it may go on.
+/// On shards with more documents, aggregations never run inline: they may scan a whole segment between cancellation checks.
 const AGGREGATED_DOCUMENTS_MAX: u64 = 200_000;
 
-/// Dynamic settings that change what a search answers, and so belong to its key in the request cache.
+/// Dynamic settings that affect search results and are therefore part of the request cache key.
 const SEARCH_SETTINGS: [&Definition; 5] = [
     QUERY_DEFAULT_FIELD.definition(),
     QUERY_STRING_LENIENT.definition(),
@@ -28,35 +28,35 @@ const SEARCH_SETTINGS: [&Definition; 5] = [
     MAX_INNER_RESULT_WINDOW.definition(),
 ];
 
-/// What a copy answers to the query phase.
+/// The query phase response: (result, suggestions, searcher checkpoint, number of awaited checkpoints on this shard).
 pub(super) type Answered = (QueryResult, Vec<Vec<Suggestion>>, Option<Checkpoint>, usize);
 
-/// What a copy of this node found.
+/// The result of the query phase on a local copy.
 pub(super) struct QueriedHere {
     pub(super) shard: Arc<IndexShard>,
     pub(super) searcher: ShardSearcher,
-    /// What is shown of the top docs, where that was asked for.
+    /// The fetched hits, if `with_hits` was set.
     pub(super) hits: Vec<Hit>,
     pub(super) answer: Answered,
     took: Duration,
 }
 
-/// What is asked of a copy.
+/// A query phase request for a local copy.
 pub(super) struct LocalQuery {
     pub(super) shard: Arc<IndexShard>,
     pub(super) source: Arc<SearchSource>,
     pub(super) now_millis: i64,
     pub(super) settings: Arc<Settings>,
     pub(super) limits: AggregationLimits,
-    /// Whether the top docs are to be loaded at once.
+    /// Whether to run the fetch phase in the same call.
     pub(super) with_hits: bool,
 }
 
 impl LocalQuery {
-    /// Runs it. With `light` it runs on this thread if it is expected to be short.
+    /// Runs the query. With `light`, a query that is expected to be fast runs inline on this thread.
     ///
     /// # Errors
-    /// What the query says.
+    /// The query fails, or an awaited checkpoint does not arrive in time.
     pub(super) async fn run(self, light: Option<&LightSearches>) -> Result<QueriedHere> {
         let awaited = match &self.source.awaited {
             Some(awaited) => show(&self.shard, awaited).await?,
@@ -78,14 +78,14 @@ impl LocalQuery {
         Ok(queried)
     }
 
-    /// Whether it ends soon after it was told to.
+    /// Returns whether the search reacts to cancellation promptly.
     fn ends_when_told(&self) -> bool {
         self.source.aggregations.is_none() || self.shard.searcher().documents() <= AGGREGATED_DOCUMENTS_MAX
     }
 
-    /// Runs it on the blocking pool.
+    /// Runs the query on the blocking pool.
     async fn run_beside(self, awaited: usize) -> Result<QueriedHere> {
-        // A request that is given up, because its client has left or its task was cancelled, drops this.
+        // If the client disconnects or the task is cancelled, dropping this guard cancels the search.
         let waiting = Waiting::default();
         let wanted = Arc::clone(&waiting.0);
         let queried = blocking::run(move || self.search(&wanted, awaited)).await;
@@ -112,7 +112,7 @@ impl LocalQuery {
         Ok(QueriedHere { shard: Arc::clone(shard), searcher, hits, answer: (result, suggested, checkpoint, awaited), took })
     }
 
-    /// What is shown of the top docs of a shard that nobody else competes with.
+    /// Fetches the hits of a single-shard search, whose top docs are already final.
     fn fetch_all(&self, searcher: &ShardSearcher, result: &mut QueryResult) -> Result<Vec<Hit>> {
         let aggregations = result.aggregations.take();
         let top_docs = reduce(vec![result.clone()], &self.source).top_docs;
@@ -126,7 +126,7 @@ impl LocalQuery {
         Ok(hits)
     }
 
-    /// What a search finds, or what the same one found before in the same state of the shard.
+    /// Returns the result from the request cache, or runs `search` and caches its result if allowed.
     fn cached(&self, searcher: &ShardSearcher, search: impl FnOnce() -> Result<QueryResult>) -> Result<QueryResult> {
         let enabled = REQUEST_CACHE_ENABLE.get(&self.settings);
         let Some(mut key) = self.source.cache_key(enabled) else { return search() };
@@ -137,7 +137,7 @@ impl LocalQuery {
         let found = search()?;
         if !found.timed_out {
             let bytes = found.aggregations.as_deref().map(to_wire).transpose()?.map_or(0, |wire| 4 * wire.len());
-            // What is kept is counted by the cache.
+            // The cache does its own memory accounting.
             let kept = QueryResult { held: HeldMemory::default(), ..found.clone() };
             self.shard.request_cache().keep(searcher, key, kept, bytes);
         }
@@ -145,7 +145,7 @@ impl LocalQuery {
     }
 }
 
-/// Somebody waits for what a search finds, until this is dropped.
+/// A guard that cancels the search on drop.
 #[derive(Default)]
 struct Waiting(Arc<Wanted>);
 
@@ -155,7 +155,7 @@ impl Drop for Waiting {
     }
 }
 
-/// Has a copy show those of the awaited operations that are of its history, once they are there; how many they are.
+/// Waits for the awaited operations that belong to this shard's history, and refreshes if needed. Returns how many there are.
 async fn show(shard: &IndexShard, awaited: &Awaited) -> Result<usize> {
     let until = clock::now() + awaited.timeout;
     let mut shown = 0;
@@ -176,7 +176,8 @@ async fn show(shard: &IndexShard, awaited: &Awaited) -> Result<usize> {
     Ok(shown)
 }
 
-/// The history is looked at after the searcher was taken: a fork that came between keeps all that the searcher shows.
+/// Returns the searcher's checkpoint. Reading the history after acquiring the searcher is safe: a fork in between keeps every operation
+/// that the searcher sees.
 fn checkpoint_of(shard: &IndexShard, searcher: &ShardSearcher) -> Checkpoint {
     let history = shard.history();
     let seq_no = if planted::is(Bug::CheckpointAhead) { history.global_checkpoint } else { searcher.checkpoint };

@@ -17,18 +17,18 @@ use tandem_engine::search::{Hit, QueryResult, SearchSource, Suggestion, TopDoc, 
 use tandem_engine::shard::{IndexShard, ShardSearcher};
 use tandem_proto::shard as wire;
 
-/// What a copy found, and the searcher that found it.
+/// The query phase result of one copy, with its searcher.
 pub(super) struct Found {
     pub(super) snapshot: Snapshot,
-    /// The state that it was answered from, when that was asked for.
+    /// The searcher's checkpoint, if requested.
     pub(super) checkpoint: Option<Checkpoint>,
-    /// How many of the awaited operations are of this shard. It shows them.
+    /// How many of the awaited operations belong to this shard. All of those are visible to the searcher.
     pub(super) awaited: usize,
     pub(super) result: QueryResult,
     pub(super) suggested: Vec<Vec<Suggestion>>,
 }
 
-/// A searcher that is held until the top docs were loaded from it.
+/// A searcher held until the fetch phase.
 pub(super) enum Snapshot {
     Here {
         shard: Arc<IndexShard>,
@@ -38,34 +38,34 @@ pub(super) enum Snapshot {
         calls: ShardCalls,
         context_id: u64,
     },
-    /// The top docs were loaded at once.
+    /// The hits were already fetched with the query phase.
     Fetched(Vec<Hit>),
-    /// Nothing was to be kept.
+    /// No fetch phase follows.
     None,
 }
 
-/// What is wanted of a shard after the query phase.
+/// What a shard keeps after the query phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Keep {
     Nothing,
-    /// Its searcher, from which the top docs are loaded.
+    /// The searcher, for the fetch phase.
     Searcher,
-    /// The same of the only shard that is searched: nobody else has top docs, so it may load them at once.
+    /// For a single-shard search: a local copy fetches the hits immediately, a remote one keeps its searcher.
     Hits,
 }
 
-/// How shards are asked.
+/// The parameters shared by all shard requests of a search.
 pub(super) struct Asking<'a> {
     pub(super) services: &'a Services,
     pub(super) context: &'a Context,
     pub(super) preference: &'a Preference,
     pub(super) now_millis: i64,
     pub(super) keep: Keep,
-    /// Whether one shard is all that is searched.
+    /// Whether the search targets a single shard.
     pub(super) is_single: bool,
 }
 
-/// The query phase on one copy of a shard after the other until one answers; while none is there, again for a moment.
+/// Tries the query phase on each copy of a shard until one succeeds. Retries briefly if no copy is available.
 pub(super) async fn query_any(asking: &Asking<'_>, target: &Target) -> Result<Found, ShardFailure> {
     let Asking { services, context, preference, .. } = *asking;
     let shard = (&*target.index, target.shard);
@@ -82,7 +82,7 @@ pub(super) async fn query_any(asking: &Asking<'_>, target: &Target) -> Result<Fo
         }
         match outcome {
             Ok(found) => return Ok(found),
-            // The time to wait is over, whichever copy is asked.
+            // The `wait_for_checkpoint` timeout has expired, so do not try another copy.
             Err(error @ Error::Timeout { .. }) if target.source.awaited.is_some() => return Err(failure(error)),
             Err(error) => copies.missed(error).map_err(failure)?,
         }
@@ -165,7 +165,7 @@ async fn fetch_here(
     .await
 }
 
-/// Lets go of a searcher of which nothing is wanted. It lets go by itself if this is lost.
+/// Releases a remote searcher that has nothing to fetch. If the request is lost, the searcher expires.
 pub(super) fn release(services: &Services, snapshot: Snapshot) {
     let Snapshot::There { calls, context_id } = snapshot else { return };
     services.tasks.spawn("release-searcher", async move {
@@ -176,10 +176,10 @@ pub(super) fn release(services: &Services, snapshot: Snapshot) {
     });
 }
 
-/// The other node's side of the query phase.
+/// Handles a query phase request from another node.
 ///
 /// # Errors
-/// The copy is not open here; what the query says.
+/// The copy is not open on this node, or the query fails.
 #[tandem_common::boxed]
 pub async fn answer_query(services: &Services, context: &Context, request: wire::QueryRequest) -> Result<wire::QueryResponse> {
     let key = (IndexUuid(request.index_uuid), request.shard);
@@ -197,10 +197,10 @@ pub async fn answer_query(services: &Services, context: &Context, request: wire:
     Ok(wire::QueryResponse { context_id, result: to_bytes(&answer)?, aggregations: aggregations.into() })
 }
 
-/// The other node's side of the fetch phase.
+/// Handles a fetch phase request from another node.
 ///
 /// # Errors
-/// The searcher is no longer kept; what the source says.
+/// The searcher is no longer held, or the fetch fails.
 #[tandem_common::boxed]
 pub async fn answer_fetch(services: &Services, _context: &Context, request: wire::FetchRequest) -> Result<wire::FetchResponse> {
     let contexts: &ReaderContexts = &services.contexts;

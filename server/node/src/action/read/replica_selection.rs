@@ -1,8 +1,8 @@
 //! Adaptive replica selection: ranks nodes by the search response times that this node has measured.
 //!
-//! The rank of a node is `mean response × (1 + searches under way)³`, the lowest first: a part of the formula of C3 (Suresh et al.,
-//! "C3: Cutting Tail Latency in Cloud Data Stores via Adaptive Replica Selection", NSDI 2015), without what a node would have to tell of
-//! its queue.
+//! The rank of a node is `mean response time × (1 + searches in flight)³`; the lowest wins. This is the C3 formula (Suresh et al., "C3:
+//! Cutting Tail Latency in Cloud Data Stores via Adaptive Replica Selection", NSDI 2015) without the queue statistics that nodes would have
+//! to report.
 
 use super::copies::Copy;
 use parking_lot::Mutex;
@@ -14,7 +14,7 @@ use tandem_common::env::clock::{self, Instant};
 
 /// The weight of the latest response in the moving average.
 const LAST_SHARE: f64 = 0.3;
-/// The average of a node that is not chosen moves this far towards the chosen node's, so that it is tried again in time.
+/// The average of a node that is not chosen moves towards the chosen node's by this fraction, so that it is eventually tried again.
 const FORGIVEN_SHARE: f64 = 0.05;
 /// The response time that a failure counts as.
 const NO_ANSWER: Duration = Duration::from_secs(1);
@@ -35,7 +35,7 @@ pub struct ResponseStats {
 }
 
 impl ResponseStats {
-    /// The lower, the sooner it is asked.
+    /// Returns the rank. Lower ranks are tried first.
     pub fn rank(&self) -> f64 {
         self.response_nanos * (1.0 + f64::from(self.under_way)).powi(3)
     }
@@ -49,7 +49,7 @@ pub(super) struct Asked<'a> {
 }
 
 impl ResponseTimes {
-    /// Notes that a node is asked.
+    /// Records the start of a search on a node.
     pub(super) fn ask<'a>(&'a self, node: &'a NodeId) -> Asked<'a> {
         self.nodes.lock().entry(node.clone()).or_default().under_way += 1;
         Asked { times: self, node, since: clock::now() }
@@ -69,7 +69,7 @@ impl ResponseTimes {
         }
     }
 
-    /// What is known of each node, by its id.
+    /// Returns the response statistics by node id.
     pub fn all(&self) -> BTreeMap<String, ResponseStats> {
         self.nodes.lock().iter().map(|(node, seen)| (node.to_string(), *seen)).collect()
     }

@@ -1,7 +1,7 @@
 //! `indices:data/read/search`: a query over shards.
 //!
-//! Two rounds: each shard finds its best documents on a searcher that is held, the results are merged, and only the shards
-//! of top docs are asked for what is shown of them, on the same searcher.
+//! Query then fetch: each shard finds its top docs and holds its searcher. The results are merged, and the winning hits are fetched from
+//! the same searchers.
 
 use super::copies::{self, Preference};
 use super::phases::{self, Asking, Found, Keep, Snapshot};
@@ -20,21 +20,21 @@ use tandem_engine::search::{
 };
 pub use tandem_engine::search::{Hit, SearchSource};
 
-/// How often a search is tried whose copies go away under it.
+/// The maximum number of attempts when copies are lost between the query and fetch phases.
 const TRIES: u32 = 3;
 
-/// What to search.
+/// A search request.
 #[derive(Clone, Debug)]
 pub struct SearchRequest {
-    /// Where.
+    /// The indices to search.
     pub indices: IndexNames,
-    /// Body and URL parameters, already brought together.
+    /// The body, merged with the URL parameters.
     pub source: SearchSource,
     /// Only the shards of these routing values (comma-separated).
     pub routing: Option<String>,
-    /// Which copies.
+    /// The `preference` parameter, which selects shard copies.
     pub preference: Option<String>,
-    /// Whether an answer may lack shards (the default).
+    /// Whether to return partial results when shards fail (the default).
     pub allow_partial_results: bool,
 }
 
@@ -47,48 +47,48 @@ pub struct TotalHits {
     pub relation: &'static str,
 }
 
-/// What was found.
+/// A search response.
 #[derive(Clone, Debug)]
 pub struct SearchResponse {
     /// How long it took.
     pub took: Duration,
-    /// Whether the time ran out.
+    /// Whether the search timed out.
     pub timed_out: bool,
-    /// Whether `terminate_after` cut it short; `None` when that was not asked.
+    /// Whether `terminate_after` ended the search early; `None` if it was not set.
     pub terminated_early: Option<bool>,
-    /// The shards asked.
+    /// The `_shards` section.
     pub shards: ShardsHeader,
-    /// How many match; `None` when they were not tracked.
+    /// The total hits; `None` if not tracked.
     pub total: Option<TotalHits>,
     /// The best score.
     pub max_score: Option<f32>,
     /// (index, hit), best first.
     pub hits: Vec<(String, Hit)>,
-    /// What is suggested.
+    /// The suggester results.
     pub suggestions: Vec<SuggestionEntry>,
-    /// What the aggregations found; `None` where there are none.
+    /// The aggregation results, if any.
     pub aggregations: Option<Vec<AggregationAnswer>>,
-    /// The memory that they take until they are sent.
+    /// The memory reserved for the aggregation results until they are sent.
     pub held: HeldMemory,
-    /// (index, shard, state) of each shard that answered, when that was asked for.
+    /// (index, shard, checkpoint) of each shard that responded, if requested.
     pub checkpoints: Vec<(String, u32, Checkpoint)>,
 }
 
-/// What is suggested for one entry of `suggest`.
+/// The result of one entry of `suggest`.
 #[derive(Clone, Debug)]
 pub struct SuggestionEntry {
-    /// Its name.
+    /// The entry name.
     pub name: String,
-    /// What was asked for.
+    /// The text from the request.
     pub text: String,
-    /// (text, weight, index, document), best first.
+    /// The suggestions, best first.
     pub options: Vec<SuggestedOption>,
 }
 
 /// One suggestion.
 #[derive(Clone, Debug)]
 pub struct SuggestedOption {
-    /// The input.
+    /// The completion input that matched.
     pub text: String,
     /// The index of its document.
     pub index: String,
@@ -96,7 +96,7 @@ pub struct SuggestedOption {
     pub hit: Hit,
 }
 
-/// A shard that answered, with what it found.
+/// A shard with its query phase result.
 struct Answered {
     index: Arc<IndexMetadata>,
     number: u32,
@@ -110,8 +110,8 @@ struct FetchTarget {
     snapshot: Snapshot,
 }
 
-/// Searches. When a copy goes away between the two rounds, its searcher is gone with it: then the search begins again, on the
-/// copies that are left.
+/// Runs a search. If a copy, and with it its searcher, is lost between the query and fetch phases, the search restarts on the remaining
+/// copies.
 ///
 /// # Errors
 /// A bad query (`search_phase_execution_exception` when the shards refuse it), no such index.
@@ -133,14 +133,14 @@ pub async fn execute(services: &Services, context: &Context, request: SearchRequ
     }
 }
 
-/// How a search on one choice of copies ends.
+/// The outcome of one search attempt.
 enum Searched {
     Whole(SearchResponse),
-    /// A copy that had found top docs went away before they were loaded.
+    /// A copy was lost before its top docs were fetched.
     Interrupted(Error),
 }
 
-/// A search on one choice of copies; on the last one a copy that goes away is a shard that failed.
+/// Runs one search attempt. On the last attempt, a lost copy counts as a shard failure.
 async fn once(services: &Services, context: &Context, request: &SearchRequest, is_last: bool) -> Result<Searched> {
     let mut targets = shards::targets(services, &request.indices, &request.source, request.routing.as_deref())?;
     copies::retain_named(&mut targets, request.preference.as_deref())?;
@@ -164,11 +164,11 @@ async fn once(services: &Services, context: &Context, request: &SearchRequest, i
     }
     shards.failed = u32::try_from(shards.failures.len()).unwrap_or(u32::MAX);
     shards.successful = shards.total - shards.failed;
-    // An answer that would have too many buckets is no failure of a shard.
+    // Too many buckets fails the whole search, not just one shard.
     if let Some(failure) = shards.failures.iter().find(|failure| matches!(*failure.reason, Error::TooManyBuckets { .. })) {
         return Err(Error::SearchPhaseFailed { phase: "fetch".into(), cause: failure.reason.clone() });
     }
-    // Whoever waits for something to be seen must not take an answer for it that may lack it.
+    // `wait_for_checkpoint` rules out partial results: the failed shard may hold the awaited write.
     let awaited = request.source.awaited.as_ref().map_or(0, |awaited| awaited.checkpoints.len());
     if shards.failed > 0 && (shards.successful == 0 || !request.allow_partial_results || awaited > 0) {
         return Err(Error::SearchPhaseExecution { phase: "query".into(), failures: shards.failures });
@@ -199,7 +199,7 @@ async fn once(services: &Services, context: &Context, request: &SearchRequest, i
     if nothing_asked {
         response.max_score = Some(0.0);
     }
-    // One shard answers both phases at once, and then fails in the first.
+    // A single-shard search combines both phases, so its failures are reported under the query phase.
     let phase = if places.len() == 1 { "query" } else { "fetch" };
     let top_docs: Vec<TopDoc> = reduced.top_docs.iter().cloned().chain(suggested.iter().flatten().map(as_top_doc)).collect();
     let (mut hits, failures) = fetch(services, context, &request.source, places, &top_docs, now_millis).await;
@@ -220,10 +220,10 @@ async fn once(services: &Services, context: &Context, request: &SearchRequest, i
     Ok(Searched::Whole(response))
 }
 
-/// What aggregations found, and the memory that it takes.
+/// Aggregation results and their reserved memory.
 type Aggregated = (Option<Vec<AggregationAnswer>>, HeldMemory);
 
-/// What the aggregations of all shards found together.
+/// Reduces the aggregation results of all shards.
 fn aggregated(services: &Services, source: &SearchSource, results: &mut [QueryResult]) -> Result<Aggregated> {
     let Some(aggregations) = source.aggregations.as_ref().filter(|_| !results.is_empty()) else { return Ok(Aggregated::default()) };
     let partials = aggregations.merge(results.iter_mut().filter_map(|result| result.aggregations.take()));
@@ -244,7 +244,7 @@ fn as_top_doc(suggestion: &Suggestion) -> TopDoc {
     }
 }
 
-/// Suggestions with their documents, which come in the same order.
+/// Pairs suggestions with their documents, which must be in the same order.
 fn entries(
     requests: &[SuggestRequest],
     suggested: Vec<Vec<Suggestion>>,
@@ -288,10 +288,10 @@ async fn query(asking: &Asking<'_>, target: Target) -> Result<Answered, ShardFai
     Ok(Answered { index: target.index, number: target.shard, found })
 }
 
-/// The hits with their indices, none where its shard failed, and the shards that did.
+/// The hits with their index names (`None` where the shard failed), and the shard failures.
 type Fetched = (Vec<Option<(String, Hit)>>, Vec<ShardFailure>);
 
-/// Loads the top docs from the searchers that found them, and brings them back into their order.
+/// Runs the fetch phase and returns the hits in the order of `top_docs`.
 async fn fetch(
     services: &Services,
     context: &Context,

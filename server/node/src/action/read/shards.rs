@@ -1,4 +1,4 @@
-//! Which shards a search asks, and with what: the indices of an expression, routing values, filters of aliases.
+//! Resolves the target shards of a search from its index expression and routing values, and applies alias filters.
 
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
@@ -11,19 +11,19 @@ use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
 use tandem_common::{Error, Result, pattern};
 use tandem_engine::search::{Query, SearchSource};
 
-/// One shard with what it is asked.
+/// A shard and the search to run on it.
 pub(super) struct Target {
     pub(super) index: Arc<IndexMetadata>,
     pub(super) shard: u32,
     pub(super) source: Arc<SearchSource>,
 }
 
-/// The shards to ask. Of equal hits those of the first come first: the shards 0 of all indices, then the shards 1, as in OpenSearch.
+/// Returns the shards to search, sorted by shard number and then index name. This order breaks ties between hits, as in OpenSearch.
 pub(super) fn targets(services: &Services, names: &IndexNames, source: &SearchSource, routing: Option<&str>) -> Result<Vec<Target>> {
     targets_for(Purpose::Open, services, names, source, routing)
 }
 
-/// The same where `purpose` says whether closed indices count.
+/// Like `targets`, but `purpose` decides whether closed indices are allowed.
 pub(super) fn targets_for(
     purpose: Purpose,
     services: &Services,
@@ -51,12 +51,12 @@ pub(super) fn targets_for(
     Ok(targets)
 }
 
-/// How many clauses a query may have (`indices.query.bool.max_clause_count`); `None` when nobody said it.
+/// Returns `indices.query.bool.max_clause_count`, or `None` if it is not set.
 pub(super) fn clauses_max(services: &Services) -> Option<usize> {
     MAX_CLAUSE_COUNT.explicit(&services.cluster_settings())
 }
 
-/// The filter that the names of an expression put on an index: none when it is named itself or by an alias without a filter.
+/// Returns the combined alias filter for an index, or `None` if the expression matches it directly or through an unfiltered alias.
 pub(super) fn alias_filter(state: &ClusterState, names: &IndexNames, index: &IndexMetadata) -> Option<Value> {
     let mut filters = Vec::new();
     for name in &names.names {
@@ -75,8 +75,8 @@ pub(super) fn alias_filter(state: &ClusterState, names: &IndexNames, index: &Ind
     }
 }
 
-/// The routing values that a search of an index is limited to: those given, or those of the aliases that it is named by when
-/// every one of them has some; the values in both when both are there.
+/// Returns the routing values that restrict a search of an index. Alias routing applies only if every matching alias has it, and is
+/// intersected with the request's routing, `given`.
 fn alias_routing(names: &IndexNames, index: &IndexMetadata, given: Option<&str>) -> Option<String> {
     let mut values: Vec<&str> = Vec::new();
     for name in &names.names {

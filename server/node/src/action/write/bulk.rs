@@ -1,7 +1,7 @@
-//! `indices:data/write/bulk`: many documents, each on its own.
+//! `indices:data/write/bulk`: writes many documents, each of which succeeds or fails independently.
 //!
-//! Names become indices (a missing one is created, once), documents are grouped by shard in the order of the request, the
-//! groups run side by side, and the outcomes go back into the order of the request. A failure of a document is its outcome.
+//! Resolves index names, auto-creates each missing index once, and groups the items by shard in request order. The groups run concurrently.
+//! Results, including item failures, are returned in request order.
 
 use super::route;
 use super::shard_bulk::{ShardBulk, ShardItem};
@@ -21,12 +21,12 @@ use tandem_common::settings::catalogue::AUTO_CREATE_INDEX;
 use tandem_common::{Context, Error, Result, ids, pattern};
 use tandem_engine::shard::Condition;
 
-/// Many documents. Items for the same document apply in order.
+/// A bulk request. Items for the same document apply in order.
 #[derive(Clone, Debug, Default)]
 pub struct BulkRequest {
     /// The documents.
     pub items: Vec<DocumentWrite>,
-    /// When they become searchable.
+    /// The `refresh` parameter.
     pub refresh: RefreshPolicy,
     /// `all`, or a number of copies that must be active first.
     pub wait_for_active_shards: Option<String>,
@@ -48,16 +48,16 @@ pub struct BulkItemResponse {
     pub action: &'static str,
     /// The concrete index, or the name as asked when it could not be resolved.
     pub index: String,
-    /// The document; `None` when it failed before an id was generated.
+    /// The document id; `None` if the item failed before an id was generated.
     pub id: Option<String>,
-    /// What became of it.
+    /// The item's response or error.
     pub outcome: Result<WriteResponse>,
 }
 
-/// Writes every document; failures of documents are values in the answer.
+/// Executes a bulk request. Item failures are reported in the response.
 ///
 /// # Errors
-/// What is wrong with the request as a whole (`action_request_validation_exception`).
+/// The request as a whole is invalid (`action_request_validation_exception`), or the cluster is read-only.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: BulkRequest) -> Result<BulkResponse> {
     let began = clock::now();
@@ -94,14 +94,14 @@ fn unanswered() -> Error {
     Error::internal("the document was not answered for")
 }
 
-/// Creates the indices that are missing and may be created; the error of each that could not be.
+/// Auto-creates missing indices. Returns the error for each index that could not be created.
 async fn create_missing(services: &Services, context: &Context, items: &[DocumentWrite]) -> BTreeMap<String, Error> {
     let state = services.cluster.state();
     let mut missing: BTreeMap<String, Error> = BTreeMap::new();
     let mut wanted: Vec<&str> = Vec::new();
     for item in items {
         let known = state.indices.contains_key(&item.index) || !state.alias(&item.index).is_empty();
-        // A delete makes an index only when its version comes from outside: then it must be remembered.
+        // A delete creates an index only with external versioning, because its version must be recorded.
         let versioned = item.versioning.version_type != VersionType::Internal;
         let creates = !matches!(item.action, DocumentAction::Delete) || versioned;
         if !known && creates && item.check_pipeline().is_ok() && !item.require_alias && !wanted.contains(&item.index.as_str()) {
@@ -147,7 +147,7 @@ fn auto_create_allowed(rule: &str, name: &str) -> bool {
     }
 }
 
-/// The index and shard of one document, with everything that can be refused before the shard sees it.
+/// Routes an item to its index and shard, and runs the checks that do not need the shard.
 fn route_item(
     state: &ClusterState,
     missing: &BTreeMap<String, Error>,

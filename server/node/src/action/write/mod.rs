@@ -28,14 +28,14 @@ pub enum DocumentAction {
         /// The document.
         source: Bytes,
     },
-    /// Change in part.
+    /// Partial update.
     Update(UpdateBody),
     /// Delete.
     Delete,
 }
 
 impl DocumentAction {
-    /// The key of its item in a bulk answer.
+    /// Returns the key of the item in a bulk response.
     pub fn name(&self) -> &'static str {
         match self {
             DocumentAction::Index { .. } => "index",
@@ -46,12 +46,12 @@ impl DocumentAction {
     }
 }
 
-/// The body of an update, as it was sent; it is read and checked by the action.
+/// The raw body of an update. The action parses and validates it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct UpdateBody {
     /// `{"doc": …, "upsert": …, "doc_as_upsert": …, "detect_noop": …, "_source": …}`.
     pub body: Bytes,
-    /// How often a conflict is tried again.
+    /// The maximum number of retries after a version conflict.
     pub retry_on_conflict: u32,
     /// `_source` parameters of the request; they win over the body's.
     pub source_filter: Option<tandem_engine::search::SourceFilter>,
@@ -64,7 +64,7 @@ pub struct DocumentWrite {
     pub index: String,
     /// The id; `None` for a generated one (index and create only).
     pub id: Option<String>,
-    /// What is done.
+    /// The operation to perform.
     pub action: DocumentAction,
     /// The routing value.
     pub routing: Option<String>,
@@ -72,12 +72,12 @@ pub struct DocumentWrite {
     pub versioning: Versioning,
     /// The name must be an alias.
     pub require_alias: bool,
-    /// The ingest pipeline that it is to go through first.
+    /// The requested ingest pipeline.
     pub pipeline: Option<String>,
 }
 
 impl DocumentWrite {
-    /// Refuses what is to go through a pipeline: there are none. Only whole documents go through one.
+    /// Rejects an index or create operation that names an ingest pipeline, since none exist. Updates and deletes ignore pipelines.
     ///
     /// # Errors
     /// `pipeline with id [x] does not exist`
@@ -90,39 +90,39 @@ impl DocumentWrite {
     }
 }
 
-/// What a written document answers.
+/// The response to a document write.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WriteResponse {
     /// The concrete index.
     pub index: String,
-    /// The document.
+    /// The document id.
     pub id: String,
-    /// Its version now.
+    /// The document version after the write.
     pub version: i64,
     /// `created`, `updated`, `deleted`, `noop`, `not_found`.
     pub result: WriteResult,
     /// Whether this request forced a refresh.
     pub forced_refresh: bool,
-    /// Copies; total 0 for a noop.
+    /// The `_shards` section, which counts shard copies. The total is 0 for a noop outside a bulk request.
     pub shards: super::ShardsHeader,
-    /// Its operation.
+    /// The sequence number of the operation.
     pub seq_no: SeqNo,
-    /// Under which term.
+    /// The op term of the operation.
     pub primary_term: PrimaryTerm,
     /// The document after an update, when `_source` was asked for.
     pub get: Option<Box<super::read::get::GetResponse>>,
-    /// The history that its operation is in: on the last one that a request wrote to a shard, which stands for all before it.
+    /// The history that contains the operation. Set only on a request's last operation per shard, whose checkpoint covers the earlier ones.
     pub history: Option<HistoryId>,
 }
 
 /// The `result` of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WriteResult {
-    /// It was not there before.
+    /// The document is new.
     Created,
-    /// It was replaced.
+    /// The document was replaced.
     Updated,
-    /// It is gone.
+    /// The document was deleted.
     Deleted,
     /// Nothing had to change.
     Noop,
@@ -131,7 +131,7 @@ pub enum WriteResult {
 }
 
 impl WriteResult {
-    /// OpenSearch's word.
+    /// Returns the value as OpenSearch spells it.
     pub fn as_str(self) -> &'static str {
         match self {
             WriteResult::Created => "created",

@@ -1,4 +1,4 @@
-//! Making a write searchable on every copy that serves, at once or when it would be anyway.
+//! Makes a write searchable on every started copy, by forcing a refresh or waiting for one.
 
 use crate::action::{RefreshPolicy, Services};
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use tandem_common::{Context, Result, SeqNo};
 use tandem_engine::shard::IndexShard;
 use tandem_proto::shard as wire;
 
-/// Has the operation at `at_least` shown by the primary `shard` and by each copy elsewhere that serves or is about to.
+/// Makes operations up to `at_least` searchable on the primary `shard` and on every started or in-sync replica.
 pub(super) async fn everywhere(
     services: &Services,
     context: &Context,
@@ -24,7 +24,7 @@ pub(super) async fn everywhere(
     };
     let state = services.cluster.state();
     let copies = state.copies(&index.uuid, number);
-    // One that counts is reported as started next, and is asked no more then whether it shows this.
+    // Include in-sync copies that are still initializing: they are about to start, with no further check that this write is visible.
     let in_sync = shard.copies_in_sync();
     let counts = |copy: &ShardRouting| copy.allocation_id.as_ref().is_some_and(|id| in_sync.contains(id));
     let replicas = copies.iter().filter(|copy| !copy.primary && (copy.is_started() || counts(copy)));
@@ -33,7 +33,7 @@ pub(super) async fn everywhere(
         let request = wire::RefreshRequest { index_uuid: index.uuid.to_string(), shard: number, at_least: at_least.0, wait };
         let calls = services.cluster.peers().shards(&address);
         let outcome = services.cluster.while_member(&address, calls.refresh(request, context.remaining())).await;
-        // A copy that has gone meanwhile answers no searches.
+        // Ignore the failure of a copy that is not started now: it serves no searches.
         let now = services.cluster.state();
         let copies = now.copies(&index.uuid, number);
         let serves = copies.iter().any(|other| other.is_started() && other.allocation_id == copy.allocation_id);
@@ -48,7 +48,7 @@ pub(super) async fn everywhere(
     Ok(())
 }
 
-/// Has one copy show it.
+/// Makes operations up to `at_least` searchable on one copy. With `wait`, waits for a refresh instead of forcing one.
 pub(in crate::action) async fn one(shard: &IndexShard, context: &Context, at_least: SeqNo, wait: bool) -> Result<()> {
     match wait {
         true => shard.wait_refreshed(at_least, context.deadline).await,

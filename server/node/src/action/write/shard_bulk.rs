@@ -1,7 +1,7 @@
-//! The documents of a bulk that belong to one shard: parse, add new fields to the mapping, sequence, wait, make searchable.
+//! Executes one shard's items of a bulk request: parse, update the mapping, sequence, wait for durability, refresh.
 //!
-//! Items apply in their order. Updates read the document first; so a run of items ends before an update of a document that
-//! the run already writes. Everything in a run is sequenced together and waits for one sync.
+//! Items apply in order, in batches called runs. A run is sequenced together and waits for one translog sync. An update reads its document
+//! first, so it starts a new run if the current run already writes that document.
 
 use super::refresh;
 use super::update::{self, Planned};
@@ -18,9 +18,9 @@ use tandem_common::{Context, Error, Result, SeqNo, blocking, units};
 use tandem_engine::search::SourceFilter;
 use tandem_engine::shard::{Condition, IndexShard, ParsedOperation, WriteKind, WriteOperation, WriteOutcome};
 
-/// From how many documents on a run is parsed on the blocking pool.
+/// Runs with more documents than this are parsed on the blocking pool.
 const PARSE_INLINE_MAX: usize = 8;
-/// How often new fields are added before a document is given up: others may add fields at the same time.
+/// The maximum rounds of dynamic mapping updates before a document fails. Concurrent mapping changes can require several.
 const MAPPING_ROUNDS_MAX: usize = 8;
 
 /// The documents of one shard.
@@ -34,7 +34,7 @@ pub(super) struct ShardBulk {
     pub(super) items: Vec<(usize, ShardItem)>,
 }
 
-/// One document, placed.
+/// A bulk item that has been routed to a shard.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct ShardItem {
     pub(super) id: String,
@@ -52,7 +52,7 @@ impl ShardBulk {
     }
 }
 
-/// Writes them; one outcome for each, in any order.
+/// Writes the items on the local primary. Returns one outcome per item, in any order.
 pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
     let positions: Vec<usize> = bulk.items.iter().map(|(position, _)| *position).collect();
     let refuse = |error: Error| positions.iter().map(|position| (*position, Err(error.clone()))).collect();
@@ -90,7 +90,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
             writer.run(std::mem::take(&mut run)).await;
             written.clear();
         }
-        // Only an update asks what was written before it.
+        // Only updates need to know which ids the run has written.
         if has_updates {
             written.insert(item.id.clone());
         }
@@ -100,8 +100,8 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
     writer.finish(bulk.refresh).await
 }
 
-/// Refuses when too few copies hold what is written (`index.write.min_in_sync_copies`): before anything is sequenced, and again before it
-/// is acknowledged, because a copy may have been lost meanwhile.
+/// Fails if there are fewer in-sync copies than `index.write.min_in_sync_copies`. Checked before sequencing and again before acknowledging,
+/// because a copy may be lost in between.
 fn enough_in_sync(shard: &IndexShard, index: &IndexMetadata, number: u32) -> Result<()> {
     let wanted = MIN_IN_SYNC_COPIES.get(&index.settings);
     let in_sync = 1 + shard.copies_in_sync().len();
@@ -120,7 +120,7 @@ async fn enough_copies(services: &Services, context: &Context, bulk: &ShardBulk,
         "all" => 1 + bulk.index.number_of_replicas(),
         number => number.parse().map_err(|_| Error::NumberFormat { input: number.to_owned() })?,
     };
-    // One is the primary, which is waited for in any case.
+    // The caller always waits for the primary.
     if wanted <= 1 {
         return Ok(());
     }
@@ -162,16 +162,16 @@ struct Ready {
     update: Option<Box<PlannedUpdate>>,
 }
 
-/// What is kept of an update that became a write.
+/// The state kept for an update while its write is in flight.
 struct PlannedUpdate {
-    /// What it shows of the document afterwards.
+    /// The filter and new source for the `get` section of the response.
     shown: Option<(SourceFilter, bytes::Bytes)>,
-    /// It may be planned again after a conflict.
+    /// The item and its attempt count, if it may be retried after a conflict.
     again: Option<(ShardItem, u32)>,
 }
 
 impl Writer<'_> {
-    /// Writes one run. Updates that meet a conflict are planned again as a run of their own.
+    /// Writes one run. Updates that hit a version conflict are retried in a run of their own.
     async fn run(&mut self, items: Vec<(usize, ShardItem)>) {
         let mut waiting: Vec<(usize, ShardItem, u32)> = items.into_iter().map(|(position, item)| (position, item, 0)).collect();
         while !waiting.is_empty() {
@@ -237,11 +237,11 @@ impl Writer<'_> {
         Box::new(GetResponse { index: self.index.name.clone(), id: id.to_owned(), found: Some(found), fields: serde_json::Map::new() })
     }
 
-    /// Sequences what is ready and answers it; returns the updates that are to be planned again.
+    /// Writes the items and records their outcomes. Returns the updates to retry.
     async fn write(&mut self, ready: Vec<Ready>) -> Vec<(usize, ShardItem, u32)> {
         let (mut rest, mut operations) = (Vec::new(), Vec::new());
         for item in ready {
-            // An item that is planned again was refused before: its id is still unused.
+            // A retried update can reuse its operation id, because the earlier attempt was rejected.
             let operation_id = self.first_operation_id.saturating_add(item.position as u64);
             operations.push(WriteOperation { operation_id, ..item.operation });
             rest.push((item.position, item.update));
@@ -260,7 +260,7 @@ impl Writer<'_> {
         if sequenced.is_empty() {
             return Vec::new();
         }
-        // What is acknowledged must still be this node's to acknowledge.
+        // Check the node lease and the in-sync copies again after the write, before acknowledging it.
         let written = self.shard.write(sequenced, self.context.deadline).await;
         let may_acknowledge = || {
             self.services.cluster.check_lease()?;
@@ -344,7 +344,7 @@ impl Writer<'_> {
     }
 }
 
-/// What needs no look at the document; an update is given back.
+/// Plans an item that does not need the current document. Returns an update unchanged as `Err`.
 fn plan(position: usize, item: ShardItem) -> Result<Ready, Box<ShardItem>> {
     let kind = match item.action {
         DocumentAction::Index { source } | DocumentAction::Create { source } if item.generated => WriteKind::IndexNew { source },
@@ -357,7 +357,7 @@ fn plan(position: usize, item: ShardItem) -> Result<Ready, Box<ShardItem>> {
     Ok(Ready { position, operation, update: None })
 }
 
-/// Parses operations; new fields are added to the mapping of the index first, through the cluster, and then parsed again.
+/// Parses operations. If a document has new fields, commits a dynamic mapping update and parses the document again.
 async fn parse(
     services: &Services,
     context: &Context,
@@ -388,7 +388,7 @@ async fn parse(
                 operation.dynamic_update().and_then(|update| added.iter().find(|(body, _)| body == update)).map(|(_, error)| error.clone());
             let parsed_again = shard.parse(operation.into_operation());
             *slot = match (failed, parsed_again) {
-                // The fields were refused, and nobody else has added them meanwhile.
+                // The mapping update was rejected, and no concurrent request has added the fields.
                 (Some(error), Ok(still)) if still.dynamic_update().is_some() => Err(error),
                 (_, parsed_again) => parsed_again,
             };
@@ -415,7 +415,7 @@ async fn parse_all(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>) -> 
     parsed.unwrap_or_else(|error| (0..count).map(|_| Err(error.clone())).collect())
 }
 
-/// Adds fields; returns the bodies that were refused, with the reason.
+/// Submits dynamic mapping updates. Returns the rejected ones with their errors.
 async fn add_fields(
     services: &Services,
     context: &Context,

@@ -1,4 +1,4 @@
-//! `indices:data/write/update`: a document changed in part, as a read, a merge and a write that the read must still hold for.
+//! `indices:data/write/update`: reads a document, merges the changes, and writes it back if it has not changed since the read.
 
 use super::UpdateBody;
 use super::partial_document::merge;
@@ -15,36 +15,36 @@ use tandem_common::{Error, Result};
 use tandem_engine::search::SourceFilter;
 use tandem_engine::shard::{Condition, GetResult, IndexShard, WriteKind};
 
-/// What an update comes to.
+/// The plan for an update.
 pub(super) enum Planned {
-    /// The document is already so.
+    /// The update changes nothing.
     Noop {
-        /// The document as it is.
+        /// The current document.
         found: FoundDocument,
-        /// What of it was asked for.
+        /// The filtered source for the response, if requested.
         shown: Option<Bytes>,
     },
-    /// It is to be written.
+    /// The update needs a write.
     Write {
-        /// What is written.
+        /// The index or create operation.
         kind: WriteKind,
         /// The document must not have changed since it was read.
         condition: Condition,
-        /// Its routing.
+        /// The routing value.
         routing: Option<String>,
-        /// What to show afterwards, and of what.
+        /// The filter and new source for the response, if requested.
         shown: Option<(SourceFilter, Bytes)>,
     },
 }
 
-/// The body of an update, read.
+/// The parsed body of an update.
 struct Update<'a> {
     doc: Fields<'a>,
     upsert: Option<Fields<'a>>,
     doc_as_upsert: bool,
     detect_noop: bool,
     source_filter: Option<SourceFilter>,
-    /// `if_seq_no` and `if_primary_term`, which win over those beside the body.
+    /// `if_seq_no` and `if_primary_term` from the body. They override the request parameters.
     condition: Option<Condition>,
 }
 
@@ -155,7 +155,7 @@ fn flag(key: &str, value: &Value, column: usize) -> Result<bool> {
     }
 }
 
-/// Columns (from 1) of a key of the outermost object and of its value, for a body on one line.
+/// Returns the 1-based columns of a top-level key and its value. Assumes a single-line body.
 fn position_of(body: &[u8], key: &str) -> (usize, usize) {
     let text = String::from_utf8_lossy(body);
     let quoted = format!("\"{key}\"");

@@ -1,4 +1,4 @@
-//! `if_seq_no`, `if_primary_term`, `version`, `version_type`: what may go together, in OpenSearch's words.
+//! Validates combinations of `if_seq_no`, `if_primary_term`, `version` and `version_type`, with OpenSearch's error messages.
 
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
 use tandem_engine::shard::Condition;
@@ -6,11 +6,11 @@ use tandem_engine::shard::Condition;
 /// How OpenSearch writes "no sequence number"; some clients send it.
 const NO_SEQ_NO: i64 = -2;
 
-/// Why a version is no condition.
+/// The error message for a `version` with internal versioning.
 pub const INTERNAL_VERSIONING: &str =
     "internal versioning can not be used for optimistic concurrency control. Please use `if_seq_no` and `if_primary_term` instead";
 
-/// How a write says what it expects, before it is checked.
+/// The concurrency control parameters of a write, not yet validated.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Versioning {
     /// `if_seq_no`.
@@ -23,23 +23,23 @@ pub struct Versioning {
     pub version_type: VersionType,
 }
 
-/// Who gives the versions.
+/// The `version_type` parameter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum VersionType {
-    /// The index counts.
+    /// The shard increments the version.
     #[default]
     Internal,
-    /// The client; each must be higher than the last.
+    /// The client supplies a version, which must be higher than the current one.
     External,
-    /// The client; none may be lower than the last.
+    /// The client supplies a version, which must be at least the current one.
     ExternalOrEqual,
 }
 
 impl VersionType {
-    /// Reads the parameter.
+    /// Parses the parameter.
     ///
     /// # Errors
-    /// An unknown word.
+    /// An unknown version type.
     pub fn parse(text: Option<&str>) -> Result<Self> {
         match text {
             None | Some("internal") => Ok(VersionType::Internal),
@@ -59,7 +59,7 @@ impl VersionType {
 }
 
 impl Versioning {
-    /// Refuses numbers that no operation has.
+    /// Checks the range of `if_seq_no` and `if_primary_term`. An `if_seq_no` of -2 counts as unset.
     ///
     /// # Errors
     /// A negative number.
@@ -74,7 +74,7 @@ impl Versioning {
         Ok(self)
     }
 
-    /// The condition, or the reasons why these values do not go together.
+    /// Returns the write condition, or the validation errors.
     pub(super) fn condition(&self, creates: bool) -> Result<Condition, Vec<String>> {
         let primary_term = self.if_primary_term.unwrap_or(0);
         if creates {

@@ -1,4 +1,4 @@
-//! The documents of one shard on their way to its primary's node, and what became of them on the way back.
+//! Converts shard bulk items and their outcomes to and from the messages exchanged with the primary's node.
 
 use super::shard_bulk::{Outcome, ShardItem};
 use super::{DocumentAction, UpdateBody, WriteResponse, WriteResult};
@@ -14,7 +14,7 @@ fn broken(what: &str) -> Error {
     Error::illegal_argument(format!("a message between nodes cannot be read: {what}"))
 }
 
-/// A value that came as JSON.
+/// Parses a JSON value received from another node.
 pub(in crate::action) fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T> {
     serde_json::from_slice(bytes).map_err(|error| broken(&error.to_string()))
 }

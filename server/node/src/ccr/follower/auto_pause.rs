@@ -1,4 +1,4 @@
-//! A follower that cannot go on is paused with the reason, or deleted with its leader index where that is configured.
+//! Pauses a follower that cannot continue, with a reason. If so configured, deletes a follower whose leader index was deleted.
 
 use super::shard_task::{ACTION, CALL_LIMIT, backoff};
 use crate::ccr::CcrServices;
@@ -10,16 +10,16 @@ use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_proto::history as wire;
 
-/// Why replication ends for now.
+/// The cause of an automatic pause.
 #[derive(Clone, Copy)]
 pub(super) enum Cause<'e> {
-    /// Somebody cancelled the task of the index.
+    /// A user cancelled the index task.
     Cancelled,
-    /// This shard met an error that no retry can help.
+    /// This shard hit a non-retryable error.
     Failed(u32, &'e Error),
 }
 
-/// Commits the end of a replication. Retries until that succeeds or the epoch is over: an index that has stopped must not seem to sync.
+/// Commits the pause or deletion. Retries until it succeeds or the epoch changes, so that a halted follower is not reported as syncing.
 pub(super) async fn commit(services: &CcrServices, index: &str, epoch: u64, cause: Cause<'_>) {
     let mut backoff = backoff();
     while let Some(entry) = super::running_entry(services, index, epoch) {
@@ -42,7 +42,7 @@ async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, 
             Err(error) => tracing::warn!(index, %error, "whether the leader index is gone is not known; it is kept"),
         }
     }
-    // The words that people know from the plugin.
+    // The messages match those of the OpenSearch replication plugin.
     let reason = match cause {
         Cause::Cancelled => "AutoPaused: Index replication task was cancelled by user".to_owned(),
         Cause::Failed(shard, error) => {
@@ -53,23 +53,23 @@ async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, 
     Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, epoch: Some(entry.epoch) })
 }
 
-/// Whether followers are deleted with their leaders, and the very cluster that had the leader index says that it is gone.
+/// Returns whether to delete the follower: the setting is enabled, and the original leader cluster confirms that the index is gone.
 async fn goes_with_leader(services: &CcrServices, entry: &ReplicationEntry) -> Result<bool> {
-    // What was configured before the leader went must be known here.
+    // Use a linearizable read, to see a setting that was changed before the leader index was deleted.
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let state = services.cluster.read_index(&context).await.unwrap_or_else(|_| services.cluster.state());
     if !DELETE_WITH_LEADER.get(&state) {
         return Ok(false);
     }
     let remote = services.remotes.get(&state, &entry.leader_alias)?;
-    // The node that is asked may not have heard yet of a deletion that another one told of.
+    // Request the current state: the responding node may lag behind the one that reported the deletion.
     let request = wire::WatchIndicesRequest { current: true, ..wire::WatchIndicesRequest::default() };
     let there = remote.watch_indices(request, CALL_LIMIT).await?;
     let same_cluster = there.cluster_uuid == entry.leader_cluster;
     Ok(same_cluster && !there.indices.iter().any(|index| index.uuid == entry.leader_uuid.as_str()))
 }
 
-/// The full name of the Java class that OpenSearch has for an error of replication; one that it has no class for gets no package.
+/// Returns OpenSearch's fully qualified Java class name for an error. Errors without an OpenSearch class get no package.
 fn class_name(error: &Error) -> String {
     let name: String = error.type_name().split('_').map(capitalized).collect();
     let prefix = match name.trim_end_matches("Exception") {

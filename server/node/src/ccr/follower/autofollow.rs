@@ -1,8 +1,7 @@
-//! Carries out the rules that follow new indices: on the cluster manager, one task for each.
+//! Runs the auto-follow rules on the cluster manager, one task per rule.
 //!
-//! The leader is asked which indices it has, and answers when that changes; so a new index is followed at once, and nothing is
-//! asked in vain. What is to be started is worked out anew each time from both clusters' states, so a task that begins on
-//! another node needs nothing from the one before.
+//! A task long-polls the leader for its list of indices, so a new index is followed immediately without frequent polling. Each round
+//! derives the indices to start from the states of both clusters, so a task can restart on another node without a handover.
 
 use super::super::api::{self, StartRequest};
 use super::super::resync;
@@ -22,32 +21,32 @@ use tandem_common::{Action, Backoff, Context, Error, Result, Subject, Tasks};
 use tandem_proto::history as wire;
 
 const ACTION: Action = Action("cluster:admin/plugins/replication/autofollow");
-/// What the running task is called.
+/// The action name shown in `_tasks`.
 const TASK: Action = Action("cluster:admin/plugins/replication/autofollow[c]");
-/// How often it is looked who manages the cluster, beside every change.
+/// How often to check whether this node is the cluster manager, in addition to on every cluster state change.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
-/// How long the leader may keep a question when nothing changes: what failed here is tried again then, too.
+/// How long the leader may hold a long poll if nothing changes. Failed starts that are due are retried after each poll.
 const POLL_WAIT: Duration = Duration::from_secs(30);
-/// How much longer the answer may take.
+/// Added to the poll wait to give the request timeout.
 const POLL_GRACE: Duration = Duration::from_secs(15);
 /// How long a start may take.
 const START_LIMIT: Duration = Duration::from_secs(30);
-/// How long one wait for copies that are being made may take before everything is looked at again.
+/// How long to wait for a running bootstrap to finish before reevaluating the rule.
 const SLOT_WAIT: Duration = Duration::from_secs(5);
-/// The waits after a failed call double from here …
+/// The initial backoff after a failed request. It doubles on each retry.
 const RETRY_FIRST: Duration = Duration::from_secs(1);
-/// … up to here.
+/// The maximum backoff.
 const RETRY_MAX: Duration = Duration::from_secs(30);
-/// Up to this much is added to each.
+/// The maximum jitter added to each backoff.
 const RETRY_SPREAD: Duration = Duration::from_millis(250);
-/// What may pass is tried again after this.
+/// The delay before retrying a start that failed with a transient error.
 const RETRY_START: Duration = Duration::from_secs(5);
-/// How long the histories of existing indices are compared with their leaders' in one round …
+/// The time allowed per round for comparing the histories of existing indices with their leaders'.
 const EXAMINE_LIMIT: Duration = Duration::from_secs(5);
-/// … for so many of them at once.
+/// How many indices are compared concurrently.
 const EXAMINED_AT_ONCE: usize = 32;
 
-/// Starts the loop.
+/// Starts the loop that reconciles the rule tasks with the cluster state.
 pub fn start(services: &CcrServices, tasks: &Tasks) {
     let services = services.clone();
     tasks.spawn("autofollow", async move {
@@ -75,7 +74,7 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut BTreeMa
         keep
     });
     for (key, rule) in wanted {
-        // A failure ends when an operator has started the index.
+        // Clear a recorded failure once an operator has started the index.
         let rules = &services.rules;
         rules.keep(key, |leader, attempt| attempt.failure.is_none() || !is_followed(state, rule, leader, &attempt.follower_index));
         if running.contains_key(key) {
@@ -94,7 +93,7 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut BTreeMa
     }
 }
 
-/// One rule.
+/// The task of one auto-follow rule.
 struct RuleTask {
     services: CcrServices,
     key: String,
@@ -114,7 +113,7 @@ impl RuleTask {
         }
     }
 
-    /// Somebody cancelled the task: the rule stands still until it is told to go on. The task ends with the change.
+    /// Pauses the rule after a user cancelled its task. The rule stays paused until resumed; the state change ends this task.
     async fn hold_still(&self) {
         let FollowRule { leader_alias, name, .. } = &*self.rule;
         let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
@@ -147,7 +146,7 @@ impl RuleTask {
                 Err(error) => {
                     tracing::warn!(rule = self.key, %error, "the leader did not tell its indices");
                     progress.looked(&self.key, Some(error));
-                    // The failure ends with the next answer, which an unchanged leader would hold back.
+                    // Make the next poll return immediately, to clear the failure even if the leader is unchanged.
                     known.clear();
                     clock::sleep(backoff.step()).await;
                 }
@@ -167,7 +166,7 @@ impl RuleTask {
         remote.watch_indices(request, wait + POLL_GRACE).await
     }
 
-    /// How long the leader may keep the question: not beyond the moment at which something is to be tried again.
+    /// Returns the wait for the long poll, capped at the time until the next retry is due.
     fn poll_wait(&self) -> Duration {
         let figures = self.services.rules.of(&self.key);
         let now = clock::wall_millis();
@@ -176,7 +175,7 @@ impl RuleTask {
         next.map_or(POLL_WAIT, |next| next.min(POLL_WAIT)).max(Duration::from_millis(1))
     }
 
-    /// Makes the templates that the rule names what they are at the leader, so that an index made here later is as one made there.
+    /// Syncs the rule's templates from the leader, so that indices created here later match those created there.
     async fn take_templates(&self, there: &wire::WatchIndicesResponse) {
         if self.rule.templates.is_empty() {
             return;
@@ -188,7 +187,7 @@ impl RuleTask {
         self.services.rules.took_templates(&self.key, taken.err());
     }
 
-    /// Starts what is to be followed and is not yet, a few at a time.
+    /// Starts replication for matching indices that are not yet followed, limiting the number of concurrent bootstraps.
     async fn follow_new(&self, there: &wire::WatchIndicesResponse) {
         let mut copying: Vec<String> = Vec::new();
         loop {
@@ -234,7 +233,7 @@ impl RuleTask {
         self.services.rules.record(&self.key, leader_index, attempt);
     }
 
-    /// Reports each name that is taken once, so that nobody waits for an index that never comes.
+    /// Reports each follower name conflict once, so that operators know why the index is not replicated.
     async fn report_taken(&self, there: &wire::WatchIndicesResponse) {
         let attempts = self.services.rules.of(&self.key).attempts;
         let (_, mut taken) = candidates(&self.rule, there, &self.services.cluster.state(), &attempts, clock::wall_millis());
@@ -249,7 +248,7 @@ impl RuleTask {
         let examined = Box::pin(resync::examine(&self.services, context, &self.rule.leader_alias, leader_index, follower_index));
         let error = match clock::timeout(context.remaining(), examined).await {
             Some(Ok(Some(obstacle))) => obstacle.error(follower_index),
-            // Also when the histories could not be compared: this advice loses nothing.
+            // Also used if the histories could not be compared: following this advice loses no data.
             _ => resync::left_to_operator(leader_index, follower_index),
         };
         tracing::warn!(rule = self.key, leader_index, follower_index, %error, "the name of a follower is taken");
@@ -268,21 +267,21 @@ fn millis(time: Duration) -> i64 {
     i64::try_from(time.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// When a start is tried again: soon when the cause may pass by itself or is a switch, else after the time that is set for it.
+/// Returns the delay before retrying a start: short for transient errors and blocks, otherwise the configured retry interval.
 fn retry_after(state: &ClusterState, error: &Error) -> Duration {
     let may_pass = error.is_retryable() || error.status() >= 500 || error.status() == 403;
     if may_pass || matches!(error, Error::Validation { .. }) { RETRY_START } else { AUTOFOLLOW_RETRY.get(state).unwrap_or_default() }
 }
 
-/// Whether the first copy of a follower is being made.
+/// Returns whether a follower is still bootstrapping.
 fn is_copying(state: &ClusterState, index: &str) -> bool {
     state.indices.get(index).is_some_and(|index| !index.was_whole())
 }
 
-/// A leader index, and what it is called here.
+/// (leader index name, follower index name).
 type Pair = (String, String);
 
-/// What is to be started now, and what cannot be because its name is taken by something else. Pure.
+/// Returns (indices to start now, indices whose follower name is already taken). Pure.
 fn candidates(
     rule: &FollowRule,
     there: &wire::WatchIndicesResponse,

@@ -1,7 +1,7 @@
-//! A follower shard that shares history with its leader's comes to its state by what differs, and follows from there.
+//! The delta resync of a follower shard that shares history with its leader.
 //!
-//! What was prepared is thrown away when anything is wrong, and begun again: until the switch the shard is as it was, and answers
-//! searches.
+//! On any error, the prepared generation is discarded and the resync starts over. Until the switch to the new generation, the shard is
+//! unchanged and serves searches.
 
 use super::super::resync::{self, ShardPair};
 use super::super::status::{lease_of, shard_ref};
@@ -18,13 +18,13 @@ use tandem_common::{Context, Error, Result, Subject};
 use tandem_engine::shard::IndexShard;
 use tandem_engine::shard::delta::{DeltaOrder, PreparedGeneration};
 
-/// How long the switch may take until the shard follows.
+/// The timeout for switching to the new generation. It starts before the generation is prepared.
 const SWITCH_LIMIT: Duration = Duration::from_secs(60);
 
-/// Brings the shard to a state of its leader's by what differs.
+/// Runs the delta resync `id` on the shard.
 ///
 /// # Errors
-/// Nothing has changed, and it is to be tried again; or the two do not share what they should.
+/// A transient error, which leaves the shard unchanged and should be retried; or the shards lack the required shared history.
 pub(super) async fn come(task: &ShardTask, entry: &ReplicationEntry, shard: Arc<IndexShard>, id: u64) -> Result<()> {
     let (indices, state) = (&task.services.indices, task.services.cluster.state());
     let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
@@ -37,14 +37,14 @@ pub(super) async fn come(task: &ShardTask, entry: &ReplicationEntry, shard: Arc<
     let progress = indices.recovery_progress(&delta.key).unwrap_or_default();
     let prepared = prepare(task, entry, &shard, id, &progress).await?;
     progress.end();
-    // The mapping may be a newer one by now, and the store is opened under the one that the documents were read by.
+    // The mapping may have been updated meanwhile. The store must open with the mapping that parsed its documents.
     let state = task.services.cluster.state();
     let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
     let delta = Delta { index: Arc::clone(index), ..delta };
     indices.switch_generation(&switching, delta, shard, prepared).await
 }
 
-/// Has the shard follow its leader into the history that it has gone over to. `false` when that is not why the two parted.
+/// Schedules a delta resync if the leader's history has forked from the shard's. Returns `false` if it has not, or a resync is pending.
 ///
 /// # Errors
 /// The leader does not answer; the replication was changed meanwhile.

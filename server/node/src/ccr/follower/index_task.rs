@@ -8,12 +8,12 @@ use tandem_common::{Action, Context, NodeId};
 
 const TASK: Action = Action("cluster:indices/admin/replication[c]");
 
-/// The node that runs the task: that of the first primary or, while that is unassigned, the first of the cluster. Pure.
+/// Returns the node that runs the task: the node of shard 0's primary or, while that is unassigned, the cluster's first node. Pure.
 pub(super) fn executor<'a>(state: &'a ClusterState, entry: &ReplicationEntry) -> Option<&'a NodeId> {
     state.primary(&entry.follower_uuid, 0).and_then(|copy| copy.node.as_ref()).or_else(|| state.nodes.keys().next())
 }
 
-/// Lists the task at once; it stays listed for as long as the returned future lives.
+/// Registers the task immediately. It stays registered as long as the returned future lives.
 pub(super) fn begin(services: CcrServices, index: String, entry: &ReplicationEntry) -> impl Future<Output = ()> + use<> {
     let context = Context::background(TASK);
     let listed = services.task_manager.begin_for_cluster(&context, PersistentTask::Index(&index));
@@ -22,7 +22,7 @@ pub(super) fn begin(services: CcrServices, index: String, entry: &ReplicationEnt
     let epoch = entry.epoch;
     async move {
         listed.cancelled().await;
-        // A bootstrap cannot be paused, so the pause follows it.
+        // A bootstrap cannot be paused, so wait for it to complete first.
         let mut states = services.cluster.watch();
         let bootstrapped = states.wait_for(|state| state.indices.get(&index).is_some_and(|index| index.was_whole())).await.is_ok();
         if bootstrapped {

@@ -1,4 +1,4 @@
-//! A follower index takes over the settings and aliases of its leader. What differs is worked out by a pure function.
+//! Syncs the settings and aliases of a follower index from its leader. A pure function computes the changes.
 
 use crate::action::Services;
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use tandem_common::{Action, Context, Error, Result, Settings};
 
 const ACTION: Action = Action("indices:admin/plugins/replication/index/update_metadata");
 
-/// Settings of the leader that its follower never takes over. Overrides may name some of them.
+/// Leader settings that are never replicated. Overrides may set some of them.
 const NOT_COPIED: &[&Definition] = &[
     BLOCKS_READ_ONLY.definition(),
     BLOCKS_READ.definition(),
@@ -35,13 +35,13 @@ fn can_change(key: &str) -> bool {
     !matches!(scope_of(key), Some(SettingScope::IndexPrivate | SettingScope::IndexFinal))
 }
 
-/// The settings that the leader hands on.
+/// Returns the leader's settings that are replicated.
 pub(in crate::ccr) fn handed_on(leader: &IndexMetadata) -> Settings {
     let wanted = |key: &str| !NOT_COPIED.iter().any(|setting| setting.key == key) && scope_of(key) != Some(SettingScope::IndexPrivate);
     leader.settings.iter().filter(|(key, _)| wanted(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
 }
 
-/// The aliases that the leader hands on: nothing is written through them here.
+/// Returns the leader's aliases with `is_write_index` turned off.
 pub(in crate::ccr) fn aliases(leader: &IndexMetadata) -> BTreeMap<String, AliasMetadata> {
     let mut aliases = leader.aliases.clone();
     for alias in aliases.values_mut().filter(|alias| alias.is_write_index == Some(true)) {
@@ -55,17 +55,17 @@ pub(in crate::ccr) fn versions(leader: &IndexMetadata) -> LeaderVersions {
     LeaderVersions { settings: leader.settings_version, aliases: leader.aliases_version }
 }
 
-/// Whether the leader has something that was not taken over.
+/// Returns whether the leader's settings or aliases are newer than those last synced.
 pub(super) fn is_behind(taken_over: LeaderVersions, leader: LeaderVersions) -> bool {
     leader.settings > taken_over.settings || leader.aliases > taken_over.aliases
 }
 
-/// What has to change in the follower's settings so that they are the leader's with the overrides; null removes. Pure.
+/// Returns the changes that make the follower's settings equal to the leader's plus the overrides. Null removes a setting. Pure.
 fn differences(leader: &IndexMetadata, overrides: &Settings, follower: &Settings) -> Settings {
     let mut wanted = handed_on(leader);
     wanted.apply(overrides);
     let expands = AUTO_EXPAND_REPLICAS.text(&wanted) != "false";
-    // That its own disks are full is not for the leader to say.
+    // The flood-stage block depends on the follower's own disks, so leave it alone.
     let own = |key: &str| key == BLOCKS_READ_ONLY_ALLOW_DELETE.key && overrides.get(key).is_none();
     let compared = |key: &str| can_change(key) && !own(key) && !(expands && key == NUMBER_OF_REPLICAS.key);
     let mut changes = Settings::new();
@@ -80,17 +80,17 @@ fn differences(leader: &IndexMetadata, overrides: &Settings, follower: &Settings
     changes
 }
 
-/// What makes a follower's settings and aliases those of its leader. Pure.
+/// Builds the command that syncs a follower's settings and aliases with its leader's. Pure.
 pub(in crate::ccr) fn sync(follower: &str, epoch: u64, leader: &IndexMetadata, overrides: &Settings, own: &Settings) -> SyncFollower {
     let changes = differences(leader, overrides, own);
     let reopen = changes.iter().any(|(key, _)| scope_of(key) == Some(SettingScope::IndexStatic));
     SyncFollower { follower_index: follower.to_owned(), epoch, changes, reopen, aliases: aliases(leader), taken_over: versions(leader) }
 }
 
-/// Takes over the leader's settings and aliases.
+/// Applies the leader's settings and aliases to the follower.
 ///
 /// # Errors
-/// The replication was changed meanwhile; the cluster does not take it.
+/// The replication changed concurrently, or the command is not committed.
 pub(super) async fn take_over(services: &Services, context: &Context, follower: &str, leader: &IndexMetadata) -> Result<()> {
     let state = services.cluster.state();
     let (Some(entry), Some(index)) = (state.replications.get(follower), state.indices.get(follower)) else {
@@ -102,7 +102,7 @@ pub(super) async fn take_over(services: &Services, context: &Context, follower: 
     services.cluster.submit(context, Command::SyncFollower(command)).await.map(|_| ())
 }
 
-/// Opens follower indices that were closed so that settings are read anew. The cluster manager does it for all.
+/// Reopens follower indices that were closed to apply static settings. Acts only on the cluster manager.
 pub(super) fn reopen(services: &Services, state: &ClusterState) {
     let closed: Vec<_> = state
         .replications

@@ -1,8 +1,7 @@
 //! The follower side: one task for each follower shard whose primary is active here, and one in the cluster for each index.
 //!
-//! Who should run is derived from the cluster state and from the active shards; the loop compares that with what runs, starts
-//! what is missing and cancels what should not be. A task belongs to an epoch of its replication: pause, resume and stop
-//! raise it, so that nothing of an older one goes on.
+//! A reconcile loop derives the required tasks from the cluster state and the active shards, starts missing tasks and cancels obsolete
+//! ones. Each task belongs to one epoch of its replication. Pause, resume and stop raise the epoch, which ends all older tasks.
 
 mod auto_pause;
 pub mod autofollow;
@@ -23,7 +22,7 @@ use tandem_cluster::state::{IndexState, ReplicationEntry, ReplicationState};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{IndexUuid, Tasks};
 
-/// What a task is for.
+/// Identifies a follower task.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct TaskKey {
     index: IndexUuid,
@@ -34,7 +33,7 @@ struct TaskKey {
 
 type Running = BTreeMap<TaskKey, CancellationToken>;
 
-/// Starts the loop.
+/// Starts the reconcile loop.
 pub fn start(services: &CcrServices, tasks: &Tasks) {
     let services = services.clone();
     tasks.spawn("follow", async move {
@@ -95,7 +94,7 @@ fn wanted<'a>(services: &CcrServices, state: &'a ClusterState) -> BTreeMap<TaskK
         if index_task::executor(state, entry) == Some(&services.cluster.local_node().id) {
             want(None);
         }
-        // A closed index has active copies too, while one of them recovers.
+        // Check the index state: a closed index also has active copies during a recovery.
         for shard in (0..index.number_of_shards()).filter(|_| index.state == IndexState::Open) {
             if services.indices.active(&(index.uuid.clone(), shard)).is_some_and(|(_, role, _)| role == Role::Follower) {
                 want(Some(shard));
@@ -105,7 +104,7 @@ fn wanted<'a>(services: &CcrServices, state: &'a ClusterState) -> BTreeMap<TaskK
     wanted
 }
 
-/// The replication of an index, as long as it runs under this epoch.
+/// Returns the replication entry of an index, if it is still running under `epoch`.
 fn running_entry(services: &CcrServices, index: &str, epoch: u64) -> Option<Arc<ReplicationEntry>> {
     let state = services.cluster.state();
     state.replications.get(index).filter(|entry| entry.epoch == epoch && entry.state == ReplicationState::Running).cloned()

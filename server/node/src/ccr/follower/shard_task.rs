@@ -1,9 +1,8 @@
-//! Follows one shard: pull, apply, pull. The next pull is on its way while a batch is applied, because where it begins is known.
+//! Replicates one shard by pulling batches of operations from the leader. The next batch is pulled while the current one is applied.
 //!
-//! Everything starts from the shard itself: what it holds decides what is asked for, so a task that begins anew, here or on
-//! another node, needs nothing from the one before. Batches are applied in order, so that every state of the shard is a state
-//! that the leader's shard was in. What may pass is tried again after a growing wait; what cannot pass pauses the index with
-//! the reason.
+//! The pull position comes from the shard itself, so a task can restart on any node without a handover. Batches are applied in order, so
+//! every state of the follower shard is a state that the leader shard was in. Transient errors are retried with backoff. Other errors pause
+//! the index with a reason.
 
 use super::super::leader;
 use super::super::status::{lease_of, shard_ref};
@@ -29,44 +28,44 @@ use tandem_engine::shard::{IndexShard, LoggedOperation};
 use tandem_proto::history as wire;
 
 pub(super) const ACTION: Action = Action("indices:data/write/plugins/replication/changes");
-/// What the running task is called.
+/// The action name shown in `_tasks`.
 const TASK: Action = Action("cluster:indices/shards/replication[c]");
-/// The most bytes asked for at once …
+/// The maximum batch size.
 const BATCH_BYTES: u32 = 8 << 20;
-/// … and the least, when the connection is slow.
+/// The minimum that the batch size shrinks to on a slow connection.
 const BATCH_BYTES_MIN: u32 = 64 << 10;
-/// What all batches of a node may take together. Each shard has two at most: one that is applied and one that comes.
+/// The memory budget for all batches on a node. Each shard has at most two: one being applied and one being pulled.
 const NODE_BYTES: usize = 256 << 20;
-/// An answer with operations that comes sooner than this lets the next one be larger.
+/// A non-empty response within this time doubles the batch size.
 const BATCH_TIME: Duration = Duration::from_secs(5);
-/// How long a pull waits on the leader for news.
+/// How long the leader may hold a pull while it waits for changes.
 const POLL_WAIT: Duration = Duration::from_secs(30);
-/// How much longer the answer may take.
+/// Added to the poll wait to give the request timeout.
 const POLL_GRACE: Duration = Duration::from_secs(30);
 /// How long any other call may take.
 pub(super) const CALL_LIMIT: Duration = Duration::from_secs(10);
 /// How long applying a batch may take.
 const APPLY_LIMIT: Duration = Duration::from_secs(60);
-/// The waits after an error double from here …
+/// The initial backoff after an error. It doubles on each retry.
 const RETRY_FIRST: Duration = Duration::from_secs(1);
-/// … up to here.
+/// The maximum backoff.
 const RETRY_MAX: Duration = Duration::from_secs(10);
-/// Up to this much is added to each.
+/// The maximum jitter added to each backoff.
 const RETRY_SPREAD: Duration = Duration::from_millis(250);
-/// How often the lease moves while operations arrive.
+/// How often the retention lease is renewed while operations arrive.
 const RENEW_BUSY: Duration = Duration::from_secs(1);
 
-/// One follower shard under one epoch.
+/// The task that replicates one follower shard during one epoch.
 pub(super) struct ShardTask {
     pub(super) services: CcrServices,
     pub(super) index: String,
     pub(super) number: u32,
     epoch: u64,
-    /// How many bytes are asked for at once now.
+    /// The current adaptive batch size.
     batch_bytes: AtomicU32,
 }
 
-/// What a pull brought.
+/// The response to a pull.
 struct Pulled {
     operations: Vec<LoggedOperation>,
     leader_checkpoint: SeqNo,
@@ -74,7 +73,7 @@ struct Pulled {
     leader: LeaderVersions,
 }
 
-/// Where a pull begins, and what both logs must agree on before it.
+/// The first sequence number to pull, and the op term of the preceding operation, which must match the leader's.
 #[derive(Clone, Copy)]
 struct PullPosition {
     from: SeqNo,
@@ -92,7 +91,7 @@ impl ShardTask {
             let listed = self.list();
             tokio::select! {
                 biased;
-                // Whoever cancels the task of a shard has it begin anew.
+                // Cancelling a shard task through `_tasks` only restarts it.
                 _ = listed.cancelled() => {}
                 () = self.follow_with_retries() => return,
             }
@@ -119,8 +118,8 @@ impl ShardTask {
         }
     }
 
-    /// Follows the leader into another history if that is what is behind the error. Whoever follows an index that has come back
-    /// to follow another one comes back with it.
+    /// Schedules a delta resync if a fork of the leader's history caused `error`; otherwise returns the error. So when an index fails back
+    /// and becomes a follower, its own followers resync with it.
     async fn follow_fork(&self, error: Error) -> Result<()> {
         let parted =
             matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. } | Error::RetentionLeaseNotFound { .. });
@@ -130,7 +129,7 @@ impl ShardTask {
         }
     }
 
-    /// Waits this long, or less when the leader could not be reached and can be again.
+    /// Sleeps for `wait`, or less if an unreachable leader becomes reachable again.
     async fn wait_to_retry(&self, error: &Error, wait: Duration) {
         clock::sleep(wait.min(RETRY_FIRST)).await;
         let rest = wait.saturating_sub(RETRY_FIRST);
@@ -142,7 +141,7 @@ impl ShardTask {
         }
     }
 
-    /// Lists the task among those that run.
+    /// Registers the task with the task manager.
     fn list(&self) -> TaskGuard {
         let context = Context::background(TASK);
         let (index, number) = (&self.index, self.number);
@@ -154,7 +153,7 @@ impl ShardTask {
         listed
     }
 
-    /// Follows until something goes wrong; returns without an error when the replication no longer is what this task is for.
+    /// Replicates until an error occurs. Returns `Ok` once the task's epoch has ended or the shard is no longer active here.
     async fn follow(&self, backoff: &mut Backoff) -> Result<()> {
         let Some((entry, uuid)) = self.entry() else { return Ok(()) };
         let key = (uuid.clone(), self.number);
@@ -192,19 +191,19 @@ impl ShardTask {
         }
     }
 
-    /// The replication, as long as it is the one that this task is for.
+    /// Returns the replication entry and follower UUID, if replication is still running under this task's epoch.
     fn entry(&self) -> Option<(Arc<ReplicationEntry>, IndexUuid)> {
         let entry = super::running_entry(&self.services, &self.index, self.epoch)?;
         let uuid = entry.follower_uuid.clone();
         Some((entry, uuid))
     }
 
-    /// An error when more than being a follower keeps documents out of the index. A full disk is waited for.
+    /// Fails if the index has a write block other than the replication block. The error for a full disk is retried.
     fn refuse_blocked(&self) -> Result<()> {
         let state = self.services.cluster.state();
         let own = state.indices.get(&self.index).map(|index| state.write_blocks(index)).unwrap_or_default();
         let blocks: Vec<_> = state.global_blocks().into_iter().chain(own).filter(|block| block.id != REPLICATION_BLOCK).collect();
-        // They may just be lifted, by settings that the task of another shard is taking over.
+        // A pending settings sync, run by shard 0's task, may be about to lift the blocks.
         if !blocks.is_empty() && state.replications.get(&self.index).is_some_and(|entry| entry.taken_over.settings == 0) {
             return Err(Error::ShardNotReady { reason: format!("the settings of [{}] are being taken over", self.index) });
         }
@@ -223,7 +222,7 @@ impl ShardTask {
             operations_max: operations_max(&state, &entry.follower_uuid),
             settings_version: known.map(|known| known.settings),
             aliases_version: known.map(|known| known.aliases),
-            // A failure ends with the next answer, which an idle leader would hold back.
+            // After a failure, request an immediate response, to clear the failure even if the leader is idle.
             wait_millis: if progress.failure().is_some() { 0 } else { POLL_WAIT.as_millis() as u32 },
             previous_op_term: place.previous.map(|op_term| op_term.0),
             history_id: shard.history().history.to_string(),
@@ -259,8 +258,8 @@ impl ShardTask {
         })
     }
 
-    /// Takes over the leader's metadata when it has newer ones, also when no document needs them yet: settings first, because a
-    /// mapping may name an analyzer.
+    /// Syncs the leader's metadata if it is newer, even if no document needs it yet. Settings go first, because the mapping may refer to an
+    /// analyzer.
     async fn catch_up_metadata(&self, uuid: &IndexUuid, shard: &IndexShard, pulled: &Pulled) -> Result<()> {
         let state = self.services.cluster.state();
         let Some((entry, _)) = self.entry() else { return Ok(()) };
@@ -277,7 +276,7 @@ impl ShardTask {
         self.replace_mapping(uuid, shard, &leader).await
     }
 
-    /// Has at least this version of the leader's mapping agreed on.
+    /// Ensures that the cluster state has at least this version of the leader's mapping.
     pub(super) async fn catch_up_mapping(&self, entry: &ReplicationEntry, shard: &IndexShard, version: u64) -> Result<()> {
         let state = self.services.cluster.state();
         if state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| index.mapping.version >= version) {
@@ -287,7 +286,7 @@ impl ShardTask {
         self.replace_mapping(&entry.follower_uuid, shard, &leader).await
     }
 
-    /// What the leader index is now.
+    /// Fetches the current metadata of the leader index.
     pub(super) async fn describe_leader(&self, entry: &ReplicationEntry) -> Result<IndexMetadata> {
         let state = self.services.cluster.state();
         let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
@@ -312,7 +311,7 @@ impl ShardTask {
         Ok(())
     }
 
-    /// One shard's task keeps the settings and aliases of the whole index in step.
+    /// Returns whether this task syncs the settings and aliases for the whole index.
     fn keeps_metadata(&self) -> bool {
         self.number == 0
     }
@@ -341,23 +340,23 @@ impl ShardTask {
     }
 }
 
-/// The waits between the retries of a follower.
+/// Returns the backoff for follower retries.
 pub(super) fn backoff() -> Backoff {
     Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD)
 }
 
-/// How many bytes a shard may ask for at once when so many of this node follow. Pure.
+/// Returns the batch size limit per shard, in bytes, when the node runs `following` shard tasks. Pure.
 fn share_of(following: usize) -> u32 {
     u32::try_from(NODE_BYTES / 2 / following.max(1)).unwrap_or(u32::MAX).clamp(BATCH_BYTES_MIN, BATCH_BYTES)
 }
 
-/// How many operations are asked for at once: as the index says, else as the cluster says.
+/// Returns the maximum operations per batch: the index setting if set, otherwise the cluster setting.
 fn operations_max(state: &ClusterState, uuid: &IndexUuid) -> u32 {
     let own = state.index_by_uuid(uuid).and_then(|index| INDEX_OPS_BATCH_SIZE.explicit(&index.settings));
     own.unwrap_or_else(|| OPS_BATCH_SIZE.get(state))
 }
 
-/// Writes a batch, in parts when following is held within it.
+/// Writes a batch. If a hold falls inside the batch, writes up to the hold and waits before writing the rest.
 async fn apply(
     shard: &IndexShard,
     mut operations: Vec<LoggedOperation>,
@@ -376,7 +375,7 @@ async fn apply(
     Ok(())
 }
 
-/// What comes from another cluster is checked before it is believed: one range, without gaps, from where it was asked.
+/// Checks that the leader sent consecutive sequence numbers starting at `from`.
 fn check_order(operations: &[LoggedOperation], from: SeqNo) -> Result<()> {
     for (expected, operation) in (from.0..).zip(operations) {
         if operation.seq_no.0 != expected {
