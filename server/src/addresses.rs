@@ -1,4 +1,4 @@
-//! Where the doors listen, and what others are told.
+//! The bind and publish addresses of the listeners.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use tandem_common::config::{Config, PortRange};
@@ -9,7 +9,7 @@ use tandem_common::{Error, Result};
 /// Listens on the first free port of `ports` at `host`.
 ///
 /// # Errors
-/// A host without an address, an address beyond loopback that was not allowed, no free port.
+/// The host does not resolve, the address is not loopback and `insecure` is false, or no port is free.
 pub(crate) async fn listen(host: &str, ports: PortRange, insecure: bool) -> Result<TcpListener> {
     let ip = resolve(host).await?;
     if !ip.is_loopback() && !insecure {
@@ -30,10 +30,10 @@ pub(crate) async fn listen(host: &str, ports: PortRange, insecure: bool) -> Resu
     Err(failure)
 }
 
-/// The address that others are told: the one listened on, unless that stands for all of this machine's addresses.
+/// Returns the publish address: `transport.publish_host` if set, else the bound address. A wildcard is replaced by the host's address.
 ///
 /// # Errors
-/// A `transport.publish_host` without an address.
+/// `transport.publish_host` does not resolve.
 pub(crate) async fn published(bound: SocketAddr, config: &Config) -> Result<SocketAddr> {
     let told = PUBLISH_HOST.get(config);
     if !told.is_empty() {
@@ -42,7 +42,7 @@ pub(crate) async fn published(bound: SocketAddr, config: &Config) -> Result<Sock
     if !bound.ip().is_unspecified() {
         return Ok(bound);
     }
-    // In a container the name of the host is the name under which the others find it.
+    // Other containers reach a container by its hostname.
     let own_name = std::env::var("HOSTNAME").unwrap_or_default();
     let ip = if own_name.is_empty() { None } else { resolve(&own_name).await.ok() };
     Ok(SocketAddr::new(ip.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST)), bound.port()))

@@ -1,4 +1,4 @@
-//! What a node does at its start for the sake of containers.
+//! Startup steps for running in a container.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -11,10 +11,10 @@ use tandem_common::{Error, Result, blocking};
 /// Docker and Podman put one of these into each container.
 const MARKERS: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
 
-/// Obeys `node.run_as`, which the image sets.
+/// Drops root privileges to the user in `node.run_as`, which the image sets.
 ///
 /// # Errors
-/// A value that is no user; a process that is not root and cannot write its data directory.
+/// The value is not `UID:GID`, or the process is not root and cannot write its data directory.
 pub(crate) async fn leave_root(config: &Config) -> Result<()> {
     let (run_as, data) = (RUN_AS.get(config), config.data_path());
     if run_as.is_empty() {
@@ -25,7 +25,7 @@ pub(crate) async fn leave_root(config: &Config) -> Result<()> {
     if user::is_root() {
         match blocking::run(move || Ok(wanted.take_over(&data)?)).await {
             Ok(()) => tracing::info!(user = run_as, "root is given up"),
-            // A container without these capabilities has always started.
+            // A container that lacks the capabilities to change user must still start.
             Err(error) => tracing::warn!(user = run_as, %error, "cannot change to node.run_as, so the node runs as root"),
         }
     } else if fs::exists(&data) && !user::may_write(&data) {
@@ -35,7 +35,7 @@ pub(crate) async fn leave_root(config: &Config) -> Result<()> {
     Ok(())
 }
 
-/// Says how to publish a REST port that is on the loopback of a container only by default.
+/// Logs how to publish the REST port, if it is bound to a container's loopback only because no host was configured.
 pub(crate) fn explain_loopback(config: &Config, http: SocketAddr) {
     let settings = config.settings();
     let is_chosen = [NETWORK_HOST.key, HTTP_HOST.key].iter().any(|key| settings.get(key).is_some());

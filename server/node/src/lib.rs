@@ -1,6 +1,6 @@
-//! What a node does: its shard copies follow the cluster state, the use cases, cross-cluster replication.
+//! The logic of a node: local shard copies, actions and cross-cluster replication.
 //!
-//! Knows the engine and the cluster. Knows nothing of HTTP, of JSON rendering, or of the libraries below them.
+//! Depends on the engine and cluster crates. Knows nothing of HTTP, JSON rendering, tantivy or openraft.
 #![warn(missing_docs)]
 
 pub mod action;
@@ -30,7 +30,7 @@ const JOIN_WAIT: Duration = Duration::from_secs(30);
 /// How long tasks may take to end when the node stops.
 const STOP_LIMIT: Duration = Duration::from_secs(4);
 
-/// The addresses at which the doors of a node are reached.
+/// The published addresses of a node's listeners.
 #[derive(Clone, Copy, Debug)]
 pub struct Addresses {
     /// REST.
@@ -39,7 +39,7 @@ pub struct Addresses {
     pub transport: SocketAddr,
 }
 
-/// A node without doors.
+/// A node without its REST and gRPC listeners.
 pub struct Node {
     services: CcrServices,
     /// Held while the node lives: no second process may use the directory.
@@ -47,8 +47,8 @@ pub struct Node {
 }
 
 impl Node {
-    /// Takes the data directory, opens the metadata and begins to look for the cluster. Other nodes are to be answered from
-    /// then on; [`Self::join`] is next.
+    /// Locks the data directory, opens the metadata and starts discovery. The caller must then serve requests from other nodes and call
+    /// [`Self::join`].
     ///
     /// # Errors
     /// A directory that another process holds or a newer version wrote; damaged metadata.
@@ -107,7 +107,7 @@ impl Node {
         Ok(Node { services: CcrServices::new(services), _lock: lock })
     }
 
-    /// [`Self::open`] and [`Self::join`], for a node that is alone.
+    /// Calls [`Self::open`] and [`Self::join`], for a single-node cluster.
     ///
     /// # Errors
     /// As [`Self::open`].
@@ -118,8 +118,8 @@ impl Node {
         Ok(node)
     }
 
-    /// Lets the local shards follow the cluster state from the moment on at which this process is a member, and waits for that
-    /// a while: a node without a cluster answers its doors as such.
+    /// Starts shard reconciliation and the other background tasks once this process has joined the cluster. Waits only a limited time for
+    /// the join, because a node without a cluster must still respond to requests.
     #[tandem_common::boxed]
     pub async fn join(&self) {
         let services = self.services.clone();
@@ -128,7 +128,7 @@ impl Node {
             if states.wait_for(|_| services.cluster.is_member()).await.is_err() {
                 return;
             }
-            // Only a member knows what is no longer there.
+            // Only after the join is the cluster state recent enough to tell which indices were deleted.
             if let Err(error) = services.indices.remove_strangers(&services.cluster.state()).await {
                 tracing::warn!(%error, "the data of deleted indices was not removed");
             }
@@ -143,22 +143,22 @@ impl Node {
         }
     }
 
-    /// What the doors work with.
+    /// Returns the services that the REST and gRPC handlers use.
     pub fn services(&self) -> &CcrServices {
         &self.services
     }
 
-    /// Its identity.
+    /// Returns the node id.
     pub fn node_id(&self) -> &NodeId {
         &self.services.cluster.local_node().id
     }
 
-    /// Its name.
+    /// Returns the node name.
     pub fn node_name(&self) -> &str {
         &self.services.cluster.local_node().name
     }
 
-    /// Ends every task, flushes and closes every shard, leaves the cluster.
+    /// Flushes and closes every shard, leaves the cluster, and stops every task.
     #[tandem_common::boxed]
     pub async fn stop(&self) {
         self.services.indices.close_all().await;

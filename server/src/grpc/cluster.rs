@@ -1,4 +1,4 @@
-//! The `Cluster` service: what nodes say to each other to be one cluster.
+//! The `Cluster` service: discovery, joining, Raft, node leases and fault detection.
 
 use super::{answer, context_of};
 use std::pin::Pin;
@@ -12,10 +12,10 @@ use tandem_proto::cluster::cluster_server::Cluster;
 use tokio_stream::Stream;
 use tonic::{Request, Response, Status};
 
-/// Serves the agreement of this node.
+/// Serves the cluster coordination requests to this node.
 pub(super) struct ClusterDoor {
     pub(super) services: CcrServices,
-    /// Cancelled when the node stops: the beats end, and whoever watches knows at once.
+    /// Cancelled at shutdown. This ends the heartbeat streams, so watching nodes notice at once.
     pub(super) stopping: CancellationToken,
 }
 

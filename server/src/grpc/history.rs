@@ -1,4 +1,4 @@
-//! The `History` service: what a shard holds and did, for a follower cluster.
+//! The `History` service: a shard's files and operations, for follower clusters and peer recoveries.
 
 use super::{answer, context_of};
 use tandem_common::tasks::CancellationToken;
@@ -13,7 +13,7 @@ use tonic::{Request, Response, Status};
 /// Serves the history of the shards of this node.
 pub(super) struct HistoryService {
     pub(super) services: CcrServices,
-    /// Cancelled when the node stops: a call that waits for news must not hold that up.
+    /// Cancelled at shutdown, so that long polls do not delay it.
     pub(super) stopping: CancellationToken,
 }
 

@@ -27,25 +27,25 @@ use tonic::service::interceptor::{InterceptedService, InterceptorLayer};
 use tonic::transport::Server;
 use tonic::{Request, Response, Status};
 
-/// How long a call may take when its caller did not say.
+/// The timeout of a call without a `grpc-timeout` header.
 const DEFAULT_LIMIT: Duration = Duration::from_secs(60);
-/// A connection that hears nothing for this long is asked whether it lives.
+/// The idle time before an HTTP/2 keepalive ping.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
-/// How long the answer to that may take: on a slow connection it waits behind what is sent.
+/// The timeout for that ping. On a slow connection it queues behind other data.
 const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(10);
-/// HTTP/2 windows: files travel in large pieces.
+/// The HTTP/2 flow control window, sized for large file chunks.
 const WINDOW_BYTES: u32 = 4 << 20;
-/// How many calls of one connection are worked on at once.
+/// The maximum number of concurrent calls per connection.
 const STREAMS_MAX: u32 = 1_024;
 
-/// Serves the gRPC door until `stopping` is cancelled, then lets the calls in flight finish; those that wait for news end.
+/// Serves gRPC until `stopping` is cancelled. Calls in flight then finish, and long polls end at once.
 ///
 /// # Errors
-/// A listener that breaks.
+/// The listener fails.
 pub async fn serve(listener: TcpListener, services: CcrServices, stopping: CancellationToken) -> Result<()> {
     let members = services.cluster.clone();
     let history = HistoryServer::new(history::HistoryService { services: services.clone(), stopping: stopping.clone() })
-        // For those who ask for it.
+        // Applies only to clients that accept gzip.
         .send_compressed(CompressionEncoding::Gzip)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -79,8 +79,7 @@ fn authenticated(cluster: ClusterService) -> impl FnMut(Request<()>) -> Result<R
     }
 }
 
-/// Turns calls away until this process is a member: what it knew before may be old, and an index that it does not know may be
-/// there.
+/// Rejects calls until this process has joined the cluster. Before that, its cluster state may be stale and lack existing indices.
 fn members_only(cluster: &ClusterService) -> impl FnMut(Request<()>) -> std::result::Result<Request<()>, Status> + Clone + use<> {
     let cluster = cluster.clone();
     move |request| match cluster.is_member() {
@@ -89,7 +88,7 @@ fn members_only(cluster: &ClusterService) -> impl FnMut(Request<()>) -> std::res
     }
 }
 
-/// The context of a call: who asks, what for, until when.
+/// Builds the context of a call: subject, action and deadline.
 fn context_of<T>(request: &Request<T>, action: Action) -> Result<Context, Status> {
     let text = |key: &str| request.metadata().get(key).and_then(|value| value.to_str().ok()).map(str::to_owned);
     let limit = text("grpc-timeout").and_then(|value| parse_timeout(&value)).unwrap_or(DEFAULT_LIMIT);

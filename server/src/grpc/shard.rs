@@ -1,4 +1,4 @@
-//! The `Shard` service: what the nodes of a cluster do with each other's shard copies.
+//! The `Shard` service: shard-level requests between the nodes of a cluster.
 
 use super::{answer, context_of};
 use tandem_common::Action;

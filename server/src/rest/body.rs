@@ -18,27 +18,27 @@ use tandem_common::env::clock;
 use tandem_common::{Action, Error, Result, blocking, json};
 use tandem_node::action::memory::Permit;
 
-/// A body that sends nothing for so long is given up.
+/// The timeout for receiving the next frame of a body.
 const FRAME_WAIT_MAX: Duration = Duration::from_secs(30);
-/// A refused body is read to its end, and forgotten, up to here: most clients look for the answer only when they have sent it
-/// all. A longer one costs its connection.
+/// The most bytes of a rejected body that are read and discarded. Most clients read the response only after sending the whole body. A
+/// longer body causes the connection to be closed.
 const DRAIN_BYTES_MAX: usize = 16 << 20;
-/// And for no longer than this.
+/// The timeout for draining a rejected body.
 const DRAIN_WAIT_MAX: Duration = Duration::from_secs(2);
-/// How much room a body that is unpacked asks for at once.
+/// The memory reserved per step of decompression.
 const UNPACKED_STEP_BYTES: usize = 256 << 10;
-/// From here on decompressing and turning into JSON move to the blocking pool.
+/// Bodies of at least this size are decompressed and converted to JSON on the blocking pool.
 const ON_POOL_FROM_BYTES: usize = 64 << 10;
 
-/// The body, or the answer that refuses it.
+/// The body, or the response that rejects it.
 pub(crate) enum Read {
     /// The decompressed bytes; empty when there is no body.
     Body(Bytes),
-    /// The refusal.
+    /// The error response.
     Refused(Answer),
 }
 
-/// A body in two hands: a handler reads it, the door what is left of it.
+/// A body shared by the handler, which reads it, and the dispatcher, which drains the rest.
 pub(crate) struct Shared<B>(Arc<Mutex<B>>);
 
 impl<B> Clone for Shared<B> {
@@ -48,7 +48,7 @@ impl<B> Clone for Shared<B> {
 }
 
 impl<B> Shared<B> {
-    /// Both hands on `body`.
+    /// Wraps `body` for sharing.
     pub(crate) fn new(body: B) -> Self {
         Self(Arc::new(Mutex::new(body)))
     }
@@ -71,10 +71,10 @@ impl<B: Body + Unpin> Body for Shared<B> {
     }
 }
 
-/// Reads a body that was received, as JSON: at most `bytes_max` decompressed bytes, for which `permit` must have room.
+/// Decompresses a received body, to at most `bytes_max` bytes, and converts it to JSON. The memory is charged to `permit`.
 ///
 /// # Errors
-/// [`Error::ContentTooLong`], an unknown coding, too much in flight.
+/// [`Error::ContentTooLong`], an unknown `Content-Encoding`, or the in-flight memory limit.
 pub(crate) async fn read(headers: &HeaderMap, raw: Bytes, params: &Params, bytes_max: usize, permit: &mut Permit) -> Result<Read> {
     if raw.is_empty() {
         return from_parameter(params, permit);
@@ -101,8 +101,8 @@ pub(crate) async fn read(headers: &HeaderMap, raw: Bytes, params: &Params, bytes
     Ok(Read::Body(json))
 }
 
-/// A body without its comments. Those with documents stay as they are, and are refused for a comment: a source goes back to clients
-/// byte for byte, and must be JSON for them.
+/// Strips the comments from a JSON body. Bodies that carry documents are left unchanged, so a comment in them is rejected later: `_source`
+/// is returned to clients byte for byte and must be valid JSON.
 ///
 /// # Errors
 /// A comment that is not closed.
@@ -113,7 +113,7 @@ pub(crate) fn uncommented(body: Bytes, action: Action) -> Result<Bytes> {
     }
 }
 
-/// Unpacks a body and gives back the room that it took before.
+/// Decompresses a body and releases the memory reserved for the compressed bytes.
 async fn unpacked(
     raw: Bytes,
     permit: &mut Permit,
@@ -125,12 +125,12 @@ async fn unpacked(
     Ok(plain)
 }
 
-/// The standard wants a header before what is deflated, and some clients send none.
+/// HTTP's `deflate` requires a zlib header, but some clients send raw deflate data.
 fn has_zlib_header(raw: &[u8]) -> bool {
     matches!(raw, [method, flags, ..] if method & 0x0f == 8 && u16::from_be_bytes([*method, *flags]).is_multiple_of(31))
 }
 
-/// Does `work` on a body: here when it is small, on the blocking pool otherwise.
+/// Runs `work` on a body: inline if the body is small, otherwise on the blocking pool.
 async fn turn(body: Bytes, permit: &mut Permit, work: impl FnOnce(Bytes, &mut Permit) -> Result<Bytes> + Send + 'static) -> Result<Bytes> {
     if body.len() < ON_POOL_FROM_BYTES {
         return work(body, permit);
@@ -145,11 +145,11 @@ async fn turn(body: Bytes, permit: &mut Permit, work: impl FnOnce(Bytes, &mut Pe
     Ok(turned)
 }
 
-/// Receives a whole body of at most `bytes_max` bytes. `permit` takes the room for it before it is read: all at once when its
-/// length is known, piece by piece otherwise.
+/// Receives a whole body of at most `bytes_max` bytes. Reserves its memory on `permit`: up front if the length is known, otherwise frame by
+/// frame.
 ///
 /// # Errors
-/// [`Error::ContentTooLong`], too much in flight, a body that breaks off or does not arrive.
+/// [`Error::ContentTooLong`], the in-flight memory limit, or a truncated or stalled body.
 pub(crate) async fn receive<B>(headers: &HeaderMap, mut body: B, bytes_max: usize, permit: &mut Permit) -> Result<Bytes>
 where
     B: Body<Data = Bytes> + Unpin,
@@ -188,12 +188,12 @@ where
     Ok(first.unwrap_or_else(|| gathered.freeze()))
 }
 
-/// Reads and forgets what is left of a body. Tells whether its end was reached.
+/// Reads and discards the rest of a body. Returns whether the end was reached.
 pub(crate) async fn drain<B>(body: &mut B) -> bool
 where
     B: Body<Data = Bytes> + Unpin,
 {
-    // Longer than what is read at most, and it says so: no need to begin.
+    // The declared length already exceeds the limit.
     if body.size_hint().lower() > DRAIN_BYTES_MAX as u64 {
         return false;
     }
@@ -242,7 +242,7 @@ fn too_long(bytes_max: usize) -> Error {
 fn from_parameter(params: &Params, permit: &mut Permit) -> Result<Read> {
     match (params.get("source"), params.get("source_content_type")) {
         (None, _) => Ok(Read::Body(Bytes::new())),
-        // OpenSearch answers 500 here; a mistake of the client is none of ours.
+        // OpenSearch returns 500 here, but this is a client error.
         (Some(_), None) => Err(Error::illegal_argument("source and source_content_type parameters are required")),
         (Some(source), Some(kind)) => match Format::of_type(kind) {
             Some(format) => format.to_json(Bytes::from(source.to_owned()), permit).map(Read::Body),

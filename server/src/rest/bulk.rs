@@ -22,19 +22,19 @@ use tandem_node::action::write::{DocumentAction, DocumentWrite, UpdateBody};
 const BULK: &[&[&str]] = &[SOURCE, &["refresh", "routing", "pipeline", "require_alias", "timeout", "wait_for_active_shards"]];
 const ACTIONS: [&str; 4] = ["create", "delete", "index", "update"];
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("indices:data/write/bulk");
     let methods: &[Method] = &[Method::POST, Method::PUT];
     vec![Route::new(methods, "/_bulk", action, BULK, bulk), Route::new(methods, "/{index}/_bulk", action, BULK, bulk)]
 }
 
-/// What one item takes beside its line: the request, the answer, and what lies between.
+/// The estimated memory overhead of one item: its request, its response and intermediate state.
 const ITEM_BYTES: u64 = 512;
 
 async fn bulk(app: App, mut call: Call) -> Result<Answer> {
     let body = call.required_body()?;
-    // Two lines are an item, or one that deletes. Tiny items take far more memory than their bytes.
+    // An item has two lines, or one for a delete. Tiny items need far more memory than their size in the body.
     call.permit.grow(memchr::memchr_iter(b'\n', &body).count() as u64 / 2 * ITEM_BYTES)?;
     let defaults = Defaults {
         index: Some(call.value("index").to_owned()).filter(|index| !index.is_empty()),
@@ -102,7 +102,7 @@ impl Serialize for ItemJson<'_> {
     }
 }
 
-/// What holds for items that do not say it themselves.
+/// The defaults from the URL, which an action line can override.
 #[derive(Debug, Default)]
 struct Defaults {
     index: Option<String>,
@@ -112,7 +112,7 @@ struct Defaults {
     source_filter: Option<SourceFilter>,
 }
 
-/// Reads the lines of a bulk body; the sources are slices of it.
+/// Parses a bulk body. The sources are slices of `body`.
 ///
 /// # Errors
 /// A malformed action line, a missing last newline.
@@ -145,7 +145,7 @@ struct Lines<'a> {
 }
 
 impl Lines<'_> {
-    /// The next line without its end; every line must have one.
+    /// Returns the next line without its terminator. A missing newline is an error.
     fn next(&mut self) -> Result<Option<Bytes>> {
         let rest = self.body.get(self.at..).unwrap_or_default();
         if rest.is_empty() {
@@ -168,7 +168,7 @@ struct Metadata {
     fields: Fields,
 }
 
-/// What an action line may say.
+/// The fields of an action line.
 #[derive(Debug, Default)]
 struct Fields {
     index: Option<String>,
@@ -182,7 +182,7 @@ struct Fields {
     source_filter: Option<SourceFilter>,
 }
 
-/// Reads an action line as far as it matters: like OpenSearch, what stands behind the first action is not looked at.
+/// Parses an action line. As in OpenSearch, anything after the first action is ignored.
 fn metadata(line: &[u8], number: usize) -> Result<Option<Metadata>> {
     if let Some(plain) = plain_metadata(line) {
         return Ok(Some(plain));
@@ -218,7 +218,7 @@ fn metadata(line: &[u8], number: usize) -> Result<Option<Metadata>> {
     let (written, _) = parse_open(line.get(colon + 1..).unwrap_or_default());
     for (name, value) in values {
         let value = match written.get(&name).map(|node| &node.value) {
-            // An id that is sent as a number is the text of that number.
+            // A numeric id keeps the exact text that the client sent.
             Some(NodeValue::Number(text)) if name != "_source" => Value::from(*text),
             _ => value,
         };
@@ -232,8 +232,8 @@ fn metadata(line: &[u8], number: usize) -> Result<Option<Metadata>> {
     Ok(Some(Metadata { action, fields }))
 }
 
-/// Reads an action line as nearly every client writes it: one action with an index, an id and a routing in plain strings.
-/// `None` for everything else, be it right or wrong.
+/// The fast path for the usual action line: one action with only `_index`, `_id` and `routing`, as strings without escapes. Returns `None`
+/// for any other line, valid or not.
 fn plain_metadata(line: &[u8]) -> Option<Metadata> {
     let mut rest = Plain { line };
     rest.mark(b'{')?;
@@ -263,19 +263,19 @@ fn plain_metadata(line: &[u8]) -> Option<Metadata> {
     rest.line.is_empty().then_some(Metadata { action, fields })
 }
 
-/// What is left of a line.
+/// The unparsed rest of a line.
 struct Plain<'a> {
     line: &'a [u8],
 }
 
 impl<'a> Plain<'a> {
-    /// Takes one mark and the blanks behind it.
+    /// Consumes the byte `mark` and any whitespace after it.
     fn mark(&mut self, mark: u8) -> Option<()> {
         self.line = self.line.strip_prefix(&[mark])?.trim_ascii_start();
         Some(())
     }
 
-    /// Takes a string without escapes and the blanks behind it.
+    /// Consumes a string without escapes and any whitespace after it.
     fn string(&mut self) -> Option<&'a str> {
         let inside = self.line.strip_prefix(b"\"")?;
         let end = inside.iter().position(|byte| matches!(byte, b'"' | b'\\' | 0..0x20))?;
@@ -355,7 +355,7 @@ fn skip_blanks(line: &[u8], from: usize) -> usize {
     from + line.get(from..).unwrap_or_default().iter().take_while(|byte| byte.is_ascii_whitespace()).count()
 }
 
-/// Reads one JSON value and tells where it ends.
+/// Parses one JSON value, and returns it with its end offset.
 fn read_value(line: &[u8], from: usize) -> Result<(Value, usize)> {
     let rest = line.get(from..).unwrap_or_default();
     let mut values = serde_json::Deserializer::from_slice(rest).into_iter::<Value>();
@@ -435,7 +435,7 @@ mod tests {
         for line in lines {
             let Some(quick) = plain_metadata(line.as_bytes()) else { continue };
             plain += 1;
-            // A blank in front is something that the quick way leaves to the other.
+            // A leading space forces the slow path.
             let slow = metadata(format!(" {line}").as_bytes(), 1).unwrap().unwrap();
             let shown = |metadata: &Metadata| format!("{} {:?}", metadata.action, metadata.fields);
             assert_eq!(shown(&quick), shown(&slow), "{line}");

@@ -1,4 +1,4 @@
-//! One request as a handler sees it, and the readings that many handlers share.
+//! The request type that handlers receive, and the parsing that they share.
 
 use super::body::{self, Read};
 use super::params::{Params, decode, split_list};
@@ -18,28 +18,28 @@ use tandem_engine::search::SourceFilter;
 use tandem_node::action::memory::Permit;
 use tandem_node::action::{IndexNames, IndicesOptions, RefreshPolicy};
 
-/// The longest time that a request may wait; clients write absurd ones to mean "for ever".
+/// The cap on request timeouts. Clients send huge values to mean "forever".
 pub(super) const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 3600);
 
-/// Some editors put it before a text.
+/// Some editors put this at the start of a file.
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// The parameters of every route that asks the cluster manager.
 pub(crate) const CLUSTER_MANAGER: &[&str] = &["cluster_manager_timeout", "master_timeout", "timeout"];
-/// Whoever reads what the cluster manager knows waits this long for one, unless it says otherwise.
+/// The default for `cluster_manager_timeout`.
 const CLUSTER_MANAGER_WAIT: Duration = Duration::from_secs(30);
 /// The parameters of every route that names indices.
 pub(crate) const INDICES: &[&str] = &["ignore_unavailable", "allow_no_indices", "expand_wildcards", "ignore_throttled"];
-/// The parameters of every route that answers with sources.
+/// The parameters of every route that returns `_source`.
 pub(crate) const SOURCE: &[&str] = &["_source", "_source_includes", "_source_excludes"];
 
 /// Wildcards match open and closed indices.
 pub(crate) const OPEN_AND_CLOSED: IndicesOptions =
     IndicesOptions { ignore_unavailable: false, allow_no_indices: true, expand_open: true, expand_closed: true, expand_hidden: false };
-/// The same for changes: a wildcard that matches nothing is a mistake.
+/// Like `OPEN_AND_CLOSED`, for updates: a wildcard that matches nothing is an error.
 pub(crate) const OPEN_AND_CLOSED_TO_CHANGE: IndicesOptions = IndicesOptions { allow_no_indices: false, ..OPEN_AND_CLOSED };
 
-/// A write that can begin is given this long, however short its client waits for copies to write to (`timeout`).
+/// The minimum time allowed for a write, however short its `timeout`. That parameter only limits the wait for active shards.
 const WRITE_TIME_MIN: Duration = Duration::from_secs(1);
 
 /// One request.
@@ -51,11 +51,11 @@ pub(crate) struct Call {
     pub(crate) params: Params,
     /// Its body, decompressed; empty when there is none.
     pub(crate) body: Bytes,
-    /// Who asks, until when.
+    /// The subject, action and deadline.
     pub(crate) context: Context,
     /// The `Accept` header.
     pub(crate) accept: Option<String>,
-    /// The memory that it has taken, until it is answered.
+    /// The memory reserved for the request while it is handled.
     pub(crate) permit: Permit,
 }
 
@@ -68,10 +68,10 @@ impl FromRequest<At> for Call {
 }
 
 impl Call {
-    /// Reads a request to a route.
+    /// Parses and validates a request to a route.
     ///
     /// # Errors
-    /// What the request gets wrong; and, inside, the refusals that are no error of the node.
+    /// The request is invalid. The inner `Err` is a ready response for a rejection that has no `Error` variant.
     async fn read(request: Request, at: &At) -> Result<Result<Self, Outcome>> {
         let (mut head, body) = request.into_parts();
         if head.headers.get_all(CONTENT_TYPE).iter().count() > 1 {
@@ -120,11 +120,11 @@ impl Call {
         self.values.get(name).map_or("", String::as_str)
     }
 
-    /// The index expression of the path, with the options of the parameters over `defaults`.
+    /// Returns the index expression of the path and its options. Request parameters override `defaults`.
     pub(crate) fn indices(&self, defaults: IndicesOptions) -> Result<IndexNames> {
         let expression = self.value("index");
         let mut names = split_list(expression);
-        // An expression of commas and blanks names nothing; it must not come to mean everything.
+        // An expression of only commas and spaces must not become the empty list, which means all indices.
         if names.is_empty() && !expression.is_empty() {
             names.push(expression.to_owned());
         }
@@ -163,8 +163,7 @@ impl Call {
         }
     }
 
-    /// The `wait_for_active_shards` parameter: `all` or a number, checked here so that nothing is done before a mistake
-    /// in it is seen.
+    /// Returns `wait_for_active_shards`: `all` or a number. It is validated here, before the request has any effect.
     pub(crate) fn active_shards(&self) -> Result<Option<String>> {
         let Some(text) = self.params.get("wait_for_active_shards") else { return Ok(None) };
         if text.parse::<i32>().is_ok_and(|count| count < 0) {
@@ -187,7 +186,7 @@ impl Call {
     /// The body as a JSON object, for the requests that OpenSearch reads as a map; `None` when there is none.
     ///
     /// # Errors
-    /// A value that is no object, and `parse_exception` around text that is no JSON.
+    /// The body is not an object, or is not JSON (`parse_exception`).
     pub(crate) fn json_map(&self) -> Result<Option<Value>> {
         match self.json() {
             Ok(Some(body)) if !body.is_object() => Err(Error::NotXContent {
@@ -198,17 +197,17 @@ impl Call {
         }
     }
 
-    /// The body as JSON, which must be there.
+    /// Parses the body as JSON. A missing body is an error.
     pub(crate) fn required_json(&self) -> Result<Value> {
         self.json()?.ok_or_else(|| Error::parse("request body is required"))
     }
 
-    /// The body, which must be there.
+    /// Returns the body. A missing body is an error.
     pub(crate) fn required_body(&self) -> Result<Bytes> {
         if self.body.is_empty() { Err(Error::parse("request body is required")) } else { Ok(self.body.clone()) }
     }
 
-    /// `_source`, `_source_includes` and `_source_excludes` as the body of a search would say it; `None` when none was given.
+    /// Converts `_source`, `_source_includes` and `_source_excludes` to the `_source` value of a search body; `None` if none is given.
     pub(crate) fn source_parameters(&self) -> Option<Value> {
         let both = |mut filter: serde_json::Map<String, Value>, includes: Vec<String>| {
             filter.insert("includes".into(), includes.into());
@@ -227,17 +226,17 @@ impl Call {
         }
     }
 
-    /// The same as a filter.
+    /// Returns the `_source` parameters as a filter.
     pub(crate) fn source_filter(&self) -> Result<Option<SourceFilter>> {
         self.source_parameters().map(|value| SourceFilter::parse(&value)).transpose()
     }
 
-    /// Refuses `name=true`, which would change the answer and which we cannot do.
+    /// Rejects `name=true`, for an unsupported option that would change the result.
     pub(crate) fn refuse_true(&self, name: &str) -> Result<()> {
         if self.params.bool(name, false)? { Err(Error::illegal_argument(format!("[{name}] is not supported"))) } else { Ok(()) }
     }
 
-    /// Refuses an ingest pipeline: there are none. `_none` asks for none.
+    /// Rejects any `pipeline` other than `_none`, because there are no ingest pipelines.
     pub(crate) fn refuse_pipeline(&self) -> Result<()> {
         match self.params.text("pipeline") {
             None | Some("_none") => Ok(()),
@@ -246,8 +245,8 @@ impl Call {
     }
 }
 
-/// A process that has never joined knows at best what an earlier one left, so it only answers about itself. Where it reaches nobody it
-/// refuses at once, unless the request says that it wants to wait.
+/// Waits until this process has joined the cluster. Until then its cluster state may be stale, so only requests about the node itself skip
+/// the wait. An isolated node fails at once, unless the request asks to wait.
 async fn wait_for_join(at: &At, subject: &Subject, params: &Params, manager_timeout: Option<Duration>) -> Result<()> {
     const ABOUT_THIS_NODE: [&str; 5] = ["main", "nodes/", "prometheus/", "remote/", "task"];
     let monitors = at.action.0.strip_prefix("cluster:monitor/").is_some_and(|what| ABOUT_THIS_NODE.iter().any(|own| what.starts_with(own)));
@@ -278,7 +277,7 @@ impl Call {
     }
 }
 
-/// The named segments: those of `path` that stand where `pattern` has braces, decoded after they were split.
+/// Returns the segments of `path` that match the `{name}` placeholders of `pattern`. They are percent-decoded after splitting.
 fn values(pattern: &'static str, path: &str) -> Result<HashMap<&'static str, String>> {
     let named = pattern.split('/').zip(path.split('/')).filter_map(|(name, segment)| {
         let name = name.strip_prefix('{')?.strip_suffix('}')?;

@@ -1,4 +1,4 @@
-//! `_cluster/state`: what the cluster agrees on, in OpenSearch's shape.
+//! `_cluster/state`: the cluster state in OpenSearch's format.
 
 use super::call::{CLUSTER_MANAGER, INDICES};
 use super::nodes::ephemeral_id;
@@ -20,13 +20,13 @@ use tandem_node::action::monitor::cluster_state::{self, ClusterStateView};
 
 const STATE: &[&[&str]] =
     &[CLUSTER_MANAGER, INDICES, &["local", "metric", "flat_settings", "wait_for_metadata_version", "wait_for_timeout"]];
-/// How long a version is waited for when nobody said.
+/// The default for `wait_for_timeout`.
 const VERSION_WAIT: Duration = Duration::from_secs(60);
-/// Every index is part of the state, hidden and closed ones too, and one that is not there is passed over.
+/// Matches all indices, including hidden and closed ones, and ignores missing ones.
 const EVERY: IndicesOptions =
     IndicesOptions { ignore_unavailable: true, allow_no_indices: true, expand_open: true, expand_closed: true, expand_hidden: true };
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("cluster:monitor/state");
     ["/_cluster/state", "/_cluster/state/{metric}", "/_cluster/state/{metric}/{index}"]
@@ -52,7 +52,7 @@ async fn state(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&view_json(&view, &wanted, flat))
 }
 
-/// What a state holds of what is wanted.
+/// Renders the requested metrics of the cluster state.
 pub(super) fn view_json(view: &ClusterStateView, wanted: &dyn Fn(&str) -> bool, flat: bool) -> Value {
     let state = &view.state;
     let mut body = json!({"cluster_name": state.cluster_name, "cluster_uuid": state.cluster_uuid});
@@ -82,17 +82,17 @@ pub(super) fn view_json(view: &ClusterStateView, wanted: &dyn Fn(&str) -> bool, 
     body
 }
 
-/// A name for one version of the state; it is the same on every node.
+/// Returns an id for this version of the state. It is the same on every node.
 fn state_uuid(state: &ClusterState) -> String {
     format!("{}-{}", state.cluster_uuid, state.version)
 }
 
-/// The nodes by id, as this and other answers show them.
+/// Renders the nodes, keyed by id.
 pub(super) fn nodes_json(state: &ClusterState) -> Value {
     Value::Object(state.nodes.values().map(|node| (node.id.to_string(), node_json(node))).collect())
 }
 
-/// One node.
+/// Renders one node.
 pub(super) fn node_json(node: &DiscoveryNode) -> Value {
     json!({
         "name": node.name, "ephemeral_id": ephemeral_id(node.session), "transport_address": node.transport_address,
@@ -215,7 +215,7 @@ fn shards_json(state: &ClusterState, index: &IndexMetadata) -> Map<String, Value
     shards.iter().enumerate().map(|(shard, list)| (shard.to_string(), copies(list, shard))).collect()
 }
 
-/// One copy of a shard among all of them, as this and other answers show it.
+/// Renders the routing entry of one copy. `copies` holds all copies of the shard, to find a relocation's source or target.
 pub(super) fn copy_json(copy: &ShardRouting, copies: &[ShardRouting], index: &str, shard: usize) -> Value {
     let (target, source) = (copy.target_in(copies), copy.source_in(copies));
     let mut body = json!({

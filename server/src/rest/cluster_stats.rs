@@ -1,4 +1,4 @@
-//! `_cluster/stats`: the whole cluster in sums.
+//! `_cluster/stats`: statistics summed over the cluster.
 
 use super::node_stats::memory_json;
 use super::nodes::header_json;
@@ -20,13 +20,13 @@ use tandem_node::action::monitor::stats::{IndexStats, ShardCopy};
 
 /// The parts of `_stats` that are shown, in their order.
 const PARTS: [&str; 6] = ["docs", "store", "fielddata", "query_cache", "completion", "segments"];
-/// What can be asked for; all but the first are parts of `nodes`.
+/// The metrics that can be requested. All but the first are sections of `nodes`.
 const METRICS: [&str; 10] =
     ["indices", "os", "process", "jvm", "fs", "plugins", "network_types", "discovery_types", "packaging_types", "ingest"];
 /// Every role that is counted.
 const ROLES: [&str; 6] = ["cluster_manager", "data", "ingest", "remote_cluster_client", "search", "warm"];
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("cluster:monitor/stats");
     [
@@ -73,7 +73,7 @@ fn wanted(call: &Call) -> Result<(Vec<&'static str>, Vec<&'static str>)> {
     Ok((metrics, stats::chosen(&known, &split_list(index_metric), &path, "index metric")?))
 }
 
-/// A section with these metrics and what it always has.
+/// Filters a section to `metrics`, always keeping `count` and `versions`.
 fn only(mut section: Value, metrics: &[&str]) -> Value {
     if let Value::Object(fields) = &mut section {
         fields.retain(|name, _| name == "count" || name == "versions" || metrics.contains(&name.as_str()));
@@ -81,7 +81,7 @@ fn only(mut section: Value, metrics: &[&str]) -> Value {
     section
 }
 
-/// The lowest, the highest and the average.
+/// Renders the minimum, maximum and average. With `whole`, the first two are integers.
 fn spread(values: &[f64], whole: bool) -> Value {
     let number = |value: f64| if whole { json!(value as i64) } else { json!(value) };
     let (low, high) = (values.iter().copied().fold(f64::INFINITY, f64::min), values.iter().copied().fold(0.0, f64::max));

@@ -1,4 +1,4 @@
-//! One request from its head to its response: what holds for every route, around axum's router.
+//! The request handling that all routes share, wrapped around axum's router.
 
 use super::App;
 use super::body::{self, Shared};
@@ -22,11 +22,11 @@ use tower::ServiceExt as _;
 /// OpenSearch's limit on the first line of a request.
 const URI_BYTES_MAX: usize = 4_096;
 
-/// How an empty segment is spelled for the router, which takes none. Nothing else is spelled so: the escapes of a path
-/// are checked before.
+/// A placeholder for an empty path segment, which the router cannot match. No real segment equals it, because percent-escapes are validated
+/// first.
 const EMPTY_SEGMENT: &str = "%";
 
-/// The REST door: every route over one node. Cheap to clone.
+/// The REST dispatcher, which serves all routes of one node. Cheap to clone.
 #[derive(Clone)]
 pub struct Door {
     router: Router,
@@ -34,17 +34,17 @@ pub struct Door {
 }
 
 impl Door {
-    /// The door to `app`.
+    /// Builds the router for `app`.
     pub fn new(app: App) -> Self {
         Self { router: router(&app, super::routes()), head_bytes_max: app.head_bytes_max }
     }
 
-    /// The largest head of a request, in bytes.
+    /// Returns the maximum size of a request's headers, in bytes.
     pub(crate) fn head_bytes_max(&self) -> usize {
         self.head_bytes_max
     }
 
-    /// Answers one request; whatever goes wrong is an answer too.
+    /// Handles one request. Errors and panics become error responses.
     pub async fn handle<B>(&self, request: Request<B>) -> Response<Full<Bytes>>
     where
         B: Body<Data = Bytes> + Unpin + Send + 'static,
@@ -60,7 +60,7 @@ impl Door {
             Err(Error::internal("the request failed unexpectedly"))
         });
         let mut response = response(outcome, &view).await;
-        // What is left of a refused request must not be taken for the next one; most clients send it before they read.
+        // Drain an unread body so that it is not parsed as the next request. Most clients send all of it before they read the response.
         if !body::drain(&mut body).await && version < Version::HTTP_2 {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
@@ -104,8 +104,8 @@ impl Door {
     }
 }
 
-/// What the router is asked for instead of `uri`, where that differs: without the slashes at the end, so that `/a/` is
-/// `/a`, and with the empty segments inside spelled as [`EMPTY_SEGMENT`].
+/// Normalizes `uri` for the router: strips trailing slashes, and replaces empty inner segments with [`EMPTY_SEGMENT`]. Returns `None` if
+/// nothing changes.
 ///
 /// # Errors
 /// A broken percent-encoding.

@@ -22,7 +22,7 @@ pub(super) const DOCUMENT: &[&str] =
 const WRITE: &[&[&str]] = &[DOCUMENT, &["op_type", "pipeline", "require_alias"]];
 const DELETE: &[&[&str]] = &[DOCUMENT];
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let index = Action("indices:data/write/index");
     vec![
@@ -64,7 +64,7 @@ async fn delete(app: App, call: Call) -> Result<Answer> {
     send(app, call, DocumentAction::Delete).await
 }
 
-/// Sends one write to the node and renders what came of it.
+/// Executes one write and renders the response.
 pub(super) async fn send(app: App, call: Call, action: DocumentAction) -> Result<Answer> {
     let write = DocumentWrite {
         index: call.value("index").to_owned(),
@@ -82,10 +82,10 @@ pub(super) async fn send(app: App, call: Call, action: DocumentAction) -> Result
     Ok(if written.result == WriteResult::Created { answer.with_header(LOCATION, &location(&written, routing.as_deref())) } else { answer })
 }
 
-/// The header of a write that names the states which have it: one per shard, for searches to wait for.
+/// The response header with a write's checkpoint token: one checkpoint per shard, for searches to wait for.
 const CHECKPOINT: HeaderName = HeaderName::from_static("x-tandem-checkpoint");
 
-/// The answer with the last operation of each history that was written to.
+/// Adds the checkpoint token to a response: the highest sequence number written to each history.
 pub(super) fn with_checkpoints<'a>(answer: Answer, written: impl IntoIterator<Item = &'a WriteResponse>) -> Answer {
     let mut last: BTreeMap<&HistoryId, SeqNo> = BTreeMap::new();
     for response in written {
@@ -109,7 +109,7 @@ fn versioning(call: &Call) -> Result<Versioning> {
     versioning.checked()
 }
 
-/// What Java leaves unescaped in a form; a blank becomes a plus.
+/// The characters that Java's form encoding escapes. `location` also turns spaces into `+`.
 const FORM: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'*');
 
 fn location(written: &WriteResponse, routing: Option<&str>) -> String {
@@ -118,7 +118,7 @@ fn location(written: &WriteResponse, routing: Option<&str>) -> String {
     format!("/{}/_doc/{}{routing}", escape(&written.index), escape(&written.id))
 }
 
-/// A written document, as single writes and the items of a bulk show it.
+/// The response to a single write or a bulk item.
 #[derive(Serialize)]
 pub(super) struct WrittenJson<'a> {
     _index: &'a str,
@@ -146,7 +146,7 @@ struct UpdatedJson<'a> {
 
 impl<'a> WrittenJson<'a> {
     /// # Errors
-    /// A stored document that is no JSON.
+    /// A stored source is not valid JSON.
     pub(super) fn of(written: &'a WriteResponse) -> Result<Self> {
         let found = written.get.as_ref().and_then(|get| get.found.as_ref());
         let get = match found {
@@ -170,7 +170,7 @@ impl<'a> WrittenJson<'a> {
     }
 }
 
-/// `_shards` of a write or a broadcast: copies.
+/// The `_shards` header of a write or a broadcast. It counts shard copies.
 pub(super) struct CopiesJson<'a>(pub(super) &'a ShardsHeader);
 
 impl Serialize for CopiesJson<'_> {

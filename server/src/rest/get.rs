@@ -25,7 +25,7 @@ const MANY: &[&[&str]] = &[SOURCE, &["realtime", "refresh", "routing", "preferen
 const GET: &[&[&str]] =
     &[SOURCE, &["realtime", "refresh", "routing", "preference", "stored_fields", "version", "version_type", "timeout", "consistency"]];
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let (one, many) = (Action("indices:data/read/get"), Action("indices:data/read/mget"));
     vec![
@@ -36,7 +36,7 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// A document as it is shown; the source goes out byte for byte as it came in.
+/// The response to a get. `_source` is returned byte for byte as it was indexed.
 #[derive(Serialize)]
 pub(super) struct Shown<'a> {
     _index: &'a str,
@@ -73,13 +73,13 @@ impl<'a> Shown<'a> {
     }
 }
 
-/// JSON that goes out as it is.
+/// Wraps a stored source so that it is serialized unchanged.
 pub(super) fn raw(source: &Bytes) -> Result<&RawValue> {
     serde_json::from_slice(source).map_err(|error| Error::Corrupt { reason: format!("a stored source is not JSON: {error}") })
 }
 
 fn request(call: &Call, id: &str) -> Result<GetRequest> {
-    // Checked, though for a reader all of them mean the same.
+    // Only validated: all version types behave the same for reads.
     VersionType::parse(call.params.text("version_type"))?;
     Ok(GetRequest {
         index: call.value("index").to_owned(),
@@ -132,7 +132,7 @@ async fn multi_get(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&Documents { docs: shown })
 }
 
-/// The answer of `_mget`.
+/// The response to `_mget`.
 #[derive(Serialize)]
 struct Documents {
     docs: Vec<Box<RawValue>>,
@@ -175,7 +175,7 @@ fn multi_get_requests(call: &Call, body: &[Field]) -> Result<Vec<GetRequest>> {
     if reasons.is_empty() { Ok(requests) } else { Err(Error::ActionRequestValidation { reasons }) }
 }
 
-/// What an entry of a multi get says of its document. An empty name is one, unlike a name that is not there.
+/// One entry of an `_mget` request. An empty index name or id counts as given, not as missing.
 #[derive(Default)]
 struct Wanted {
     index: Option<String>,
@@ -226,7 +226,7 @@ impl Wanted {
         Ok(wanted)
     }
 
-    /// The request for it, and what it lacks.
+    /// Returns the get request for this entry, and the names of any missing required fields.
     fn request(self, call: &Call) -> Result<(GetRequest, Vec<&'static str>)> {
         let usual = request(call, "")?;
         let index = self.index.or_else(|| Some(usual.index.clone()).filter(|index| !index.is_empty()));
@@ -244,7 +244,7 @@ impl Wanted {
     }
 }
 
-/// `_source` of one document. Here a text may say true or false.
+/// Parses the `_source` of an `_mget` entry. The strings "true" and "false" count as booleans here.
 fn source_filter(value: &Value) -> Result<SourceFilter> {
     match value {
         Value::Number(_) => Err(Error::parse(format!("illegal type for _source: [{}]", token_name(value)))),
@@ -253,7 +253,7 @@ fn source_filter(value: &Value) -> Result<SourceFilter> {
     }
 }
 
-/// A text, or what a number prints as; of a list its last.
+/// Converts a value to a string. For an array, uses its last element.
 fn id_text(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),

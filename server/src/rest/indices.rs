@@ -1,4 +1,4 @@
-//! Indices: create, look at, delete; mappings; refresh, flush, force merge.
+//! Index APIs: create, get, open, close and delete; mappings; refresh, flush and force merge.
 
 use super::call::{CLUSTER_MANAGER, INDICES, OPEN_AND_CLOSED, OPEN_AND_CLOSED_TO_CHANGE};
 use super::document::CopiesJson;
@@ -22,7 +22,7 @@ const FIELD_MAPPING: &[&[&str]] = &[INDICES, &["include_defaults", "local"]];
 const CHANGE_MAPPING: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["write_index_only"]];
 const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let create: &[&[&str]] = &[CLUSTER_MANAGER, &["wait_for_active_shards"]];
     let flush: &[&[&str]] = &[INDICES, &["force", "wait_if_ongoing"]];
@@ -34,7 +34,7 @@ pub(super) fn routes() -> Vec<Route> {
         Route::new(&[Method::HEAD], "/{index}", Action("indices:admin/exists"), GET, exists),
         Route::new(&[Method::PUT], "/{index}", Action("indices:admin/create"), create, create_index),
         Route::new(&[Method::GET], "/{index}", Action("indices:admin/get"), GET, get),
-        // Without a name it only refuses, but in the words that clients know.
+        // This route exists only to return OpenSearch's error for a missing index name.
         Route::new(&[Method::DELETE], "/", Action("indices:admin/delete"), &[CLUSTER_MANAGER, INDICES], delete),
         Route::new(&[Method::DELETE], "/{index}", Action("indices:admin/delete"), &[CLUSTER_MANAGER, INDICES], delete),
         Route::new(GET_OR_POST, "/_refresh", refresh, &[INDICES], refresh_indices),
@@ -101,7 +101,7 @@ async fn close_indices(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&json!({"acknowledged": true, "shards_acknowledged": closed.shards_acknowledged, "indices": shown}))
 }
 
-/// The indices of a request that must name some.
+/// Returns the indices of a request. At least one name is required.
 fn some_indices(call: &Call, defaults: IndicesOptions) -> Result<IndexNames> {
     if split_list(call.value("index")).is_empty() {
         return Err(Error::invalid_request("index is missing"));
@@ -134,7 +134,7 @@ async fn get(app: App, call: Call) -> Result<Answer> {
 }
 
 async fn delete(app: App, call: Call) -> Result<Answer> {
-    // No name means every index elsewhere; nothing is deleted by leaving something out.
+    // In other APIs an omitted name means all indices. Here it must not delete anything.
     if split_list(call.value("index")).is_empty() {
         return Err(Error::invalid_request("index / indices is missing"));
     }
@@ -200,7 +200,7 @@ async fn force_merge(app: App, call: Call) -> Result<Answer> {
     })
 }
 
-/// Has something go on by itself, and answers with the task that does it.
+/// Runs `work` as a background task, and responds with the task id.
 fn detached<F: Future<Output = Result<Value>> + Send + 'static>(
     app: &App,
     call: &Call,

@@ -57,14 +57,14 @@ pub use routes::Route;
 
 use tandem_node::ccr::CcrServices;
 
-/// What the handlers work with. Cheap to clone.
+/// The state shared by all handlers. Cheap to clone.
 #[derive(Clone)]
 pub struct App {
     /// The node.
     pub services: CcrServices,
     /// The largest body of a request, in bytes after decompression.
     pub content_bytes_max: usize,
-    /// The largest head of a request, in bytes.
+    /// The maximum size of a request's headers, in bytes.
     pub head_bytes_max: usize,
 }
 

@@ -1,4 +1,4 @@
-//! `_nodes/stats`: what nodes are doing.
+//! `_nodes/stats`: statistics per node.
 
 use super::nodes::{answers_json, attributes_json};
 use super::params::split_list;
@@ -22,7 +22,7 @@ use tandem_node::action::read::replica_selection::ResponseStats;
 const STATS: &[&[&str]] =
     &[&["level", "groups", "types", "fields", "fielddata_fields", "completion_fields", "include_segment_file_sizes", "timeout"]];
 
-/// What can be asked for, in the order in which it is shown.
+/// The metrics that can be requested, in response order.
 const METRICS: [&str; 28] = [
     "indices",
     "os",
@@ -54,7 +54,7 @@ const METRICS: [&str; 28] = [
     "remote_store",
 ];
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("cluster:monitor/nodes/stats");
     [
@@ -70,10 +70,10 @@ pub(super) fn routes() -> Vec<Route> {
     .collect()
 }
 
-/// What a request asks for.
+/// The metrics and the level of a request.
 struct Wanted {
     metrics: Vec<&'static str>,
-    /// The parts of `indices`.
+    /// The requested index metrics.
     asked: Asked,
     level: Level,
 }
@@ -178,12 +178,12 @@ fn indices_json(node: &NodeDescription, requests: &RequestStats, indices: &[Inde
     Value::Object(body)
 }
 
-/// Share of a whole, 0 to 100.
+/// Returns `part` as a percentage of `whole`, from 0 to 100.
 fn percent(part: u64, whole: u64) -> u64 {
     part.saturating_mul(100).checked_div(whole).unwrap_or(0).min(100)
 }
 
-/// The memory of the machine, as several answers show it.
+/// Renders the `os.mem` section of node and cluster statistics.
 pub(super) fn memory_json(total: u64, free: u64) -> Value {
     let used = total.saturating_sub(free);
     let free_percent = percent(free, total);
@@ -193,7 +193,7 @@ pub(super) fn memory_json(total: u64, free: u64) -> Value {
     })
 }
 
-/// One part in OpenSearch's shape; null for what there is nothing of here. What is not measured is zero.
+/// Renders one metric in OpenSearch's format, or null to omit it. Values that are not measured are zero.
 fn metric_json(metric: &str, figures: &NodeFigures) -> Value {
     let machine = &figures.machine;
     let now = figures.timestamp;
@@ -215,7 +215,7 @@ fn metric_json(metric: &str, figures: &NodeFigures) -> Value {
             "cpu": {"percent": machine.process_cpu_percent, "total_in_millis": machine.process_cpu_millis},
             "mem": {"total_virtual_in_bytes": machine.virtual_size},
         }),
-        // The resident memory of the process stands where clients look for the heap.
+        // The resident memory of the process is reported as the heap.
         "jvm" => json!({
             "timestamp": now, "uptime_in_millis": figures.uptime_millis,
             "mem": {
@@ -252,7 +252,7 @@ fn metric_json(metric: &str, figures: &NodeFigures) -> Value {
     }
 }
 
-/// The part of a feature that Tandem lacks, as OpenSearch shows it while the feature is off.
+/// Renders the metric of a feature that Tandem lacks, as OpenSearch does when the feature is off.
 fn absent_feature_json(metric: &str) -> Value {
     match metric {
         "shard_indexing_pressure" => json!({
@@ -327,7 +327,7 @@ fn resource_usage_json(figures: &NodeFigures) -> Value {
 }
 
 fn response_times_json(seen: &ResponseStats) -> Value {
-    // The rank is for people, in milliseconds.
+    // The rank is shown in milliseconds for readability.
     let rank = format!("{:.1}", seen.rank() / 1e6);
     json!({"outgoing_searches": seen.under_way, "avg_response_time_ns": seen.response_nanos as u64, "rank": rank})
 }

@@ -1,4 +1,4 @@
-//! `_nodes`: who is here and under which addresses. Clients sniff with it.
+//! `_nodes`: node info, hot threads and usage. Clients use node info for sniffing.
 
 use super::call::Call;
 use super::render::iso_time;
@@ -20,7 +20,7 @@ use tandem_node::action::monitor::nodes::{self, NodeDescription, host_of};
 
 const NODES: &[&[&str]] = &[&["flat_settings", "timeout"]];
 const HOT_THREADS: &[&[&str]] = &[&["threads", "interval", "snapshots", "type", "doc_type", "ignore_idle_threads", "timeout"]];
-/// The parts of a node that can be asked for by name.
+/// The node info metrics that can be requested.
 const METRICS: [&str; 12] = [
     "settings",
     "os",
@@ -81,7 +81,7 @@ const AGGREGATIONS: &[(&[&str], &[&str])] = &[
     (&["rare_terms", "significant_terms", "terms"], &["boolean", "bytes", "date", "ip", "numeric"]),
 ];
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("cluster:monitor/nodes/info");
     let mut routes: Vec<Route> = ["/_nodes", "/_nodes/{first}", "/_nodes/{first}/{second}", "/_nodes/{first}/info/{second}"]
@@ -107,7 +107,7 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn info(app: App, call: Call) -> Result<Answer> {
-    // The one segment of `/_nodes/http` is a metric, of `/_nodes/n1` a node.
+    // A single segment is either a metric (`/_nodes/http`) or a node filter (`/_nodes/n1`).
     let (first, second) = (call.value("first"), call.value("second"));
     let is_metric = |text: &str| text.split(',').all(|part| METRICS.contains(&part) || part == "_all");
     let (filter, metrics) = match (first, second) {
@@ -121,7 +121,7 @@ async fn info(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&answers_json(&app, &answers, |node, figures| info_json(node, figures, content_bytes_max, flat, &wanted)))
 }
 
-/// The answers of nodes under a header that counts them.
+/// Renders the responses of nodes, with the `_nodes` header.
 pub(super) fn answers_json(
     app: &App,
     answers: &[NodeStatsResult],
@@ -134,7 +134,7 @@ pub(super) fn answers_json(
     json!({"_nodes": header_json(answers), "cluster_name": nodes::main(&app.services).cluster_name, "nodes": described})
 }
 
-/// How many nodes were asked and how many answered.
+/// Renders the `_nodes` header: the counts of nodes, and any failures.
 pub(super) fn header_json(answers: &[NodeStatsResult]) -> Value {
     let failure = |(node, figures): &NodeStatsResult| Some(errors::failed_node(&node.id, figures.as_ref().err()?));
     let failures: Vec<Value> = answers.iter().filter_map(failure).collect();
@@ -145,7 +145,7 @@ pub(super) fn header_json(answers: &[NodeStatsResult]) -> Value {
     header
 }
 
-/// The labels of a node as an object.
+/// Renders the attributes of a node.
 pub(super) fn attributes_json(node: &NodeDescription) -> Map<String, Value> {
     node.attributes.iter().map(|(name, value)| (name.clone(), value.as_str().into())).collect()
 }
@@ -173,7 +173,7 @@ fn info_json(node: &NodeDescription, figures: &NodeFigures, content_bytes_max: u
         ),
         ("process", json!({"refresh_interval_in_millis": 1000, "id": figures.process_id, "mlockall": false})),
         (
-            // There is no virtual machine; clients look here for the memory and the start of the process.
+            // There is no JVM, but clients read the memory limit and the process start time here.
             "jvm",
             json!({
                 "pid": figures.process_id, "version": env!("CARGO_PKG_VERSION"), "vm_name": "Tandem",
@@ -213,7 +213,7 @@ fn aggregations_json() -> Value {
     AGGREGATIONS.iter().flat_map(|(names, types)| names.iter().map(move |name| (*name, json!({"types": types})))).collect()
 }
 
-/// The settings of a node as they were set, and what clients expect to find among them.
+/// Returns a node's configured settings, plus a few that clients expect.
 fn settings_of(node: &NodeDescription, figures: &NodeFigures) -> Settings {
     let mut settings = figures.settings.clone();
     for key in ["path.data", "path.repo"] {
@@ -226,16 +226,16 @@ fn settings_of(node: &NodeDescription, figures: &NodeFigures) -> Settings {
     settings
 }
 
-/// What a process of a node is called.
+/// Returns the `ephemeral_id` of a node, which identifies one process.
 pub(super) fn ephemeral_id(session: SessionId) -> String {
     format!("{:016x}", session.0)
 }
 
-/// What is built in that others add by plugins.
+/// The OpenSearch plugins whose features are built in.
 pub(super) const PLUGINS: [(&str, &str); 1] =
     [("opensearch-cross-cluster-replication", "Replication of indices between clusters, built in")];
 
-/// As descriptions of nodes show them.
+/// Renders `PLUGINS` as the `plugins` section of node info.
 pub(super) fn plugins_json() -> Value {
     let shown = |(name, description): (&str, &str)| {
         json!({
@@ -247,7 +247,7 @@ pub(super) fn plugins_json() -> Value {
     PLUGINS.into_iter().map(shown).collect()
 }
 
-/// Threads are only watched on the processors: of other types none is shown.
+/// Only CPU time is measured, so any other `type` lists no threads.
 async fn hot_threads(app: App, call: Call) -> Result<Answer> {
     let interval = call.params.time("interval")?.unwrap_or(Duration::from_millis(500));
     let threads = call.params.int("threads")?.unwrap_or(3);
@@ -277,7 +277,7 @@ async fn hot_threads(app: App, call: Call) -> Result<Answer> {
     Ok(Answer::text(text))
 }
 
-/// Which requests came how often is not counted; the shape is there for those who ask.
+/// Usage is not tracked. The response has OpenSearch's format with empty sections.
 async fn usage(app: App, call: Call) -> Result<Answer> {
     let answers = node_stats::execute(&app.services, &call.context, call.value("first")).await?;
     Answer::ok(&answers_json(&app, &answers, |_, figures| {

@@ -1,4 +1,4 @@
-//! From what a handler answers to the bytes of a response.
+//! Converts a handler's result into an HTTP response.
 
 use super::{errors, filter_path::FilterPath, format::Format, params::Params, render};
 use axum::Extension;
@@ -18,10 +18,10 @@ const TEXT_TYPE: &str = "text/plain; charset=UTF-8";
 
 /// Smaller bodies only grow by compression.
 const GZIP_FROM_BYTES: usize = 256;
-/// From here on compressing takes long enough to disturb the threads that serve the network.
+/// Bodies of at least this size are compressed on the blocking pool, so that they do not stall the network threads.
 const GZIP_ON_POOL_FROM_BYTES: usize = 64 << 10;
 
-/// What a handler answers.
+/// The response that a handler returns, before formatting and compression.
 #[derive(Clone, Debug)]
 pub(crate) struct Answer {
     status: u16,
@@ -32,9 +32,9 @@ pub(crate) struct Answer {
 
 #[derive(Clone, Debug)]
 enum Content {
-    /// Compact JSON, already written.
+    /// Serialized compact JSON.
     Json(Vec<u8>),
-    /// Text for people.
+    /// Plain text.
     Text(String),
 }
 
@@ -60,13 +60,13 @@ impl Answer {
         Self { status, ..Self::text(text) }
     }
 
-    /// `{"error": text}`, with or without the status in the body: what is refused before a handler is found.
+    /// `{"error": text}`, optionally with the status in the body. Used for requests that are rejected before a handler runs.
     pub(crate) fn refusal(status: u16, text: String, with_status: bool) -> Self {
         let body = if with_status { json!({"error": text, "status": status}) } else { json!({"error": text}) };
         Self { status, content: Content::Json(render::compact(&body)), headers: Vec::new(), pretty_by_default: false }
     }
 
-    /// A failure of the wire, for which no error of the node exists.
+    /// An error response for a protocol-level failure that has no `Error` variant.
     pub(crate) fn failure(status: u16, kind: &str, reason: &str) -> Self {
         let one = json!({"type": kind, "reason": reason});
         let body = json!({"error": {"root_cause": [one], "type": kind, "reason": reason}, "status": status});
@@ -78,21 +78,21 @@ impl Answer {
         Self::ok(&json!({"acknowledged": acknowledged}))
     }
 
-    /// With one more header; a value that no header can have is left out.
+    /// Adds a header, unless `value` is not a valid header value.
     #[must_use]
     pub(crate) fn with_header(mut self, name: HeaderName, value: &str) -> Self {
         self.headers.extend(HeaderValue::from_str(value).ok().map(|value| (name, value)));
         self
     }
 
-    /// With a `Warning` header for each text, in the form that OpenSearch's clients parse.
+    /// Adds a `Warning` header for each warning, in the form that OpenSearch's clients parse.
     #[must_use]
     pub(crate) fn with_warnings(self, warnings: &[String]) -> Self {
         let header = |text| format!("299 OpenSearch-{}-unknown {text:?}", super::VERSION);
         warnings.iter().fold(self, |answer, text| answer.with_header(http::header::WARNING, &header(text)))
     }
 
-    /// Indented unless `pretty=false` says otherwise.
+    /// Pretty-prints the response unless the request has `pretty=false`.
     #[must_use]
     pub(crate) fn pretty_by_default(mut self) -> Self {
         self.pretty_by_default = true;
@@ -100,8 +100,8 @@ impl Answer {
     }
 }
 
-/// How a request ended, on its way through the router. The door writes it, because only there is known how the asker
-/// wants to be answered.
+/// A handler's result, passed back through the router unrendered. The dispatcher renders it, because only the dispatcher has the client's
+/// response options.
 #[derive(Clone, Debug)]
 pub(crate) struct Outcome(pub(crate) Result<Answer>);
 
@@ -111,7 +111,7 @@ impl IntoResponse for Outcome {
     }
 }
 
-/// How the asker wants to be answered.
+/// The response options that the client requested.
 #[derive(Debug, Default)]
 pub(crate) struct View {
     pretty: Option<bool>,
@@ -125,7 +125,7 @@ pub(crate) struct View {
 }
 
 impl View {
-    /// What the headers say; enough to answer a request whose parameters cannot be read.
+    /// Reads the options from the headers. They suffice to respond to a request whose parameters cannot be parsed.
     pub(crate) fn of_headers(method: &Method, headers: &HeaderMap) -> Self {
         let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
         Self {
@@ -137,10 +137,10 @@ impl View {
         }
     }
 
-    /// Adds what the parameters say.
+    /// Adds the options from the query parameters.
     ///
     /// # Errors
-    /// A value of `pretty`, `human` or `error_trace` that is no boolean.
+    /// `pretty`, `human` or `error_trace` is not a boolean.
     pub(crate) fn read(&mut self, params: &Params) -> Result<()> {
         let error_trace = params.bool("error_trace", false)?;
         let human = params.bool("human", false)?;
@@ -161,7 +161,7 @@ pub(crate) async fn response(outcome: Result<Answer>, view: &View) -> Response<F
         }
         let body = render::compact(&errors::body(&error, view.error_trace));
         let answer = Answer { status: error.status(), content: Content::Json(body), headers: Vec::new(), pretty_by_default: false };
-        // Bulk clients wait before they try again when they are told to.
+        // `Retry-After` makes bulk clients back off.
         if matches!(error.status(), 429 | 503) { answer.with_header(http::header::RETRY_AFTER, "1") } else { answer }
     });
     let (mut bytes, content_type) = match answer.content {
@@ -197,7 +197,7 @@ pub(crate) async fn response(outcome: Result<Answer>, view: &View) -> Response<F
     response
 }
 
-/// Reshapes JSON as the asker wants it. OpenSearch does not filter errors.
+/// Applies `human`, `filter_path`, `pretty` and `format` to a JSON body. As in OpenSearch, errors are not filtered.
 fn json_bytes(bytes: Vec<u8>, view: &View, failed: bool, pretty: bool) -> (Vec<u8>, &'static str) {
     let filter = view.filter_path.as_ref().filter(|_| !failed);
     if filter.is_none() && !pretty && view.format == Format::Json && !view.human {
@@ -212,7 +212,7 @@ fn json_bytes(bytes: Vec<u8>, view: &View, failed: bool, pretty: bool) -> (Vec<u
         }
         if pretty && view.format == Format::Json { render::pretty(&root) } else { view.format.write(&root) }
     });
-    // A document may nest deeper than we read; then it is sent as it is.
+    // If a document exceeds the parser's nesting limit, the body is sent unchanged.
     reshaped.map_or((bytes, Format::Json.content_type()), |written| (written, view.format.content_type()))
 }
 

@@ -1,4 +1,4 @@
-//! The list of routes, made into axum's router.
+//! Builds the axum router from the list of routes.
 
 use super::respond::{Answer, Outcome};
 use super::{App, Call};
@@ -13,10 +13,10 @@ use std::sync::Arc;
 use tandem_common::{Action, Error, Result};
 
 const SEARCH: &str = "indices:data/read/search";
-/// What a client may cancel: it only reads, so that nothing is left half done.
+/// The actions that a client may cancel. They are read-only, so nothing is left half done.
 const CANCELLABLE: [&str; 1] = [SEARCH];
 
-/// APIs of OpenSearch that Tandem lacks, and whose names a route would take for an index or a node. Whoever adds one takes it out here.
+/// OpenSearch APIs that Tandem lacks, and whose paths would otherwise match as an index or node name. Remove an entry when you add its API.
 const MISSING_APIS: &[&str] = &[
     "/_dangling",
     "/_data_stream",
@@ -35,14 +35,14 @@ const MISSING_APIS: &[&str] = &[
     "/_upgrade",
 ];
 
-/// One entry of the route list. Without the name of its action none can be made.
+/// One entry of the route list. Every route must name its action.
 #[derive(Clone)]
 pub struct Route {
     /// Its HTTP methods.
     pub methods: &'static [Method],
-    /// Segments that are literal or, in braces, named.
+    /// The path pattern, with `{name}` placeholders.
     pub path: &'static str,
-    /// OpenSearch's name of what it does.
+    /// The OpenSearch action name.
     pub action: Action,
     /// The parameters that it takes besides the common ones, in groups.
     pub params: &'static [&'static [&'static str]],
@@ -54,9 +54,9 @@ pub struct Route {
 pub(crate) struct At {
     /// The node.
     pub(crate) app: App,
-    /// Segments that are literal or, in braces, named.
+    /// The path pattern, with `{name}` placeholders.
     pub(crate) path: &'static str,
-    /// What the route does, in OpenSearch's words.
+    /// The OpenSearch action name.
     pub(crate) action: Action,
     /// The parameters that it takes besides the common ones, in groups.
     pub(crate) params: &'static [&'static [&'static str]],
@@ -69,11 +69,11 @@ impl FromRef<At> for App {
 }
 
 impl Route {
-    /// A route for `methods` at `path`, whose segments are literal or, in braces, named. It takes the parameters in
-    /// `params` besides the common ones.
+    /// Creates a route for `methods` at `path`, which may have `{name}` placeholders. The route accepts `params` in addition to the common
+    /// parameters.
     ///
     /// # Panics
-    /// A method outside HTTP's own: a mistake in the list.
+    /// If a method is not a standard HTTP method, which is a bug in the route list.
     pub(crate) fn new<F, Fut>(
         methods: &'static [Method],
         path: &'static str,
@@ -90,7 +90,7 @@ impl Route {
     }
 }
 
-/// What a handler becomes. It goes in a box, so that axum's code around a handler is compiled once and not for each.
+/// A type-erased handler, so that axum's generic code is compiled once instead of once per handler.
 type Handler = Arc<dyn Fn(App, Call) -> Pin<Box<dyn Future<Output = Result<Answer>> + Send>> + Send + Sync>;
 
 fn served(methods: &[Method], handler: Handler) -> MethodRouter<At> {
@@ -113,10 +113,10 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<At> {
     })
 }
 
-/// The router of a list: a literal segment goes before a named one, and what no route takes is refused as OpenSearch does.
+/// Builds the router. Literal segments take precedence over placeholders. Unmatched requests get OpenSearch's errors.
 ///
 /// # Panics
-/// Two routes with the same method and path: a mistake in the list.
+/// If two routes have the same method and path, which is a bug in the route list.
 pub(crate) fn router(app: &App, routes: Vec<Route>) -> Router {
     let mut paths: BTreeMap<&'static str, Vec<Route>> = BTreeMap::new();
     for route in routes {
@@ -133,7 +133,7 @@ fn methods(app: &App, routes: Vec<Route>) -> MethodRouter {
     for Route { path, action, params, served, .. } in routes {
         methods = methods.merge(served.with_state(At { app: app.clone(), path, action, params }));
     }
-    // axum would let GET answer HEAD; OpenSearch has HEAD where a route names it.
+    // axum would serve HEAD with the GET handler. OpenSearch allows HEAD only on routes that declare it.
     let names_head = allowed.contains(&Method::HEAD.as_str());
     let refused = async move |OriginalUri(uri): OriginalUri, method: Method| Outcome(Ok(wrong_method(&uri, &method, &allowed)));
     if !names_head {

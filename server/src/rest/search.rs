@@ -1,4 +1,4 @@
-//! `_search` and `_count`. Parameters are read as a body that says the same, so that the query language is read in one place.
+//! `_search` and `_count`. URL parameters are converted to the equivalent body fields, so that the query DSL is parsed in one place.
 
 use super::call::{INDICES, SOURCE};
 use super::params::{Params, split_list};
@@ -58,12 +58,12 @@ const SEARCH: &[&[&str]] = &[
         "wait_for_checkpoint_timeout",
     ],
 ];
-/// How long the operations that a search is to see may take to arrive, unless it says so.
+/// The default for `wait_for_checkpoint_timeout`.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(30);
 const COUNT: &[&[&str]] = &[INDICES, QUERY, &["min_score"]];
 const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("indices:data/read/search");
     vec![
@@ -87,7 +87,7 @@ async fn search(app: App, call: Call) -> Result<Answer> {
     }
     let total_as_number = call.params.bool("rest_total_hits_as_int", false)?;
     if total_as_number {
-        // A bare number cannot say that there are more.
+        // A plain number cannot express a lower bound, so count exactly by default.
         source.track_total_hits.get_or_insert(TrackTotalHits::Exact);
     }
     check_search_type(call.params.text("search_type"))?;
@@ -104,8 +104,8 @@ async fn search(app: App, call: Call) -> Result<Answer> {
         preference: call.params.owned("preference"),
         allow_partial_results: call.params.bool("allow_partial_search_results", true)?,
     };
-    // The `timeout` of a search is part of its body: shards that reach it answer with what they have. The call itself has
-    // the time that every call has.
+    // A search's `timeout` is passed in its body, and shards that reach it return partial results. The call itself gets the default timeout
+    // plus the wait for checkpoints.
     let mut context = call.context.clone();
     context.deadline = clock::now() + DEFAULT_TIMEOUT + arrival;
     app.services.task_manager.describe(context.task, || {
@@ -117,7 +117,7 @@ async fn search(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&Shown::of(&found, shape)?)
 }
 
-/// What an answer is to tell beyond OpenSearch's.
+/// Parses the `tandem` parameter, and returns whether the response should include shard checkpoints.
 fn wants_checkpoints(name: Option<&str>) -> Result<bool> {
     match name {
         None => Ok(false),
@@ -126,14 +126,14 @@ fn wants_checkpoints(name: Option<&str>) -> Result<bool> {
     }
 }
 
-/// What the search is to see: checkpoints as writes have answered them.
+/// Parses `wait_for_checkpoint`, the checkpoint tokens of the writes that the search must see, and its timeout.
 fn awaited(params: &Params) -> Result<Option<Awaited>> {
     let checkpoints = params.list("wait_for_checkpoint").iter().map(|text| text.parse()).collect::<Result<Vec<_>>>()?;
     let timeout = params.time("wait_for_checkpoint_timeout")?.unwrap_or(ARRIVAL_TIMEOUT);
     Ok((!checkpoints.is_empty()).then_some(Awaited { checkpoints, timeout }))
 }
 
-/// There is one way to search; those that clients may name are taken for it.
+/// Validates `search_type`. All accepted types run the same way.
 fn check_search_type(name: Option<&str>) -> Result<()> {
     match name {
         None | Some("query_then_fetch" | "dfs_query_then_fetch") => Ok(()),
@@ -169,7 +169,7 @@ fn count_source(body: &[u8]) -> Result<SearchSource> {
     }
     let at = |node: &Node<'_>, reason| Error::Parsing { reason, position: Some(node.place), cause: None };
     let failed = |cause: Error| match cause {
-        // Text that is no JSON is told by the parser of the whole.
+        // JSON syntax errors are reported as a failure to parse the whole body.
         Error::JsonParse { .. } | Error::JsonEof { .. } | Error::StreamConstraints { .. } => {
             Error::Parsing { reason: "Failed to parse".into(), position: Some((1, 1)), cause: Some(Box::new(cause)) }
         }
@@ -194,7 +194,7 @@ fn count_source(body: &[u8]) -> Result<SearchSource> {
     Ok(source)
 }
 
-/// `q` and what belongs to it, as the query that it stands for.
+/// Converts `q` and its related parameters to a `query_string` query.
 fn add_query(body: &mut Map<String, Value>, params: &Params) -> Result<()> {
     let Some(text) = params.text("q") else { return Ok(()) };
     let mut query = json!({"query": text});
@@ -223,7 +223,7 @@ fn add_terminate_after(body: &mut Map<String, Value>, params: &Params) -> Result
     Ok(())
 }
 
-/// What the URL says, as a body would say it; it wins over the body.
+/// Converts URL parameters to body fields. They override those of the body.
 fn parameters(params: &Params) -> Result<Map<String, Value>> {
     let mut fields = Map::new();
     let body = &mut fields;
@@ -267,7 +267,7 @@ fn parameters(params: &Params) -> Result<Map<String, Value>> {
     Ok(fields)
 }
 
-/// `field`, `field:asc`, `field:desc`; like OpenSearch, anything else after the colon is passed over.
+/// Parses `field`, `field:asc` or `field:desc`. As in OpenSearch, a key with any other suffix is ignored.
 fn sort_key(key: &str) -> Option<Value> {
     match key.rsplit_once(':') {
         None => Some(key.into()),
@@ -276,7 +276,7 @@ fn sort_key(key: &str) -> Option<Value> {
     }
 }
 
-/// `_shards` of a search: shards.
+/// Renders the `_shards` header of a search. It counts shards, not copies.
 fn shards_json(shards: &ShardsHeader) -> Value {
     let mut header = json!({"total": shards.total, "successful": shards.successful, "skipped": shards.skipped, "failed": shards.failed});
     if !shards.failures.is_empty() {
@@ -285,17 +285,17 @@ fn shards_json(shards: &ShardsHeader) -> Value {
     header
 }
 
-/// How parameters want an answer to look.
+/// The response format options of a search.
 #[derive(Clone, Copy, Debug, Default)]
 struct Shape {
     total_as_number: bool,
-    /// Whether the names of queries come with scores.
+    /// Whether `matched_queries` includes scores.
     named_scores: bool,
-    /// Whether the names of aggregations tell their types.
+    /// Whether aggregation names are prefixed with their types.
     typed_keys: bool,
 }
 
-/// A search's answer. Sources go out byte for byte as they came in.
+/// A search response. `_source` is returned byte for byte as it was indexed.
 #[derive(Serialize)]
 struct Shown<'a> {
     took: u64,
@@ -312,7 +312,7 @@ struct Shown<'a> {
     tandem: Option<Value>,
 }
 
-/// Which state each shard was in that answered: every operation of a history up to a checkpoint, and nothing else.
+/// Renders the checkpoint of each shard that responded. The shard searched exactly the operations of its history up to that checkpoint.
 fn checkpoints_json(checkpoints: &[(String, u32, Checkpoint)]) -> Option<Value> {
     let each = checkpoints.iter().map(|(index, shard, state)| {
         json!({"index": index, "shard": shard, "history_id": state.history.to_string(), "checkpoint": state.seq_no.0})
@@ -320,7 +320,7 @@ fn checkpoints_json(checkpoints: &[(String, u32, Checkpoint)]) -> Option<Value> 
     (!checkpoints.is_empty()).then(|| json!({"checkpoints": each.collect::<Value>()}))
 }
 
-/// What is suggested for one entry. Its text is one part, whole.
+/// The options of one suggestion. A single entry covers the whole input text.
 #[derive(Serialize)]
 struct ShownEntry<'a> {
     text: &'a str,
@@ -391,7 +391,7 @@ struct ShownHit<'a> {
     matched_queries: Option<MatchedQueries<'a>>,
 }
 
-/// The names of the queries that a hit fits: a list, or with their scores.
+/// The named queries that a hit matched: a list of names, or a map from name to score.
 #[derive(Serialize)]
 #[serde(untagged)]
 enum MatchedQueries<'a> {

@@ -16,7 +16,7 @@ use tandem_node::action::admin::put_settings;
 const READ: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "include_defaults", "local"]];
 const CHANGE: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "preserve_existing"]];
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let (read, change) = (Action("indices:monitor/settings/get"), Action("indices:admin/settings/update"));
     let mut routes = Vec::new();

@@ -1,4 +1,4 @@
-//! `_update`: changing a document in part.
+//! `_update`: partial document updates.
 
 use super::call::SOURCE;
 use super::document;
@@ -14,12 +14,12 @@ use tandem_node::action::write::{DocumentAction, UpdateBody};
 
 const UPDATE: &[&[&str]] = &[SOURCE, document::DOCUMENT, &["retry_on_conflict", "doc_as_upsert", "require_alias"]];
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![Route::new(&[Method::POST], "/{index}/_update/{id}", Action("indices:data/write/update"), UPDATE, update)]
 }
 
-/// A body that says what the URL says of it; its own word counts more, and one that is no object is refused as it is.
+/// Adds `doc_as_upsert: true` to a body that does not set it. A body that is not an object is left unchanged, to be rejected later.
 fn as_upsert(body: &Bytes) -> Result<Bytes> {
     match json::parse_tree(body).map(|root| root.value) {
         Ok(NodeValue::Object(mut fields)) if fields.iter().all(|(key, _)| key != "doc_as_upsert") => {

@@ -1,4 +1,4 @@
-//! The REST door over one node, called in process.
+//! Tests of the REST API of one node, called in process.
 
 use crate::test_door::TestDoor;
 use flate2::Compression;
@@ -33,7 +33,7 @@ async fn what_no_route_takes_is_refused_as_opensearch_does() {
 async fn a_literal_segment_goes_before_a_named_one() {
     let door = TestDoor::open().await;
     door.with("PUT", "/routed", json!({"settings": {"number_of_replicas": 0}})).await;
-    // Which index was looked for tells which route was taken; a branch that ends nowhere gives way to a named segment.
+    // The index in the error shows which route matched. A literal prefix without a matching route falls back to a placeholder.
     for (uri, index) in [("/_nosuch", "_nosuch"), ("/_searchx/_search", "_searchx"), ("/_cat/_search", "_cat"), ("/%5Fsearch", "_search")] {
         let error = door.get(uri).await.json()["error"]["index"].clone();
         assert_eq!(error, index, "{uri}");
@@ -165,7 +165,7 @@ async fn a_search_finds_the_same_however_long_others_of_its_kind_took() {
     assert_eq!(door.with("PUT", "/i", json!({"mappings": {"properties": fields}})).await.status, 200);
     let lines: String = (0..DOCUMENTS).map(|at| format!("{{\"index\":{{}}}}\n{{\"few\":\"{}\",\"many\":\"{at}\"}}\n", at % 7)).collect();
     assert_eq!(door.lines("/i/_bulk?refresh=true", &lines).await.json()["errors"], false);
-    // A few light ones, so that the next ones are expected to be light: the last field is not.
+    // Cheap searches first, so that the node predicts the next ones to be cheap too. Those on `many` are not.
     let fields = ["few"; 12].into_iter().chain(["many", "few", "many"]);
     for field in fields {
         let body = json!({"size": 0, "aggs": {"a": {"terms": {"field": field, "size": 4_000, "order": {"_key": "asc"}}}}});

@@ -43,7 +43,7 @@ fn every_obeyed_setting_has_a_reader() {
 #[tokio::test]
 async fn every_other_setting_is_refused_or_stored_as_its_definition_says() {
     let door = TestDoor::open().await;
-    // Settings of a remote cluster are valid only beside its address; the scenarios of remote clusters set them.
+    // Remote cluster settings are valid only together with an address. The remote cluster scenarios cover them.
     let stands_alone = |setting: &&Definition| setting.scope != SettingScope::Node && !setting.key.starts_with("cluster.remote.");
     for setting in catalogue::all().filter(|setting| setting.effect != Effect::Obeyed).filter(stands_alone) {
         let key = setting.key_for("any");

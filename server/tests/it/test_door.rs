@@ -43,7 +43,7 @@ impl TestDoor {
         let folder = tempfile::tempdir().unwrap();
         let usual = [("path.data", folder.path().to_str().unwrap()), ("node.name", "n1"), ("cluster.name", "c1")];
         let config = Config::of([&usual, settings].concat()).unwrap();
-        // Nobody connects to these: the door is called in process.
+        // Nothing connects to these addresses: the REST API is called in process.
         let addresses = Addresses { http: "127.0.0.1:1".parse().unwrap(), transport: "127.0.0.1:2".parse().unwrap() };
         let node = Node::open(config, addresses).await.unwrap();
         node.join().await;

@@ -1,9 +1,9 @@
-//! What decays silently: who may use whom, the headers of the rooms, leftovers, and the purity of what decides.
+//! Checks of the source tree: module dependencies, module headers, leftover debug code, and the purity of decision code.
 
 use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
 
-/// Each floor with its rooms, from left to right. A room uses only what is left of it.
+/// Each crate (floor) with its top-level modules (rooms). A module may use only those listed before it.
 const FLOORS: [(&str, &[&str]); 5] = [
     ("common", &["mapping"]),
     ("engine", &["script", "analysis", "shard", "search"]),
@@ -12,7 +12,7 @@ const FLOORS: [(&str, &[&str]); 5] = [
     ("", &["cli", "identity", "console", "rest", "grpc"]),
 ];
 
-/// Where the rule is broken, and why. An entry that is no longer needed has to go.
+/// The allowed violations, as (path, module used, reason). An unused entry fails the test.
 const EXCEPTIONS: [(&str, &str, &str); 5] = [
     ("allocation/tests.rs", "command", "the states to allocate in are built by commands"),
     ("deciders/tests.rs", "command", "the states to decide on are built by commands"),
@@ -21,7 +21,7 @@ const EXCEPTIONS: [(&str, &str, &str); 5] = [
     ("shard/tests/words.rs", "search", "what is made of words shows in what a search finds by them"),
 ];
 
-/// What decides: state in, decision out.
+/// The code that must be pure: no async, clock or randomness.
 const PURE: [&str; 12] = [
     "common/src/mapping",
     "common/src/config/yaml.rs",
@@ -102,7 +102,7 @@ fn a_room_opens_with_what_a_reader_needs_to_know() {
 
 #[test]
 fn nothing_is_left_over() {
-    // Put together here, so that this file does not find itself.
+    // The strings are split so that this file does not match them.
     let leftovers = [concat!("to", "do!("), concat!("unimple", "mented!("), concat!("db", "g!("), concat!("FIX", "ME")];
     let workspace = server().join("..");
     let mut wrong = Vec::new();

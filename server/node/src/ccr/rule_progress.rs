@@ -1,4 +1,4 @@
-//! How the rules get on that follow new indices; written by their tasks, read by the statistics.
+//! The progress of auto-follow rules. The rule tasks write it, and the statistics API reads it.
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -6,48 +6,48 @@ use std::collections::BTreeMap;
 use tandem_common::Error;
 use tandem_common::env::clock;
 
-/// Of how many leader indices a rule remembers what became of them; beyond it the oldest go.
+/// The most leader indices whose last attempt a rule remembers. The oldest are evicted first.
 const ATTEMPTS_MAX: usize = 1_000;
 
-/// How the rules get on that this node carries out.
+/// The progress of the auto-follow rules that this node runs.
 #[derive(Debug, Default)]
 pub struct RuleProgress {
     rules: Mutex<BTreeMap<String, RuleFigures>>,
 }
 
-/// How one rule gets on.
+/// The statistics of one auto-follow rule.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct RuleFigures {
-    /// Indices that it began to follow.
+    /// The number of indices that the rule started to follow.
     pub started: u64,
     /// Calls to the leader that failed.
     pub failed_calls: u64,
-    /// When it last looked, in milliseconds since 1970; 0 for never.
+    /// When the leader was last polled, in epoch milliseconds; 0 if never.
     pub looked_millis: i64,
-    /// Why the leader did not answer, if it did not when it was last asked.
+    /// The error of the last poll, if it failed.
     pub leader_failure: Option<Error>,
-    /// Why the leader's templates are not all as they are there.
+    /// The error of the last template sync, if it failed.
     #[serde(default)]
     pub template_failure: Option<Error>,
-    /// What became of leader indices, by their names.
+    /// The last attempt for each leader index, by name.
     pub attempts: BTreeMap<String, Attempt>,
 }
 
-/// What became of one leader index.
+/// An attempt to follow one leader index.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Attempt {
-    /// What it was to be called here.
+    /// The name chosen for the follower index.
     pub follower_index: String,
-    /// When, in milliseconds since 1970.
+    /// The time of the attempt, in epoch milliseconds.
     pub at_millis: i64,
-    /// Why it is not followed; `None` when it is.
+    /// Why the attempt failed; `None` if it succeeded.
     pub failure: Option<Error>,
-    /// When it is tried again, in milliseconds since 1970; 0 for not.
+    /// The time of the next retry, in epoch milliseconds; 0 if there is none.
     pub retry_millis: i64,
 }
 
 impl RuleFigures {
-    /// The leader indices that could not be started.
+    /// Returns the leader indices whose replication failed to start and will be retried.
     pub fn failed_indices(&self) -> impl Iterator<Item = &str> {
         self.attempts.iter().filter(|(_, attempt)| attempt.retry_millis > 0).map(|(name, _)| name.as_str())
     }
@@ -67,29 +67,29 @@ impl RuleFigures {
 }
 
 impl RuleProgress {
-    /// How every rule gets on, by its key.
+    /// Returns the statistics of every rule, by rule key.
     pub fn all(&self) -> BTreeMap<String, RuleFigures> {
         self.rules.lock().clone()
     }
 
-    /// How one rule gets on.
+    /// Returns the statistics of one rule.
     pub fn of(&self, key: &str) -> RuleFigures {
         self.rules.lock().get(key).cloned().unwrap_or_default()
     }
 
-    /// Forgets a rule: it is gone, or another node carries it out.
+    /// Drops the statistics of a rule that was deleted or now runs on another node.
     pub fn forget(&self, key: &str) {
         self.rules.lock().remove(key);
     }
 
-    /// Keeps only the attempts that still matter, judged with the name of their leader index.
+    /// Retains the attempts for which `matters(leader_index, attempt)` is true.
     pub fn keep(&self, key: &str, matters: impl Fn(&str, &Attempt) -> bool) {
         if let Some(figures) = self.rules.lock().get_mut(key) {
             figures.attempts.retain(|leader, attempt| matters(leader, attempt));
         }
     }
 
-    /// The leader was asked.
+    /// Records a poll of the leader.
     pub fn looked(&self, key: &str, failure: Option<Error>) {
         let mut rules = self.rules.lock();
         let figures = rules.entry(key.to_owned()).or_default();
@@ -98,12 +98,12 @@ impl RuleProgress {
         figures.leader_failure = failure;
     }
 
-    /// The leader's templates were taken over, or not.
+    /// Records the outcome of a template sync.
     pub fn took_templates(&self, key: &str, failure: Option<Error>) {
         self.rules.lock().entry(key.to_owned()).or_default().template_failure = failure;
     }
 
-    /// A start was attempted, or was seen to be impossible.
+    /// Records an attempt to start replication, including one that was ruled out beforehand.
     pub fn record(&self, key: &str, leader_index: &str, attempt: Attempt) {
         self.rules.lock().entry(key.to_owned()).or_default().record(leader_index, attempt);
     }

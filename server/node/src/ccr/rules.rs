@@ -1,4 +1,4 @@
-//! Rules that follow new indices as soon as they are there: how they are made, and how they get on.
+//! Creates, pauses, deletes and lists auto-follow rules.
 
 use super::{names, overrides};
 use crate::action::{Services, resolve};
@@ -10,34 +10,34 @@ use tandem_common::settings::catalogue::warnings;
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_proto::history as wire;
 
-/// How long the leader may take to answer when a rule is made.
+/// The timeout for contacting the leader when a rule is created.
 const ASK_LIMIT: Duration = Duration::from_secs(10);
 
-/// The body of `_autofollow`, as the door read it.
+/// The parsed body of an `_autofollow` request.
 #[derive(Clone, Debug, Default)]
 pub struct RuleRequest {
-    /// The connection.
+    /// The alias of the leader cluster.
     pub leader_alias: Option<String>,
     /// The rule's name.
     pub name: Option<String>,
-    /// What leader indices match.
+    /// The pattern of the leader indices to follow.
     pub pattern: Option<String>,
-    /// What they must not match.
+    /// The patterns of the leader indices to skip.
     pub excludes: Vec<String>,
-    /// What a follower is called.
+    /// The pattern for the names of follower indices.
     pub follower_pattern: Option<String>,
     /// Settings of every follower.
     pub settings: Settings,
-    /// The names or patterns of the leader's templates that come along.
+    /// The names or patterns of the leader's templates to replicate.
     pub templates: Vec<String>,
-    /// `use_roles` with only one of its two roles.
+    /// Whether `use_roles` has only one of its two roles.
     pub half_roles: bool,
 }
 
-/// Makes a rule.
+/// Creates a rule.
 ///
 /// # Errors
-/// What the request lacks or gets wrong; the alias; a leader that cannot be reached; a rule of this name.
+/// The request is invalid, the alias is unknown, the leader is unreachable, or a rule of this name exists.
 #[tandem_common::boxed]
 pub async fn put(services: &Services, context: &Context, request: RuleRequest) -> Result<()> {
     let rule = checked(request)?;
@@ -53,10 +53,10 @@ pub async fn put(services: &Services, context: &Context, request: RuleRequest) -
     }
 }
 
-/// Has a rule stand still, or go on; what it has begun to follow is followed all the while.
+/// Pauses or resumes a rule. Replications that it has already started keep running.
 ///
 /// # Errors
-/// What the request lacks, or has too much; `resource_not_found_exception`.
+/// Missing or unexpected request fields; `resource_not_found_exception`.
 #[tandem_common::boxed]
 pub async fn pause(services: &Services, context: &Context, request: RuleRequest, paused: bool) -> Result<()> {
     let (leader_alias, name) = named(request)?;
@@ -65,10 +65,10 @@ pub async fn pause(services: &Services, context: &Context, request: RuleRequest,
     services.cluster.submit(context, Command::PauseFollowRule(command)).await.map(|_| ())
 }
 
-/// Removes a rule; one that is not there is no error.
+/// Deletes a rule. A missing rule is not an error.
 ///
 /// # Errors
-/// What the request lacks, or has too much.
+/// Missing or unexpected request fields.
 #[tandem_common::boxed]
 pub async fn delete(services: &Services, context: &Context, request: RuleRequest) -> Result<()> {
     let (leader_alias, name) = named(request)?;
@@ -76,7 +76,7 @@ pub async fn delete(services: &Services, context: &Context, request: RuleRequest
     services.cluster.submit(context, Command::DeleteFollowRule(DeleteFollowRule { leader_alias, name })).await.map(|_| ())
 }
 
-/// The connection and the name of a rule that is there, from a request that has nothing else.
+/// Returns the leader alias and the rule name of a pause, resume or delete request. Rejects a request with patterns.
 fn named(request: RuleRequest) -> Result<(String, String)> {
     let mut reasons = Vec::new();
     if request.pattern.is_some() {
@@ -134,7 +134,7 @@ fn checked(request: RuleRequest) -> Result<FollowRule> {
     }
 }
 
-/// The rules, in the order of their names.
+/// Returns the rules, ordered by rule key.
 pub fn list(services: &Services) -> Vec<FollowRule> {
     services.cluster.state().follow_rules.values().map(|rule| FollowRule::clone(rule)).collect()
 }

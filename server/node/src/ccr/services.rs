@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use tandem_common::SessionId;
 
-/// What replication works with. Dereferences to [`Services`], and is cheap to clone.
+/// The services that cross-cluster replication uses. Dereferences to [`Services`], and is cheap to clone.
 #[derive(Clone)]
 pub struct CcrServices {
     node: Arc<Services>,

@@ -1,4 +1,4 @@
-//! Statistics of replication: what each node knows, and how it adds up.
+//! Cross-cluster replication statistics, collected per node and summed over the cluster.
 
 use super::CcrServices;
 use super::questions::{CcrAnswer, CcrQuestion};
@@ -14,29 +14,29 @@ use tandem_cluster::state::{FollowRule, ReplicationEntry, ReplicationState};
 use tandem_common::env::clock;
 use tandem_common::{Context, NodeId};
 
-/// What leases of follower clusters are called.
+/// The id prefix of the retention leases of follower clusters.
 const LEASE_PREFIX: &str = "replication:";
 
-/// What one node knows of replication.
+/// The replication statistics of one node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ReplicationFigures {
-    /// Its shards that other clusters read.
+    /// The local shards that other clusters read, each with its index name.
     pub leaders: Vec<(String, LeaderFigures)>,
-    /// Its shards that follow, or would if they were not paused.
+    /// The local follower primaries, including paused ones, each with its index name.
     pub followers: Vec<(String, FollowerFigures)>,
-    /// The rules that it carries out, by their keys.
+    /// The auto-follow rules that the node runs, by rule key.
     pub rules: BTreeMap<String, RuleFigures>,
-    /// Whether it carries out a bulk verb.
+    /// Whether the node is running a bulk replication task.
     pub bulk_is_running: bool,
-    /// Its primaries that are being copied from their leaders.
+    /// The local primaries that are bootstrapping from their leaders.
     #[serde(default)]
     pub copies: Vec<(String, CopyingFigures)>,
-    /// How many connections it has made to each other cluster, by alias.
+    /// How many connections the node has made to each remote cluster, by alias.
     #[serde(default)]
     pub connects: BTreeMap<String, u64>,
 }
 
-/// How far the first copies of follower shards are.
+/// The bootstrap progress of follower shards.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyingFigures {
     /// Bytes to copy.
@@ -52,18 +52,18 @@ impl AddAssign for CopyingFigures {
     }
 }
 
-/// What other clusters have read.
+/// Statistics of reads by follower clusters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaderFigures {
-    /// Operations.
+    /// Operations read.
     pub operations_read: u64,
-    /// Their bytes.
+    /// Bytes read.
     pub bytes_read: u64,
     /// How long reading took, in milliseconds.
     pub read_millis: u64,
-    /// Bytes of the log.
+    /// The size of the retained translog, in bytes.
     pub translog_bytes: u64,
-    /// Leases of followers.
+    /// The number of retention leases held by followers.
     pub leases: u64,
 }
 
@@ -77,32 +77,32 @@ impl AddAssign for LeaderFigures {
     }
 }
 
-/// What following shards have done.
+/// Statistics of follower shards.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct FollowerFigures {
-    /// Shards.
+    /// The number of shards.
     pub shards: u64,
     /// Operations written.
     pub operations_written: u64,
     /// Operations received.
     pub operations_read: u64,
-    /// Pulls that failed.
+    /// Failed reads from the leader.
     pub failed_reads: u64,
-    /// Of those, the ones that were refused for too much work.
+    /// The failed reads that the leader rejected because of overload.
     pub throttled_reads: u64,
     /// Batches that could not be written.
     pub failed_writes: u64,
-    /// The followers' checkpoints.
+    /// The sum of the follower shards' global checkpoints.
     pub follower_checkpoint: i64,
-    /// The leaders' checkpoints as last heard of.
+    /// The sum of the leader shards' last known global checkpoints.
     pub leader_checkpoint: i64,
     /// How long writing took, in milliseconds.
     pub write_millis: u64,
-    /// About how many bytes are missing.
+    /// The estimated lag, in bytes.
     pub bytes_behind: u64,
-    /// For how long the one that is behind the longest has been, in seconds.
+    /// The largest lag of any shard, in seconds.
     pub seconds_behind: f64,
-    /// Shards whose leaders did not answer when they were last asked.
+    /// The number of shards whose last request to the leader got no response.
     #[serde(default)]
     pub unheard: u64,
 }
@@ -124,7 +124,7 @@ impl AddAssign for FollowerFigures {
     }
 }
 
-/// This node's part.
+/// Returns the statistics of this node.
 pub(crate) fn local(services: &CcrServices) -> ReplicationFigures {
     let state = services.cluster.state();
     ReplicationFigures {
@@ -175,7 +175,7 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
     let mut found = Vec::new();
     for (name, entry) in &state.replications {
         let Some(index) = state.indices.get(name).filter(|index| entry.follows(index)) else { continue };
-        // What the leader of an index that is paused has written since is not known, so it counts as behind.
+        // A paused follower cannot know what its leader has written, so the time since the pause counts as lag.
         let still = entry.still_since_millis.map_or(0.0, |since| (clock::wall_millis() - since).max(0) as f64 / 1_000.0);
         for number in 0..index.number_of_shards() {
             let key = (index.uuid.clone(), number);
@@ -205,7 +205,7 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
     found
 }
 
-/// Every node's part. A node that does not answer is left out.
+/// Collects the statistics of all nodes, skipping those that do not respond.
 async fn everywhere(services: &CcrServices, context: &Context) -> Vec<ReplicationFigures> {
     let nodes: Vec<NodeId> = services.cluster.state().nodes.keys().cloned().collect();
     let asked = nodes.iter().map(|node| async move {
@@ -229,55 +229,55 @@ fn by_index<F: AddAssign + Copy + Default>(parts: impl Iterator<Item = (String, 
     sums
 }
 
-/// Whether any node carries out a bulk verb.
+/// Returns whether any node is running a bulk replication task.
 pub(super) async fn bulk_is_running(services: &CcrServices, context: &Context) -> bool {
     everywhere(services, context).await.iter().any(|node| node.bulk_is_running)
 }
 
-/// What other clusters have read of the indices here.
+/// Returns the statistics of reads by follower clusters, by index name.
 #[tandem_common::boxed]
 pub async fn leader_stats(services: &CcrServices, context: &Context) -> BTreeMap<String, LeaderFigures> {
     by_index(everywhere(services, context).await.into_iter().flat_map(|node| node.leaders))
 }
 
-/// How a follower index stands.
+/// The replication state of a follower index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FollowerState {
-    /// It follows.
+    /// Replicating the leader's operations.
     Syncing,
-    /// Its copy is being made.
+    /// Making the initial copy.
     Bootstrapping,
-    /// It holds still.
+    /// Replication is paused.
     Paused,
-    /// It could not begin.
+    /// Replication could not start.
     Failed,
 }
 
-/// How the follower indices stand, and what each has done.
+/// The states and statistics of all follower indices.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct FollowerStats {
-    /// How each stands.
+    /// The state of each index.
     pub states: BTreeMap<String, FollowerState>,
-    /// Those that follow.
+    /// The statistics of syncing indices.
     pub indices: BTreeMap<String, FollowerFigures>,
-    /// Those that hold still.
+    /// The statistics of paused or failed indices.
     pub still: BTreeMap<String, FollowerFigures>,
-    /// Those whose first copy is being made.
+    /// The progress of bootstrapping indices.
     pub copies: BTreeMap<String, CopyingFigures>,
-    /// How many connections were made to each other cluster, by alias.
+    /// How many connections were made to each remote cluster, by alias.
     pub connects: BTreeMap<String, u64>,
-    /// The connection of each follower index.
+    /// The leader alias of each follower index.
     pub aliases: BTreeMap<String, String>,
 }
 
 impl FollowerStats {
-    /// How many stand like this.
+    /// Returns the number of indices in `state`.
     pub fn count(&self, state: FollowerState) -> usize {
         self.states.values().filter(|one| **one == state).count()
     }
 }
 
-/// What the indices that follow have done.
+/// Returns the states and statistics of all follower indices.
 #[tandem_common::boxed]
 pub async fn follower_stats(services: &CcrServices, context: &Context) -> FollowerStats {
     let (mut followers, mut copies, mut connects) = (Vec::new(), Vec::new(), Vec::new());
@@ -292,7 +292,7 @@ pub async fn follower_stats(services: &CcrServices, context: &Context) -> Follow
     FollowerStats { copies, connects, aliases, ..tell_states(&state, by_index(followers.into_iter())) }
 }
 
-/// Tells the states. Pure.
+/// Derives the state of each follower index, and separates the statistics of syncing indices from the rest. Pure.
 fn tell_states(state: &ClusterState, figures: BTreeMap<String, FollowerFigures>) -> FollowerStats {
     let stands = |(name, entry): (&String, &Arc<ReplicationEntry>)| {
         let stands = match entry.state {
@@ -308,7 +308,7 @@ fn tell_states(state: &ClusterState, figures: BTreeMap<String, FollowerFigures>)
     FollowerStats { states, indices, still, ..FollowerStats::default() }
 }
 
-/// How the rules get on, in the order of their keys.
+/// Returns the auto-follow rules with their statistics, ordered by rule key.
 #[tandem_common::boxed]
 pub async fn rule_stats(services: &CcrServices, context: &Context) -> Vec<(FollowRule, RuleFigures)> {
     let mut known: BTreeMap<String, RuleFigures> = BTreeMap::new();
@@ -324,7 +324,7 @@ pub async fn rule_stats(services: &CcrServices, context: &Context) -> Vec<(Follo
     state.follow_rules.iter().map(of).collect()
 }
 
-/// Whether what a rule could not start is followed by now, whoever began it. Pure.
+/// Returns whether the leader index of a failed attempt is now followed, whoever started the replication. Pure.
 fn is_followed(state: &ClusterState, rule: &FollowRule, leader_index: &str, attempt: &Attempt) -> bool {
     let entry = state.replications.get(&attempt.follower_index);
     entry.is_some_and(|entry| entry.leader_alias == rule.leader_alias && entry.leader_index == leader_index)

@@ -1,4 +1,4 @@
-//! How the replication of an index stands, from what this node knows; the leader is asked, but not waited for long.
+//! The replication status of an index. It is built from the follower's state and a request to the leader with a short timeout.
 
 use super::CcrServices;
 use super::questions::{CcrAnswer, CcrQuestion};
@@ -13,41 +13,41 @@ use tandem_common::env::clock;
 use tandem_common::{Context, Error, HistoryId, PrimaryTerm, Result, SeqNo};
 use tandem_proto::history as wire;
 
-/// How long the leader may take to tell its checkpoint; after that the last one heard of is shown.
+/// The timeout for fetching the leader's checkpoint. After it, the last known checkpoint is shown.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
-/// Of how many indices the status is gathered at once.
+/// The number of indices whose status is collected concurrently.
 const INDICES_AT_ONCE: usize = 256;
 const NOT_IN_PROGRESS: &str = "REPLICATION NOT IN PROGRESS";
 
-/// How the replication of an index stands.
+/// The replication status of an index.
 #[derive(Clone, Debug, Default)]
 pub struct ReplicationStatus {
     /// `SYNCING`, `BOOTSTRAPPING`, `PAUSED`, `FAILED`, `RUNNING`, `REPLICATION NOT IN PROGRESS`.
     pub status: &'static str,
-    /// The rest; `None` when nothing is in progress.
+    /// The details; `None` if no replication is in progress.
     pub details: Option<StatusDetails>,
 }
 
-/// The parts of a status.
+/// The details of a replication status.
 #[derive(Clone, Debug, Default)]
 pub struct StatusDetails {
-    /// Why it is in this state.
+    /// The reason for the current state.
     pub reason: String,
-    /// The connection.
+    /// The alias of the leader cluster.
     pub leader_alias: String,
     /// The leader index.
     pub leader_index: String,
     /// The follower index.
     pub follower_index: String,
-    /// Sums over the shards; `None` while nothing syncs.
+    /// Totals over the syncing shards; `None` if there are none.
     pub syncing: Option<SyncingDetails>,
-    /// Sums over the shards; `None` when there is nothing to say.
+    /// Totals over the bootstrapping shards; `None` if no shard reported any status.
     pub bootstrap: Option<BootstrapDetails>,
     /// Per shard; shown with `verbose`.
     pub shards: Vec<ShardStatus>,
-    /// How far behind; `None` unless it runs.
+    /// The lag behind the leader; `None` unless a shard is syncing.
     pub lag: Option<Lag>,
-    /// The shards that come, or last came, to the leader's state by what differs.
+    /// The current or last delta resync of each shard that has one.
     pub deltas: BTreeMap<u32, ShardDelta>,
 }
 
@@ -56,7 +56,7 @@ pub struct StatusDetails {
 pub struct SyncingDetails {
     /// The leader's global checkpoint.
     pub leader_checkpoint: i64,
-    /// The follower's.
+    /// The follower's global checkpoint.
     pub follower_checkpoint: i64,
     /// The follower's next sequence number.
     pub seq_no: i64,
@@ -69,75 +69,75 @@ pub struct BootstrapDetails {
     pub bytes_total: u64,
     /// Bytes copied.
     pub bytes_recovered: u64,
-    /// Their share, 0 to 100.
+    /// The percentage of bytes copied, 0 to 100.
     pub bytes_percent: f64,
     /// Files to copy.
     pub files_total: u64,
     /// Files copied.
     pub files_recovered: u64,
-    /// Their share, 0 to 100.
+    /// The percentage of files copied, 0 to 100.
     pub files_percent: f64,
-    /// Milliseconds since 1970.
+    /// The start time, in epoch milliseconds.
     pub start_time: i64,
-    /// Milliseconds.
+    /// The elapsed time, in milliseconds.
     pub running_time: i64,
 }
 
 /// One shard of a verbose status.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ShardStatus {
-    /// It follows.
+    /// The shard is replicating the leader's operations.
     Syncing {
         /// `[index][0]`.
         shard_id: String,
-        /// Its numbers.
+        /// The checkpoints.
         details: SyncingDetails,
-        /// How far behind.
+        /// The lag behind the leader.
         lag: Lag,
-        /// What is known of its leader.
+        /// The state of the contact with the leader.
         leader: LeaderContact,
     },
-    /// It is being copied, or comes to its leader's state by what differs.
+    /// The shard is copying files or running a delta resync.
     Bootstrapping {
         /// `[index][0]`.
         shard_id: String,
-        /// Its numbers.
+        /// The progress.
         details: BootstrapDetails,
-        /// What interrupted it last.
+        /// The last error that interrupted the shard.
         failure: Option<Error>,
-        /// When, in milliseconds since 1970; nodes of earlier releases do not say.
+        /// The time of that error, in epoch milliseconds. Nodes of earlier releases omit it.
         failed_millis: Option<i64>,
     },
 }
 
-/// Whether the leader of a shard answers.
+/// The state of a follower shard's contact with its leader.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct LeaderContact {
-    /// It answered just now.
+    /// Whether the leader responded to this status request.
     pub is_reachable: bool,
-    /// When it last sent operations, or said that there are none, in milliseconds since 1970.
+    /// When the leader last returned a batch of operations, even an empty one, in epoch milliseconds.
     pub answered_millis: Option<i64>,
-    /// What interrupted following last, if it has not gone on since.
+    /// The last error that interrupted replication, unless replication has continued since.
     pub failure: Option<Error>,
-    /// When that was, in milliseconds since 1970; nodes of earlier releases do not say.
+    /// The time of that error, in epoch milliseconds. Nodes of earlier releases omit it.
     pub failed_millis: Option<i64>,
 }
 
 /// How far a follower is behind, as far as it knows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Lag {
-    /// Operations.
+    /// The number of missing operations.
     pub operations: i64,
-    /// About how many bytes they take.
+    /// Their estimated size, in bytes.
     pub bytes: u64,
-    /// Seconds since the oldest operation it lacks was acknowledged.
+    /// Seconds since the oldest missing operation was acknowledged.
     pub seconds: f64,
 }
 
-/// Tells how it stands.
+/// Returns the replication status of an index.
 ///
 /// # Errors
-/// None so far: what cannot be asked is shown as last known.
+/// None at present. If the leader is unreachable, the last known values are shown.
 #[tandem_common::boxed]
 pub async fn status(services: &CcrServices, context: &Context, index: &str) -> Result<ReplicationStatus> {
     let state = services.cluster.state();
@@ -179,7 +179,7 @@ pub async fn of_all_followers(services: &CcrServices, context: &Context) -> Resu
     of_each(services, context, names).await
 }
 
-/// The status of each of these indices, in their order.
+/// Returns the status of each index, in the order of `names`.
 pub(super) async fn of_each(services: &CcrServices, context: &Context, names: Vec<String>) -> Result<Vec<(String, ReplicationStatus)>> {
     let mut statuses = Vec::with_capacity(names.len());
     for batch in names.chunks(INDICES_AT_ONCE) {
@@ -188,7 +188,7 @@ pub(super) async fn of_each(services: &CcrServices, context: &Context, names: Ve
     Ok(names.into_iter().zip(statuses).collect())
 }
 
-/// Sums over the shards; percentages are averaged, the start is the earliest, the time the longest.
+/// Sums over the shards. Averages the percentages, and takes the earliest start time and the longest running time.
 fn summarize(details: &mut StatusDetails) {
     let mut syncing: Option<SyncingDetails> = None;
     let mut bootstraps = Vec::new();
@@ -226,7 +226,7 @@ fn summarize(details: &mut StatusDetails) {
     }
 }
 
-/// Asks the node of a shard's primary.
+/// Requests a shard's status from the node of its primary.
 async fn ask_status(
     services: &CcrServices,
     context: &Context,
@@ -246,7 +246,7 @@ async fn ask_status(
     }
 }
 
-/// How a shard follows whose primary is on this node.
+/// Returns the status of a follower shard whose primary is on this node.
 pub(super) async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option<ShardStatus> {
     let state = &*services.cluster.state();
     let entry = state.replications.get(name)?;
@@ -296,7 +296,7 @@ pub(super) async fn shard_status(services: &CcrServices, name: &str, number: u32
     Some(ShardStatus::Bootstrapping { shard_id, details, failure, failed_millis })
 }
 
-/// Up to where a shard shares its leader's history.
+/// The last operation that a shard shares with its leader.
 #[derive(Clone, Copy)]
 pub(super) struct SharedHistory<'a> {
     pub(super) history: &'a HistoryId,
@@ -304,7 +304,7 @@ pub(super) struct SharedHistory<'a> {
     pub(super) op_term: Option<PrimaryTerm>,
 }
 
-/// What the leader has now, if it answers soon.
+/// Fetches the leader shard's current position. Returns `None` on an error or a timeout.
 pub(super) async fn ask_leader(
     services: &CcrServices,
     state: &ClusterState,
@@ -324,12 +324,12 @@ pub(super) async fn ask_leader(
     clock::timeout(ASK_LIMIT, remote.read_operations(request, ASK_LIMIT)).await?.ok()
 }
 
-/// The leader shard that a follower shard of this number follows.
+/// Returns a reference to the leader shard of follower shard `number`.
 pub(super) fn shard_ref(entry: &ReplicationEntry, number: u32) -> wire::ShardRef {
     wire::ShardRef { index: entry.leader_index.clone(), index_uuid: entry.leader_uuid.to_string(), shard: number }
 }
 
-/// The id of the lease of a follower shard.
+/// Returns the id and the source of a follower shard's retention lease.
 pub(super) fn lease_of(state: &ClusterState, follower: &IndexMetadata, number: u32) -> (String, String) {
     (bootstrap::lease_id(state, follower, number), bootstrap::lease_source(state))
 }

@@ -1,8 +1,8 @@
 //! Compares a follower index with its leader, document by document, while both take traffic.
 //!
-//! Each shard by itself: following is held at the leader's checkpoint of that moment, so that both sides have searchers of the
-//! same prefix of the log; then following goes on, and the digests of these searchers are compared. Where they differ, the range
-//! of sequence numbers is halved until it is small enough to be named.
+//! Shards are compared one at a time. Replication is paused at the leader's current checkpoint, so that both sides get a searcher over the
+//! same operations. Then replication resumes, and the digests of the two searchers are compared. If they differ, the range of sequence
+//! numbers is bisected until it is small enough to report.
 
 use super::CcrServices;
 use super::follow_progress::FollowProgress;
@@ -19,29 +19,29 @@ use tandem_engine::shard::delta::Digest;
 use tandem_engine::shard::{IndexShard, ShardSearcher};
 use tandem_proto::history as wire;
 
-/// How long the follower may take to come to the leader's checkpoint.
+/// The timeout for the follower to reach the leader's checkpoint.
 const LEVEL_LIMIT: Duration = Duration::from_secs(30);
-/// How often it is looked at meanwhile.
+/// The poll interval during that wait.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 /// How long one digest may take on the leader: it reads every document of the range.
 const DIGEST_LIMIT: Duration = Duration::from_secs(300);
-/// How long pinning may take on the leader.
+/// The timeout for pinning a searcher on the leader.
 const PIN_LIMIT: Duration = Duration::from_secs(30);
-/// How long letting that go may take.
+/// The timeout for releasing that searcher.
 const RELEASE_LIMIT: Duration = Duration::from_secs(5);
-/// A range of so many operations that differs is named and not halved again.
+/// Bisection stops at a range of at most this many sequence numbers.
 const NAMED_RANGE: i64 = 16;
 
-/// What the comparison of one shard came to.
+/// The result of comparing one shard.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VerifiedShard {
-    /// Its number.
+    /// The shard number.
     pub shard: u32,
-    /// Everything up to here was compared.
+    /// The sequence number up to which the shards were compared.
     pub checkpoint: i64,
-    /// The documents of the leader.
+    /// The leader's document count.
     pub leader_documents: u64,
-    /// Those of the follower.
+    /// The follower's document count.
     pub follower_documents: u64,
     /// The first range of sequence numbers that differs, both ends included.
     pub difference: Option<Difference>,
@@ -52,18 +52,18 @@ pub struct VerifiedShard {
 pub struct Difference {
     /// The first sequence number.
     pub from: i64,
-    /// The last.
+    /// The last sequence number, inclusive.
     pub to: i64,
-    /// The documents of the leader whose last operation lies there.
+    /// The number of leader documents whose last operation is in the range.
     pub leader_documents: u64,
-    /// Those of the follower.
+    /// The same count on the follower.
     pub follower_documents: u64,
 }
 
 /// Compares every shard of a follower index.
 ///
 /// # Errors
-/// Nothing in progress; a shard that is not active; a leader that does not answer.
+/// No replication is in progress, a shard is not active, or the leader does not respond.
 #[tandem_common::boxed]
 pub async fn verify(services: &CcrServices, context: &Context, index: &str) -> Result<Vec<VerifiedShard>> {
     let state = services.cluster.state();
@@ -83,10 +83,10 @@ pub async fn verify(services: &CcrServices, context: &Context, index: &str) -> R
     Ok(verified)
 }
 
-/// Compares a shard whose primary is here.
+/// Compares a shard whose primary is on this node.
 ///
 /// # Errors
-/// It is not here; the leader does not answer.
+/// The primary is not on this node, or the leader does not respond.
 pub(crate) async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Result<VerifiedShard> {
     let state = services.cluster.state();
     let entry = super::api::entry_of(&state, index)?;
@@ -105,7 +105,7 @@ pub(crate) async fn verify_shard(services: &CcrServices, index: &str, number: u3
     verified
 }
 
-/// Compares a shard with a searcher that the leader keeps for it.
+/// Compares a shard with a searcher pinned on the leader.
 async fn compare_at(
     remote: &RemoteCluster,
     (shard, number): (&IndexShard, u32),
@@ -120,13 +120,13 @@ async fn compare_at(
     }
     held.go_on_to(checkpoint);
     let searcher = searcher_at(shard, checkpoint, clock::now() + LEVEL_LIMIT).await?;
-    // Both sides are pinned: following need not wait for the comparison.
+    // Both searchers are pinned, so replication can resume during the comparison.
     drop(held);
     let sides = Sides { remote, leader, pin_id: pinned.pin_id, follower: searcher };
     compare(number, checkpoint, |from, to| sides.digests(from, to)).await
 }
 
-/// Following is held while this lives.
+/// A guard that pauses the replication of a shard until it is dropped.
 struct Held<'a>(&'a FollowProgress);
 
 impl<'a> Held<'a> {
@@ -145,7 +145,7 @@ impl Drop for Held<'_> {
     }
 }
 
-/// A searcher of exactly the operations up to `checkpoint`.
+/// Waits for a searcher that sees exactly the operations up to `checkpoint`.
 async fn searcher_at(shard: &IndexShard, checkpoint: SeqNo, deadline: Instant) -> Result<ShardSearcher> {
     loop {
         if shard.history().global_checkpoint >= checkpoint {
@@ -174,8 +174,8 @@ struct Sides<'a> {
     follower: ShardSearcher,
 }
 
-/// Compares everything up to `checkpoint`; `digests` gives those of a range, the follower's and the leader's. Where they differ
-/// the lower half is looked at first, so that the first difference is found.
+/// Compares the documents up to `checkpoint`. `digests` returns the (follower, leader) digests of a range. Bisection checks the lower half
+/// first, so it finds the first difference.
 async fn compare<F>(shard: u32, checkpoint: SeqNo, digests: impl Fn(i64, i64) -> F) -> Result<VerifiedShard>
 where
     F: Future<Output = Result<(Digest, Digest)>>,
@@ -208,7 +208,7 @@ where
 }
 
 impl Sides<'_> {
-    /// The digests of a range: the follower's, the leader's.
+    /// Returns the (follower, leader) digests of a range.
     async fn digests(&self, from: i64, to: i64) -> Result<(Digest, Digest)> {
         let request = wire::DigestRangeRequest { shard: Some(self.leader.clone()), pin_id: self.pin_id, from_seq_no: from, to_seq_no: to };
         let here = digests::of_range(self.follower.clone(), SeqNo(from), SeqNo(to));
@@ -221,7 +221,7 @@ impl Sides<'_> {
 mod tests {
     use super::*;
 
-    /// A side whose documents have these last operations.
+    /// Returns the digest of a range, for a shard whose documents have the sequence numbers `seq_nos`.
     fn digest(seq_nos: &[i64], from: i64, to: i64) -> Digest {
         let inside = seq_nos.iter().filter(|seq_no| (from..=to).contains(*seq_no));
         inside.fold(Digest::default(), |digest, seq_no| Digest {

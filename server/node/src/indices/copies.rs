@@ -1,10 +1,12 @@
-//! The streams from a primary to the other copies of its shard.
+//! The replication streams from a primary to its replicas.
 //!
-//! One task for each copy that has a node, or that counts although it has none. It looks for the last operation that both logs
-//! share, sends what follows in order, one message at a time (whatever arrives meanwhile is in the next one), and tells the
-//! primary how far the copy is. A copy that has come near is brought in sync, shows what is committed, and is reported started.
-//! A copy that counts, stands in the way of a write and does not answer is reported failed: only once the cluster manager has
-//! agreed to that does the primary go on without it.
+//! One task runs for each replica that is assigned to a node or is in the in-sync set. The task finds the last operation that both
+//! translogs share, sends the later operations in order, and passes the replica's local checkpoint to the primary. One request is in flight
+//! at a time; operations that arrive meanwhile go into the next.
+//!
+//! A replica that has nearly caught up is marked in sync, refreshed to the global checkpoint, and reported as started. An in-sync replica
+//! that blocks a write and does not respond is reported as failed. The primary continues without it only after the cluster manager has
+//! committed the failure.
 
 use super::reconcile::Scope;
 use super::recovery::peer;
@@ -28,31 +30,31 @@ use tokio::sync::oneshot;
 
 /// One message holds about this many bytes of operations.
 const MESSAGE_BYTES: usize = 4 << 20;
-/// How long a copy may take to find the last shared operation: it may have to read and sync its log.
+/// The timeout for a replica to find the last shared operation. It may have to read and fsync its translog.
 const MATCH_LIMIT: Duration = Duration::from_secs(10);
-/// How long a copy may take to make a message durable.
+/// The timeout for a replica to make a batch of operations durable.
 const REPLICATE_LIMIT: Duration = Duration::from_secs(3);
-/// A copy that counts and does not answer may stand in the way of a write for this long.
+/// How long an unresponsive in-sync replica may block a write.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
-/// A primary that has just come from its disk waits this long for the others that count, if nobody writes: one of them may have more.
+/// How long a primary just opened from disk waits for its in-sync replicas, if no write arrives. One may have operations that it lacks.
 const RETURN_WAIT: Duration = Duration::from_secs(5);
-/// How long the global checkpoint may stand still for a copy that is brought in sync.
+/// How long the global checkpoint may be held back for a replica that is being marked in sync.
 const IN_SYNC_WAIT: Duration = Duration::from_millis(500);
-/// How long a copy may take to bring its index up to its log.
+/// The timeout for a replica to refresh to the global checkpoint.
 const SHOW_LIMIT: Duration = Duration::from_secs(60);
-/// A copy this near is brought in sync: operations.
+/// A replica at most this many operations behind is brought in sync.
 const NEAR: i64 = 10_000;
-/// How often an idle stream looks whether there is news that does not wake it, like another lease.
+/// How often an idle stream polls for changes that do not wake it, such as a new retention lease.
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
-/// A copy that has everything is asked for a sign of life this often. There may be thousands, and whether its node lives is
-/// watched elsewhere.
+/// The heartbeat interval for a replica that is up to date. It is long because there may be thousands of replicas, and fault detection
+/// already watches their nodes.
 const SIGN_OF_LIFE_INTERVAL: Duration = Duration::from_secs(10);
-/// How often an idle stream looks whether its copy was reported.
+/// How often an idle stream polls a pending shard-started report.
 const REPORT_LOOK: Duration = Duration::from_millis(20);
-/// The pause before a stream is begun again grows from here up to there.
+/// The initial and the maximum backoff before a stream restarts.
 const PAUSE_FIRST: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
-/// A lease of a copy that the cluster does not know is left alone for this long.
+/// The grace period before the retention lease of a replica that is not in the cluster state is removed.
 const LEASE_GRACE: Duration = Duration::from_secs(60);
 const ACTION: Action = Action("internal:index/shard/replication");
 
@@ -65,21 +67,21 @@ pub(super) struct Handle {
     cancelled: CancellationToken,
 }
 
-/// What a stream is for: another needs another stream.
+/// The primary term and history that a stream runs under. A change of either restarts the stream.
 #[derive(Clone, PartialEq, Eq)]
 struct Purpose {
     primary_term: PrimaryTerm,
-    /// A copy learns of a fork when it is matched anew.
+    /// A replica learns of a fork when the restarted stream matches the translogs again.
     history: HistoryId,
 }
 
-/// Begins the streams that are missing and ends those that are no longer wanted.
+/// Starts missing streams and cancels obsolete ones.
 ///
-/// The state says which copy is the primary and under which term it speaks. A primary may still be on its way into that term: a
-/// follower that opens for writes waits for its copies first, and they only listen to the new term.
+/// The primary and its term are taken from the cluster state, even if the local copy is not yet active under that term. A follower that is
+/// being promoted first waits for its replicas, and they accept only the new term.
 pub(super) fn reconcile(indices: &Arc<IndicesService>, state: &ClusterState, scope: &Scope) {
     let mut wanted: BTreeMap<(ShardKey, AllocationId), (Purpose, AllocationId, Arc<IndexShard>)> = BTreeMap::new();
-    // Only of a shard whose primary is here does the state say which copies count.
+    // The shards whose primary is on this node. Only these may drop a replica based on the cluster state.
     let mut present: BTreeMap<ShardKey, Arc<IndexShard>> = BTreeMap::new();
     for (key, me, session, shard) in active_primaries(indices, scope) {
         let is_it = |copy: &&ShardRouting| copy.is_started() && copy.allocation_id.as_ref() == Some(&me) && copy.session == Some(session);
@@ -104,7 +106,7 @@ pub(super) fn reconcile(indices: &Arc<IndicesService>, state: &ClusterState, sco
         let stays = wanted.get(place).is_some_and(|(purpose, ..)| *purpose == handle.purpose);
         if !stays {
             handle.cancelled.cancel();
-            // The cluster has agreed that the copy does not count, and it has no node: only now does the primary go on without.
+            // The cluster state shows the replica as neither in sync nor assigned. Only now may the primary continue without it.
             if let Some(shard) = present.get(&place.0).filter(|_| !wanted.contains_key(place)) {
                 shard.remove_copy(&place.1);
             }
@@ -129,7 +131,7 @@ pub(super) fn reconcile(indices: &Arc<IndicesService>, state: &ClusterState, sco
     }
 }
 
-/// Ends what is kept for copies that came to nothing. What is held for a copy that this node has not heard of yet is young.
+/// Removes the retention leases of abandoned peer recoveries. Recent leases stay, because this node may not know their replica yet.
 fn end_leases(indices: &IndicesService, shard: &Arc<IndexShard>, copies: &BTreeSet<AllocationId>) {
     let young = clock::wall_millis() - i64::try_from(LEASE_GRACE.as_millis()).unwrap_or(0);
     let is_over = |lease: &RetentionLease| lease.timestamp < young && peer::copy_of(&lease.id).is_some_and(|copy| !copies.contains(&copy));
@@ -155,7 +157,7 @@ fn active_primaries(indices: &IndicesService, scope: &Scope) -> Vec<(ShardKey, A
     active.collect()
 }
 
-/// One stream.
+/// The replication stream to one replica.
 struct Stream {
     indices: Arc<IndicesService>,
     key: ShardKey,
@@ -182,7 +184,7 @@ impl Stream {
             }
             tracing::debug!(shard = %self.shard.shard_id(), copy = %self.id, %error, "the stream to a copy has ended");
             let since = *silent_since.get_or_insert_with(clock::now);
-            // Every wait on such a shard ends at once: going on would keep the processor busy, even while the node stops.
+            // Waits on a failed or closed shard return at once, so retrying would busy-loop, even during shutdown.
             if self.shard.failure().is_some() || self.shard.is_closed() {
                 return;
             }
@@ -200,14 +202,15 @@ impl Stream {
         }
     }
 
-    /// Whether the copy holds operations that were acknowledged, or may have been, and that this primary lacks, and lacks none that are
-    /// committed here: then the disk here has lost them.
+    /// Returns whether this primary's disk has lost operations: the replica has everything that is committed here, plus operations that may
+    /// have been acknowledged and that the primary lacks.
     fn has_more(&self, error: &Error) -> bool {
         let Error::HistoryMismatch { seq_no, .. } = error else { return false };
         self.may_take_over() && self.shard.history().global_checkpoint.0 <= *seq_no
     }
 
-    /// Whether the copy counts. A shard that comes to its leader's state gives up what its copies have on purpose.
+    /// Returns whether the replica is in sync and may replace this primary. False during a delta resync from the leader, which discards the
+    /// replicas' state on purpose.
     fn may_take_over(&self) -> bool {
         let state = self.indices.cluster.state();
         let Some(index) = state.index_by_uuid(&self.key.0) else { return false };
@@ -215,7 +218,7 @@ impl Stream {
         delta.is_none() && index.shards.get(self.key.1 as usize).is_some_and(|shard| shard.in_sync.contains(&self.id))
     }
 
-    /// Gives this primary up, so that a copy which has more takes its place; whether that is agreed on.
+    /// Fails this primary so that the replica with more operations is promoted. Returns whether the command was committed.
     async fn make_way(&self, error: &Error) -> bool {
         tracing::error!(shard = %self.shard.shard_id(), copy = %self.id, %error, "this primary has lost acknowledged operations, which a copy still has");
         let failed = ShardFailed {
@@ -229,9 +232,9 @@ impl Stream {
         self.indices.cluster.submit(&Context::background(ACTION), Command::ShardFailed(failed)).await.is_ok()
     }
 
-    /// Whether the shard has to go on without this copy. One that was heard of under this term has nothing more than the primary.
+    /// Returns whether the replica must be failed. A replica that has responded in this term (`was_heard`) is not ahead of the primary.
     fn is_lost(&self, error: &Error, silent_since: Instant, was_heard: bool) -> bool {
-        // Its log goes another way, or what it needs is gone: waiting does not help.
+        // Retrying does not help if the translogs have diverged, or the needed operations are gone or corrupt.
         if matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. } | Error::Corrupt { .. }) {
             return true;
         }
@@ -245,7 +248,7 @@ impl Stream {
         in_the_way && clock::now().saturating_duration_since(silent_since) >= patience
     }
 
-    /// Waits a little, or until something changed that may help.
+    /// Waits for the backoff, or until a change that makes a retry worthwhile.
     async fn pause(&self, pause: Duration) {
         let mut states = self.indices.cluster.watch();
         let assigned = self.routing().is_some();
@@ -253,7 +256,7 @@ impl Stream {
         let changed = async {
             tokio::select! {
                 _ = states.wait_for(|state| routing_of(state, &self.key, &self.id).is_some() != assigned) => {}
-                // A copy without a node is waited for only until it stands in the way.
+                // Wake on new operations: an unassigned replica is tolerated only until it blocks a write.
                 _ = self.shard.wait_for_copy_news(history.max_seq_no, history.global_checkpoint, PAUSE_MAX), if !assigned => {}
             }
         };
@@ -274,7 +277,7 @@ impl Stream {
         }
     }
 
-    /// Where the copy is.
+    /// Returns a client for the replica's node.
     fn calls(&self) -> Result<ShardCalls> {
         let state = self.indices.cluster.state();
         let copy = routing_of(&state, &self.key, &self.id);
@@ -283,7 +286,7 @@ impl Stream {
         Ok(self.indices.cluster.peers().shards(&node.transport_address))
     }
 
-    /// Speaks to the copy until something is wrong, or this node no longer has the primary.
+    /// Streams operations to the replica until an error occurs or the primary is closed.
     async fn speak(self: &Arc<Self>, spoke: &mut bool) -> Result<()> {
         let calls = self.calls()?;
         let history = self.shard.history();
@@ -300,7 +303,7 @@ impl Stream {
         let mut reported = false;
         let mut report: Option<oneshot::Receiver<Result<bool>>> = None;
         let mut first = true;
-        // When the copy last said that it has everything.
+        // When the replica last confirmed all operations sent to it.
         let mut complete: Option<Instant> = None;
         loop {
             let limit = match (first, &report) {
@@ -349,30 +352,30 @@ impl Stream {
         }
     }
 
-    /// Reports the copy while the stream goes on, because it has to go on for that.
+    /// Runs `report` in a separate task, because the stream must keep running for it to finish.
     fn report_meanwhile(self: &Arc<Self>, session: SessionId) -> oneshot::Receiver<Result<bool>> {
         let (tell, told) = oneshot::channel();
         let stream = Arc::clone(self);
         self.indices.tasks.spawn("copy-report", async move {
-            // A stream that has ended meanwhile asks no more.
+            // The receiver is gone if the stream has ended.
             let _ = tell.send(stream.report(session).await);
         });
         told
     }
 
-    /// A copy that has come near is brought in sync and reported; whether that is done.
+    /// Brings a nearly caught-up replica in sync and reports it as started. Returns false if this must be retried.
     async fn report(&self, session: SessionId) -> Result<bool> {
         let Some(routing) = self.routing() else { return Err(Error::NoShardAvailable { reason: "the copy has no node".into() }) };
         if routing.is_started() && routing.session == Some(session) {
             return Ok(true);
         }
-        // First what may take long, while the copy does not count yet.
+        // Do the slow first refresh before the replica is in sync and can block writes.
         let shown = self.show(SeqNo::NONE).await?;
         let counted = self.shard.copies_in_sync().contains(&self.id);
         if !counted && !planted::is(Bug::InSyncUnasked) && !self.shard.bring_in_sync(&self.id, IN_SYNC_WAIT).await {
             return Ok(false);
         }
-        // What is refreshed from here on is refreshed on this copy too, because it counts.
+        // The replica is now in sync, so all later refreshes include it.
         self.show(shown).await?;
         let started = ShardStarted {
             uuid: self.key.0.clone(),
@@ -390,8 +393,8 @@ impl Stream {
                 Ok(true)
             }
             Err(error) => {
-                // Refused: the set that the cluster knows does not have it, so it must not count here. Without an answer it may
-                // have it, and then it must.
+                // After a rejection, the replica is not in the cluster's in-sync set, so it must leave the local set too. Without a
+                // response, the command may have been committed, so the replica must stay.
                 if !counted && matches!(error, Error::IllegalState { .. } | Error::IndexNotFound { .. }) {
                     self.shard.remove_copy(&self.id);
                 }
@@ -400,8 +403,8 @@ impl Stream {
         }
     }
 
-    /// Has the copy show everything that is committed, which is given back: nobody who searches it may miss what another copy has
-    /// shown. Everything up to `shown` it shows already.
+    /// Refreshes the replica to the global checkpoint and returns that checkpoint. A search on the replica must not miss what was visible
+    /// on another copy. Operations up to `shown` are already visible.
     async fn show(&self, shown: SeqNo) -> Result<SeqNo> {
         let committed = self.shard.history().global_checkpoint;
         if committed > shown {
@@ -413,14 +416,14 @@ impl Stream {
         Ok(committed)
     }
 
-    /// A call that is given up when the copy loses its node.
+    /// Runs `call`, and aborts it if the replica becomes unassigned.
     async fn while_routed<T>(&self, call: impl Future<Output = Result<T>>) -> Result<T> {
         let routed = |state: &ClusterState| routing_of(state, &self.key, &self.id).is_some();
         let lost = || Error::NoShardAvailable { reason: format!("the copy [{}] has lost its node", self.id) };
         self.indices.cluster.while_holds(call, routed, lost).await
     }
 
-    /// Has the cluster agree that the copy no longer counts; whether that is done, or this is the primary no longer.
+    /// Reports the replica as failed. Returns true if that was committed, or if this copy is no longer the primary.
     async fn fail(&self, error: &Error) -> bool {
         tracing::warn!(shard = %self.shard.shard_id(), copy = %self.id, %error, "a copy is given up");
         let failed = ShardFailed {
@@ -432,7 +435,7 @@ impl Stream {
             in_favour_of: None,
         };
         match self.indices.cluster.submit(&Context::background(ACTION), Command::ShardFailed(failed)).await {
-            // The new state ends this stream, and lets go of the copy.
+            // Reconciling the new cluster state cancels this stream and removes the replica.
             Ok(_) => true,
             Err(Error::IllegalState { reason }) => {
                 tracing::info!(shard = %self.shard.shard_id(), reason, "this node no longer has the primary");
@@ -446,17 +449,17 @@ impl Stream {
     }
 }
 
-/// A copy by its name, if it has a node.
+/// Returns the routing entry for an allocation id, if that copy is assigned.
 fn routing_of(state: &ClusterState, key: &ShardKey, id: &AllocationId) -> Option<ShardRouting> {
     let mut copies = state.copies(&key.0, key.1).iter();
     copies.find(|copy| copy.allocation_id.as_ref() == Some(id) && copy.is_assigned()).cloned()
 }
 
-/// The copy's side: finds the last operation that it shares with the primary.
+/// On a replica, finds the last operation that it shares with the primary.
 ///
 /// # Errors
-/// The copy is not open here; the primary is not the primary any more; the logs have too little in common, or this one has more of
-/// what may have been acknowledged.
+/// The copy is not open on this node, the sender is a stale primary, the translogs have too little in common, or the replica has possibly
+/// acknowledged operations that the primary lacks.
 #[tandem_common::boxed]
 pub async fn match_copy(indices: &IndicesService, _context: &Context, request: wire::MatchRequest) -> Result<wire::MatchResponse> {
     let (key, id, primary_term) = read_ref(request.copy)?;
@@ -473,10 +476,10 @@ pub async fn match_copy(indices: &IndicesService, _context: &Context, request: w
     Ok(wire::MatchResponse { last: last.0, session: session.0 })
 }
 
-/// The copy's side: takes the next operations.
+/// On a replica, appends the next operations from the primary.
 ///
 /// # Errors
-/// The copy is not open here; the primary is not the primary any more; a gap.
+/// The copy is not open on this node, the sender is a stale primary, or the sequence numbers have a gap.
 #[tandem_common::boxed]
 pub async fn append_to_copy(
     indices: &IndicesService,
@@ -487,7 +490,7 @@ pub async fn append_to_copy(
     let (shard, _) = indices.copy(&key, &id).ok_or_else(|| not_here(&id))?;
     let mapping_version = request.operations.iter().map(|operation| operation.mapping_version).max();
     if let Some(version) = mapping_version.filter(|version| *version > shard.mapping().version) {
-        // The primary has agreed on it before it wrote: it is on its way.
+        // The mapping update was committed before the primary wrote the operation, so it will reach this node.
         let newer = |state: &ClusterState| {
             let index = state.index_by_uuid(&key.0)?;
             (index.mapping.version >= version).then(|| Arc::clone(&index.mapping))
@@ -502,7 +505,7 @@ pub async fn append_to_copy(
     if count > 0 && routing_of(&indices.cluster.state(), &key, &id).is_some_and(|copy| !copy.is_started()) {
         indices.note_recovered(&key, count);
     }
-    // Only now is it known that the sender is the primary.
+    // Replace the retention leases only now that the append has verified the sender's primary term.
     if let Some(leases) = &request.leases {
         let leases = serde_json::from_slice(leases)
             .map_err(|error| Error::illegal_argument(format!("the leases of a primary cannot be read: {error}")))?;

@@ -1,8 +1,8 @@
-//! A copy changes to the next generation of its store, which a delta has prepared.
+//! Switches a shard copy to the store generation that a delta resync has prepared.
 //!
-//! The store is switched first, and then the cluster agrees that this copy alone has the new state. A crash in between leaves a
-//! primary in the new state beside copies in the old one: they cannot go on from it, so they are made anew in any case, and the
-//! delta is reported when it is asked for again.
+//! The store is switched first. Then a command records that only this copy has the new state. A crash in between leaves the primary in the
+//! new state and its replicas in the old one. This is safe: the replicas cannot continue from that primary, so they are rebuilt anyway, and
+//! the switch is reported when the delta resync is retried.
 
 use super::reconcile::{give_up, open_shard};
 use super::{IndicesService, Role, ShardKey};
@@ -18,32 +18,32 @@ use tandem_engine::shard::delta::PreparedGeneration;
 use tokio::sync::oneshot;
 
 const ACTION: Action = Action("internal:cluster/shard/delta");
-/// The waits between attempts to report a switch double from here …
+/// The initial backoff between attempts to report a switch. It doubles each time.
 const REPORT_FIRST: Duration = Duration::from_millis(100);
-/// … up to here.
+/// The maximum backoff.
 const REPORT_MAX: Duration = Duration::from_secs(2);
-/// After so many attempts the copy serves without the report, which comes when the delta is asked for again.
+/// After this many attempts the copy serves without the report, which is then sent when the delta resync is retried.
 const REPORTS_MAX: u32 = 10;
 
-/// A delta that has changed, or is to change, a copy.
+/// Identifies a delta resync of one follower shard.
 pub struct Delta {
     /// The follower index.
     pub index: Arc<IndexMetadata>,
     /// The shard.
     pub key: ShardKey,
-    /// The delta.
+    /// The id of the delta resync.
     pub id: u64,
 }
 
 impl IndicesService {
-    /// Switches the primary of a follower shard to a prepared generation, has the cluster agree to that, and waits until the
-    /// shard follows from there. No search is refused meanwhile: those that have begun go on in the old generation, others wait.
+    /// Switches a follower primary to a prepared generation, commits that to the cluster state, and waits until the shard is active again.
+    /// No search is rejected: running searches finish on the old generation, and new ones wait.
     ///
     /// # Errors
-    /// The copy has gone another way meanwhile; the report is refused, or nobody takes it.
+    /// The copy is busy or no longer the active follower primary; the report is rejected or reaches no cluster manager.
     ///
     /// # Cancel safety
-    /// A switch that has begun goes on when the call is dropped.
+    /// A switch that has started continues if the future is dropped.
     pub(crate) async fn switch_generation(
         self: &Arc<Self>,
         context: &Context,
@@ -57,17 +57,17 @@ impl IndicesService {
         let indices = Arc::clone(self);
         self.tasks.spawn("delta-switch", async move {
             let outcome = indices.switch(&delta, &shard, &prepared, (by, session)).await;
-            // Whoever asked may have gone.
+            // The caller may have been cancelled.
             let _ = tell.send(outcome);
         });
         told.await.map_err(|_| Error::ShardNotReady { reason: "the node is stopping".into() })??;
         self.active_since(context, &key, PrimaryTerm(primary_term.0 + 1)).await
     }
 
-    /// Reports a switch that was made before, by a process that did not get to report it.
+    /// Reports an earlier switch that was completed but never reported.
     ///
     /// # Errors
-    /// The primary is elsewhere; the report is refused, or nobody takes it.
+    /// The primary is not on this node; the report is rejected or reaches no cluster manager.
     #[tandem_common::boxed]
     pub async fn report_switched(&self, context: &Context, delta: &Delta, shard: &IndexShard, made: &PreparedGeneration) -> Result<()> {
         let primary_term = self.active_primary(&delta.key)?.1;
@@ -82,7 +82,7 @@ impl IndicesService {
         Ok(PrimaryClaim { allocation_id: slot.allocation_id.clone(), primary_term })
     }
 
-    /// Takes a copy out of service for its switch: no other step begins with it meanwhile.
+    /// Deactivates a copy for the switch, and marks its slot busy so that no reconcile step starts.
     fn leave_for(&self, key: &ShardKey, shard: &Arc<IndexShard>) -> Result<(PrimaryClaim, SessionId)> {
         let mut slots = self.slots.lock();
         let slot = slots.get_mut(key).filter(|slot| !slot.busy && !slot.leaving).ok_or_else(|| not_here(key))?;
@@ -104,7 +104,7 @@ impl IndicesService {
         prepared: &PreparedGeneration,
         (by, session): (PrimaryClaim, SessionId),
     ) -> Result<()> {
-        // The streams to the other copies end with what they have said so far.
+        // Wake the reconciler, which cancels the streams to the replicas.
         self.changed(&delta.key);
         let primary_term = by.primary_term;
         let switched = match open_shard(self, &delta.key, &delta.index) {
@@ -124,7 +124,7 @@ impl IndicesService {
                 if placed {
                     self.report_delta(delta, &new, prepared, by).await
                 } else {
-                    // The node stops, and has closed what it knew of.
+                    // The node is shutting down, and has closed only the shards that were in its slots.
                     new.close().await
                 }
             }
@@ -146,7 +146,7 @@ impl IndicesService {
         outcome
     }
 
-    /// Has the cluster agree that this copy alone has the new state.
+    /// Records in the cluster state that only this copy has the new state.
     async fn report_delta(&self, delta: &Delta, shard: &IndexShard, made: &PreparedGeneration, by: PrimaryClaim) -> Result<()> {
         let mut backoff = Backoff::new(REPORT_FIRST, REPORT_MAX, Duration::ZERO);
         let finish = FinishDelta {

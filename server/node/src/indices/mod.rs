@@ -27,7 +27,7 @@ use tandem_common::{AllocationId, Context, Error, IndexUuid, PrimaryTerm, Result
 use tandem_engine::shard::{IndexBuffer, IndexShard};
 use tokio::sync::watch;
 
-/// One shard of one index, by identity.
+/// An index UUID and a shard number.
 pub type ShardKey = (IndexUuid, u32);
 
 /// The open shards of this node.
@@ -37,38 +37,38 @@ pub struct IndicesService {
     remotes: RemoteClusters,
     tasks: Tasks,
     slots: Mutex<BTreeMap<ShardKey, Slot>>,
-    /// Rises when a slot changes, so that the reconciler and waiters look again.
+    /// Incremented when a slot changes, to wake the reconciler and other waiters.
     changes: watch::Sender<u64>,
-    /// The indices whose slots have changed since the reconciler looked.
+    /// The indices whose slots have changed since the last reconcile pass.
     touched: Mutex<BTreeSet<IndexUuid>>,
     pinned: history::files::PinnedCommits,
     searchers: history::digests::PinnedSearchers,
     deltas: history::deltas::PinnedDeltas,
     leader_reads: history::reads::LeaderReads,
-    /// Of the copies that this node makes.
+    /// Throttles the recoveries onto this node.
     pace: recovery::pace::Pace,
-    /// What all shards of this node may hold in memory.
+    /// The indexing buffer shared by all shards of this node.
     buffer: IndexBuffer,
-    /// The streams from the primaries of this node to their other copies.
+    /// The replication streams from the local primaries to their replicas.
     streams: Mutex<copies::Streams>,
-    /// Set when the node stops: from then on no step is begun.
+    /// Set at shutdown. No reconcile step starts afterwards.
     closing: AtomicBool,
 }
 
-/// What this node knows of one of its copies.
+/// The state of one local shard copy.
 struct Slot {
     allocation_id: AllocationId,
     session: SessionId,
     shard: Option<Arc<IndexShard>>,
-    /// The term and role under which it is active.
+    /// The primary term and role under which the copy is active.
     active: Option<(PrimaryTerm, Role)>,
-    /// A step is being carried out.
+    /// A reconcile step is running.
     busy: bool,
-    /// It is being closed: nobody begins anything with it.
+    /// The copy is closing and takes no new work.
     leaving: bool,
-    /// Ends a step that takes long.
+    /// Cancels a long-running step.
     cancelled: CancellationToken,
-    /// How a copy from another cluster gets on.
+    /// The progress of the copy's bootstrap or peer recovery.
     recovery: Arc<RecoveryProgress>,
     /// The settings and mapping last handed to the shard.
     given: Option<Arc<IndexMetadata>>,
@@ -76,26 +76,26 @@ struct Slot {
     index_was_closed: bool,
 }
 
-/// What an active copy does.
+/// The role of an active copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// It takes writes of clients.
+    /// A primary that accepts client writes.
     Primary,
-    /// It takes the operations of a leader.
+    /// A primary that replicates the operations of a leader shard.
     Follower,
-    /// It takes the operations of a primary.
+    /// A replica, which receives the operations of its primary.
     Replica,
 }
 
 impl Role {
-    /// Whether it decides what the other copies take.
+    /// Returns whether the copy is a primary, including the primary of a follower shard.
     pub fn is_primary(self) -> bool {
         matches!(self, Role::Primary | Role::Follower)
     }
 }
 
 impl IndicesService {
-    /// No shards yet; the reconciler opens them.
+    /// Creates the service without shards. The reconciler opens them.
     pub fn new(folder: PathBuf, cluster: ClusterService, remotes: RemoteClusters, tasks: Tasks, buffer: IndexBuffer) -> Arc<Self> {
         let pace = recovery::pace::Pace::new(cluster.clone());
         Arc::new(Self {
@@ -128,7 +128,7 @@ impl IndicesService {
     /// The active primary of a shard on this node, and its term.
     ///
     /// # Errors
-    /// [`Error::ShardNotReady`]: it is elsewhere, or nowhere yet.
+    /// [`Error::ShardNotReady`] if the primary is on another node or not yet active.
     pub fn active_primary(&self, key: &ShardKey) -> Result<(Arc<IndexShard>, PrimaryTerm)> {
         match self.active(key) {
             Some((shard, role, primary_term)) if role.is_primary() => Ok((shard, primary_term)),
@@ -136,14 +136,14 @@ impl IndicesService {
         }
     }
 
-    /// The open copy of this name on this node, whatever its role, and the opening of its store.
+    /// Returns the open local copy with this allocation id, in any role, and its session.
     pub(crate) fn copy(&self, key: &ShardKey, allocation_id: &AllocationId) -> Option<(Arc<IndexShard>, SessionId)> {
         let slots = self.slots.lock();
         let slot = slots.get(key).filter(|slot| slot.allocation_id == *allocation_id && !slot.leaving)?;
         Some((Arc::clone(slot.shard.as_ref()?), slot.session))
     }
 
-    /// A primary has spoken to a copy under this term: the copy is its replica from then on.
+    /// Marks a copy as an active replica after a primary has contacted it, unless it is already active under this term or a later one.
     pub(crate) fn note_replica(&self, key: &ShardKey, allocation_id: &AllocationId, primary_term: PrimaryTerm) {
         let mut slots = self.slots.lock();
         if let Some(slot) = slots.get_mut(key).filter(|slot| slot.allocation_id == *allocation_id)
@@ -153,7 +153,7 @@ impl IndicesService {
         }
     }
 
-    /// The active primary of a shard, which is on this node or is going to be, waiting for it until the context's deadline.
+    /// Returns the local primary of a shard, waiting up to the context's deadline for it to become active.
     ///
     /// # Errors
     /// `unavailable_shards_exception` when it does not become active; [`Error::ShardNotReady`] when it is on another node.
@@ -177,7 +177,7 @@ impl IndicesService {
         };
         let found = clock::timeout(context.remaining(), search).await.flatten();
         found.ok_or_else(|| match self.is_on_another_node(&key) {
-            // Whoever sends it there has more luck.
+            // The caller can retry on that node.
             true => Error::ShardNotReady { reason: format!("[{}][{shard}] primary shard is on another node", index.name) },
             false => Error::UnavailableShards { reason: format!("[{}][{shard}] primary shard is not active", index.name) },
         })
@@ -189,7 +189,7 @@ impl IndicesService {
         primary.and_then(|copy| copy.node.as_ref()).is_some_and(|node| *node != self.cluster.local_node().id)
     }
 
-    /// The active copy of a shard on this node, whatever its role, waiting for it while the cluster says that it has started.
+    /// Returns the active local copy of a shard, in any role. Waits for its activation while the cluster state shows it as started.
     ///
     /// # Errors
     /// [`Error::ShardNotReady`] when there is none.
@@ -214,7 +214,7 @@ impl IndicesService {
         found.ok_or_else(|| Error::ShardNotReady { reason: format!("[{}][{}] is not active on this node", key.0, key.1) })
     }
 
-    /// The copies of some indices on this node that are active, or will be at once because the cluster says that they have started.
+    /// Returns the open local copies of these indices that are active, or are started in the cluster state and so about to be active.
     pub fn open_copies(&self, uuids: &[IndexUuid]) -> Vec<(ShardKey, Arc<IndexShard>)> {
         let state = self.cluster.state();
         let me = &self.cluster.local_node().id;
@@ -227,7 +227,7 @@ impl IndicesService {
     /// Waits until the copy of a shard on this node is active under a term at least this high.
     ///
     /// # Errors
-    /// It does not become so in time.
+    /// The context's deadline passes first.
     #[tandem_common::boxed]
     pub async fn active_since(&self, context: &Context, key: &ShardKey, primary_term: PrimaryTerm) -> Result<()> {
         let mut changes = self.changes.subscribe();
@@ -245,25 +245,25 @@ impl IndicesService {
         })
     }
 
-    /// Whether a shard's primary is going to be on another node, or the index is gone.
+    /// Returns whether the shard's primary is assigned to another node, or the index was deleted.
     fn is_elsewhere(&self, key: &ShardKey) -> bool {
         let state = self.cluster.state();
         let node = state.primary(&key.0, key.1).map(|copy| copy.node.clone());
         node.is_none_or(|node| node.is_some_and(|node| node != self.cluster.local_node().id))
     }
 
-    /// How the copy of a shard from another cluster gets on.
+    /// Returns the recovery progress of the local copy of a shard.
     pub fn recovery_progress(&self, key: &ShardKey) -> Option<Arc<RecoveryProgress>> {
         self.slots.lock().get(key).map(|slot| Arc::clone(&slot.recovery))
     }
 
-    /// How the copies of some indices on this node came, or come, to be.
+    /// Returns the running and completed recoveries of the local copies of these indices.
     pub fn recoveries(&self, uuids: &[IndexUuid]) -> Vec<(ShardKey, recovery::progress::Numbers)> {
         let slots = self.slots.lock();
         slots.iter().filter(|(key, _)| uuids.contains(&key.0)).map(|(key, slot)| (key.clone(), slot.recovery.get())).collect()
     }
 
-    /// Operations have arrived at a copy that comes up.
+    /// Records the operations that a recovering copy has received.
     pub(crate) fn note_recovered(&self, key: &ShardKey, operations: u64) {
         if let Some(slot) = self.slots.lock().get(key) {
             slot.recovery.add_operations(operations);
@@ -280,22 +280,22 @@ impl IndicesService {
         self.changes.subscribe()
     }
 
-    /// The commits that are pinned for others.
+    /// The commits pinned for file-based recoveries.
     pub(crate) fn pinned(&self) -> &history::files::PinnedCommits {
         &self.pinned
     }
 
-    /// Searchers that are kept for a comparison.
+    /// The searchers pinned for verifying followers.
     pub(crate) fn searchers(&self) -> &history::digests::PinnedSearchers {
         &self.searchers
     }
 
-    /// States that are kept for copies of other clusters.
+    /// The shard states pinned for delta resyncs.
     pub(crate) fn pinned_deltas(&self) -> &history::deltas::PinnedDeltas {
         &self.deltas
     }
 
-    /// What other clusters have read.
+    /// The statistics and concurrency limit of reads by follower clusters.
     pub(crate) fn leader_reads(&self) -> &history::reads::LeaderReads {
         &self.leader_reads
     }
@@ -310,18 +310,18 @@ impl IndicesService {
         self.folder.join(key.0.as_str()).join(key.1.to_string())
     }
 
-    /// Where the documents of an index are kept that a delta takes away: beside the indices, so that they stay when those go.
+    /// Returns the folder for documents that a delta resync drops. It is outside the indices folder, so it survives index deletion.
     pub(crate) fn saved_folder(&self, index: &str) -> PathBuf {
         self.folder.with_file_name("dropped").join(index)
     }
 
-    /// A file in there. Each attempt has one of its own: what one has saved is never written over by the next.
+    /// Returns a unique file path in `saved_folder`, so that a retry never overwrites what an earlier attempt saved.
     pub(crate) fn saved_file(&self, index: &str, shard: u32) -> PathBuf {
         let name = format!("shard-{shard}-{}-{:08x}.ndjson", clock::wall_millis(), rng::next_u64() as u32);
         self.saved_folder(index).join(name)
     }
 
-    /// Removes what a crash left of indices that were deleted.
+    /// Removes the folders of deleted indices that a crash left behind.
     ///
     /// # Errors
     /// A folder that cannot be listed or removed.

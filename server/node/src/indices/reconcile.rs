@@ -1,11 +1,12 @@
-//! The loop that makes the local shards what the cluster state says.
+//! The loop that reconciles the local shard copies with the cluster state.
 //!
-//! Each new state, and each step that ended, only wakes it; then the copies that should be here, or are, are compared with what
-//! they should be, and the next step is decided by `next_step`, which is pure. Right away this is done for the indices that have
-//! changed, and every second for all: a node may have thousands of copies, and nearly always one of them has news. A step is
-//! carried out by a task of its own; while it runs its slot is busy and nothing else is decided for it. Doing a step twice does
-//! no harm: reports name the copy and the opening of its store, and activation is by term. The order that makes a restart safe:
-//! open the store, report it, and only under the term that answers the report become active.
+//! A new cluster state or a finished step wakes the loop. It compares the desired copies with the actual ones, and the pure function
+//! `next_step` picks the next step for each. Changed indices are checked at once, and all indices only once a second: a node may have
+//! thousands of copies, and one of them is nearly always changing.
+//!
+//! Each step runs in its own task. Meanwhile its slot is busy and gets no other step. Steps are idempotent: reports carry the allocation id
+//! and the session, and activation is keyed by primary term. This order makes a restart safe: open the store, report it, and activate it
+//! only under the term that results from the report.
 
 use super::copies;
 use super::recovery;
@@ -23,13 +24,13 @@ use tandem_common::{Action, AllocationId, Context, Error, HistoryId, IndexUuid, 
 use tandem_engine::analysis::AnalyzerRegistry;
 use tandem_engine::shard::{IndexShard, OpenShard};
 
-/// From so many replayed operations on, a flush is worth its syncs.
+/// The number of replayed operations from which a flush is worth its fsyncs.
 const REPLAYED_MAX: u64 = 5_000;
-/// How often copies are looked at without a change.
+/// The interval between passes over all copies.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 const ACTION: Action = Action("internal:cluster/shard/started");
 
-/// What is compared.
+/// The copies that a reconcile pass covers.
 pub(super) enum Scope {
     /// Every copy.
     All,
@@ -52,9 +53,8 @@ struct Desired {
     index: Arc<IndexMetadata>,
     shard: u32,
     allocation_id: AllocationId,
-    /// The opening that was reported, if any.
+    /// The session (one opening of the store) that was reported as started, if any.
     session: Option<SessionId>,
-    /// What it is to be.
     role: Role,
     /// The other copies that are in sync.
     others_in_sync: BTreeSet<AllocationId>,
@@ -72,16 +72,16 @@ enum Step {
     Activate {
         primary_term: PrimaryTerm,
         role: Role,
-        /// The history it should be in.
+        /// The history that the shard has in the cluster state.
         history: HistoryId,
     },
     /// Close its store.
     Close,
-    /// It has failed while it served: give it up.
+    /// Close a copy that failed while serving, and report the failure.
     Fail,
 }
 
-/// What is known of a slot, for the decision.
+/// The fields of a slot that `next_step` needs.
 struct SlotView<'a> {
     allocation_id: &'a AllocationId,
     session: SessionId,
@@ -159,15 +159,15 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
             tokio::select! {
                 changed = states.changed() => if changed.is_err() { return },
                 changed = changes.changed() => if changed.is_err() { return },
-                // A copy that fails while nobody writes is noticed by looking.
+                // Polling detects a copy that fails while there are no writes.
                 () = clock::sleep(LOOK_INTERVAL) => {}
             }
         }
     });
 }
 
-/// Removes what is left of a deleted index once no store of it is open: closed and failed copies have no step that would. Returns
-/// whether that is under way.
+/// Removes the folder of a deleted index once none of its stores is open. No step does this for closed or failed copies. Returns whether
+/// the removal has started.
 fn remove_deleted(indices: &IndicesService, uuid: &IndexUuid) -> bool {
     if indices.slots.lock().range((uuid.clone(), 0)..=(uuid.clone(), u32::MAX)).next().is_some() {
         return false;
@@ -258,7 +258,7 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
     }
 }
 
-/// Whether the data of a copy is no longer needed: it does not count any more, and every copy that should be serves elsewhere.
+/// Returns whether a copy's data can be deleted: the copy is no longer in sync, and all required copies have started elsewhere.
 fn has_moved(cluster: &ClusterState, key: &ShardKey, id: &AllocationId) -> bool {
     let index = cluster.index_by_uuid(&key.0);
     let shard = index.and_then(|index| index.shards.get(key.1 as usize));
@@ -323,8 +323,8 @@ impl Job {
         self.indices.changed(&self.key);
     }
 
-    /// The slot that this step is for. One that failed has gone, and another may have come in its place meanwhile: that one's
-    /// step is under way, and two must not work in one folder.
+    /// Returns this step's slot, matched by session. A failed slot may have been replaced by one that runs its own step, and two steps must
+    /// not work in the same folder.
     fn own_slot<'a>(&self, slots: &'a mut BTreeMap<ShardKey, Slot>) -> Option<&'a mut Slot> {
         slots.get_mut(&self.key).filter(|slot| slot.session == self.session)
     }
@@ -369,7 +369,7 @@ impl Job {
         match role {
             Role::Replica => shard.activate_replica(primary_term).await?,
             Role::Follower => shard.activate_follower(primary_term, others).await?,
-            // A history of its own: what was a follower until now opens for writes.
+            // A new history means that a follower is being promoted and opens for writes.
             Role::Primary if shard.history().history != history => {
                 self.follow_first(shard, primary_term, others).await?;
                 match shard.open_for_writes(history, primary_term, others).await {
@@ -390,9 +390,9 @@ impl Job {
         Ok(())
     }
 
-    /// A fork waits for the other copies, and only what is active as a primary speaks to them. A copy that was a replica until now,
-    /// or was opened just now, therefore becomes what it would have been before the fork; under the term before, because nobody
-    /// may take it for open yet.
+    /// Activates the copy as a follower primary before its promotion. The fork waits for the replicas, and only an active primary streams
+    /// to them, so a former replica or a newly opened copy needs this step. The slot keeps its previous term, so that the copy does not yet
+    /// appear open for writes.
     async fn follow_first(&self, shard: &IndexShard, primary_term: PrimaryTerm, others: &BTreeSet<AllocationId>) -> Result<()> {
         let before = self.own_slot(&mut self.indices.slots.lock()).and_then(|slot| slot.active);
         if matches!(before, Some((_, Role::Follower))) {
@@ -406,7 +406,7 @@ impl Job {
         Ok(())
     }
 
-    /// Makes durable in the index what was replayed from the log, so that the next crash does not replay it again.
+    /// Flushes after a long translog replay, so that the next crash does not repeat the replay.
     fn flush_what_was_replayed(&self, shard: &Arc<IndexShard>) {
         if shard.stats().translog_operations < REPLAYED_MAX {
             return;
@@ -457,11 +457,11 @@ impl Job {
     }
 }
 
-/// Closes a copy that cannot serve, and reports it under the name of its index and its own if it is still expected.
+/// Closes a failed copy and, if the cluster still expects it, reports the failure. `reported` is its index name and allocation id.
 pub(super) async fn give_up(indices: &IndicesService, key: &ShardKey, reported: Option<(&str, &AllocationId)>, error: &Error) {
     let name = format!("[{}][{}]", reported.map_or(key.0.as_str(), |(index, _)| index), key.1);
     tracing::error!(shard = name, %error, "shard copy failed");
-    // It keeps its place until it is closed and reported: meanwhile nobody else may open its store.
+    // Keep the slot until the copy is closed and reported, so that nothing else opens its store.
     let held = indices.slots.lock().get_mut(key).map(|slot| {
         (slot.busy, slot.leaving, slot.active) = (true, true, None);
         (slot.session, slot.shard.clone())
@@ -494,7 +494,7 @@ pub(super) async fn give_up(indices: &IndicesService, key: &ShardKey, reported: 
     }
 }
 
-/// How to open the store of a copy on this node.
+/// Returns the parameters for opening the store of a local copy.
 pub(super) fn open_shard(indices: &IndicesService, key: &ShardKey, index: &IndexMetadata) -> Result<OpenShard> {
     Ok(OpenShard {
         shard: index.shard_id(key.1),
@@ -511,7 +511,7 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
     let index = &desired.index;
     let shard = index.shards.get(key.1 as usize).ok_or_else(|| Error::internal("a shard without metadata"))?;
     let open = || open_shard(indices, key, index);
-    // A copy that was in sync has data, or has lost it; it is never made anew, because that would lose what it acknowledged.
+    // An in-sync copy is never recreated, even if its data is missing: that would lose acknowledged writes.
     if shard.in_sync.contains(&desired.allocation_id) {
         return IndexShard::open(open()?).await;
     }

@@ -37,7 +37,7 @@ use tandem_common::env::clock;
 use tandem_common::{Action, NodeId, Result};
 use tandem_node::action::monitor::nodes::{self as nodes_action, host_of};
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let mut routes = vec![Route::new(&[Method::GET], "/_cat", Action("cluster:monitor/main"), &[], overview)];
     routes.extend(indices::routes());
@@ -64,14 +64,14 @@ pub(super) fn routes() -> Vec<Route> {
     routes
 }
 
-/// The tables there are.
+/// Lists the `_cat` endpoints.
 async fn overview(_app: App, _call: Call) -> Result<Answer> {
     let mut paths: Vec<&str> = routes().iter().map(|route| route.path).filter(|path| *path != "/_cat").collect();
     paths.sort_unstable();
     Ok(Answer::text(format!("=^.^=\n{}\n", paths.join("\n"))))
 }
 
-/// The host of each node, for the tables that say where something is.
+/// Returns the host of each node.
 async fn hosts(app: &App, call: &Call) -> Result<HashMap<NodeId, String>> {
     let nodes = nodes_action::execute(&app.services, &call.context).await?;
     Ok(nodes.into_iter().map(|node| (node.id, host_of(&node.transport_address))).collect())
@@ -88,19 +88,19 @@ fn wants_help(call: &Call) -> Result<bool> {
     call.params.bool("help", false)
 }
 
-/// The first two columns of some tables: the time in seconds and as a clock shows it.
+/// Returns the `epoch` and `timestamp` cells for the current time.
 fn now_cells() -> [Cell; 2] {
     let seconds = clock::wall_millis().div_euclid(1000);
     [Cell::Number(seconds), Cell::Text(clock_text(seconds))]
 }
 
-/// What a clock shows so many seconds after 1970 began, in UTC.
+/// Formats epoch seconds as `HH:MM:SS` in UTC.
 fn clock_text(seconds: i64) -> String {
     let day = seconds.rem_euclid(86_400);
     format!("{:02}:{:02}:{:02}", day / 3600, day / 60 % 60, day % 60)
 }
 
-/// The columns of those values.
+/// The first of the two columns that `now_cells` fills.
 const EPOCH: Column =
     Column { name: "epoch", aliases: &["t", "time"], doc: "seconds since 1970-01-01 00:00:00", shown: true, right: false };
 /// See [`EPOCH`].

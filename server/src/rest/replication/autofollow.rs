@@ -1,4 +1,4 @@
-//! Rules that follow new indices: `/_plugins/_replication/_autofollow`.
+//! Auto-follow rules: `/_plugins/_replication/_autofollow`.
 
 use super::lifecycle::{half_roles, required_fields_for, unread};
 use crate::rest::respond::Answer;
@@ -15,7 +15,7 @@ const PATH: &str = "/_plugins/_replication/_autofollow";
 const PARSER: &str = "AutoFollowRequestParser";
 const ACTION: Action = Action("cluster:admin/plugins/replication/autofollow/update");
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::new(&[Method::POST], PATH, ACTION, CHANGE, put),
@@ -88,7 +88,7 @@ fn read(call: &Call) -> Result<RuleRequest> {
 /// The patterns in `filters.exclude_index`; other filters are ignored.
 ///
 /// # Errors
-/// Something else than a list of texts.
+/// The value is neither a string nor a list of strings.
 pub(super) fn excludes(filters: &Map<String, Value>) -> Result<Vec<String>> {
     texts("exclude_index", filters.get("exclude_index"))
 }

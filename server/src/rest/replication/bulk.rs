@@ -1,4 +1,4 @@
-//! The verbs of replication for many indices: `_bulk_start` and its kin, and their tasks.
+//! Bulk replication APIs: start, stop, pause, resume and status for many indices, and the tasks that run them.
 
 use super::autofollow::excludes;
 use super::lifecycle::{half_roles, required_fields_for, status_json, unread};
@@ -14,7 +14,7 @@ use tandem_node::ccr::bulk::{self, BulkRequest, BulkStatus, Verb};
 const PARSER: &str = "BulkReplicationRequestParser";
 const CHANGE: &[&[&str]] = &[&["cluster_manager_timeout"]];
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let (post, get) = (&[Method::POST], &[Method::GET]);
     let action = |name| Action(name);

@@ -12,10 +12,10 @@ use tandem_node::ccr::promote::{self, PromoteRequest, Promoted};
 use tandem_node::ccr::verify::{self, VerifiedShard};
 
 const PARSER: &str = "PromoteReplicationRequestParser";
-/// How long the rest of the leader's operations is waited for when the request does not say.
+/// The default for `drain_timeout`: how long a promotion waits for the leader's remaining operations.
 const DRAIN: Duration = Duration::from_secs(30);
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::new(

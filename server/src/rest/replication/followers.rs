@@ -1,4 +1,5 @@
-//! Who follows the indices of this cluster: `_followers` lists them with what is kept for each, `_forget_follower` gives that up.
+//! Leader-side APIs: `_followers` lists the followers and the history retained for each; `_forget_follower` removes a follower's retention
+//! leases.
 
 use super::lifecycle::{required_fields_for, unread};
 use crate::rest::call::INDICES;
@@ -14,7 +15,7 @@ use tandem_node::ccr::followers::{self, Follower, KeptHistory};
 
 const PARSER: &str = "ForgetFollowerRequestParser";
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let mut routes = vec![Route::new(
         &[Method::POST],

@@ -18,7 +18,7 @@ use tandem_node::indices::recovery::progress::{rate, time_left};
 
 const CHANGE: &[&[&str]] = &[&["cluster_manager_timeout"]];
 
-/// Those of `_update`, none of which has an effect on what happens.
+/// The parameters that `_update` accepts. None of them changes what is updated.
 const UPDATE: &[&[&str]] = &[&[
     "cluster_manager_timeout",
     "master_timeout",
@@ -29,7 +29,7 @@ const UPDATE: &[&[&str]] = &[&[
     "ignore_throttled",
 ]];
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let start_params: &[&[&str]] = &[&["cluster_manager_timeout", "wait_for_restore"]];
     let action = |name| Action(name);
@@ -112,7 +112,7 @@ async fn stop(app: App, call: Call) -> Result<Answer> {
 async fn pause(app: App, call: Call) -> Result<Answer> {
     const PARSER: &str = "PauseReplicationRequestParser";
     let mut reason = None;
-    // The one verb whose body may be missing.
+    // Only `_pause` allows a missing body.
     let given = if call.body.is_empty() { Ok(Vec::new()) } else { fields::of_object(&call.body, PARSER) };
     let given = match given {
         Ok(given) => given,
@@ -153,10 +153,10 @@ async fn update(app: App, call: Call) -> Result<Answer> {
         Ok(body) => body,
         Err(error) => return unread(error),
     };
-    // Bare, or in `settings`, beside which everything else is dropped.
+    // The settings are at the top level or under `settings`. In the second case, other keys are ignored.
     let inner = match &body {
         Value::Object(fields) => fields.get("settings").filter(|inner| inner.is_object()).unwrap_or(&body),
-        // An empty list is taken for no settings at all.
+        // An empty array means no settings.
         Value::Array(items) if items.is_empty() => &Value::Null,
         _ => return Err(Error::XContentParse { reason: "settings must be an object".into(), cause: None }),
     };
@@ -181,7 +181,7 @@ async fn status_of_all(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&json!({"indices": indices}))
 }
 
-/// These parsers have a name of their own for a body that ends too soon.
+/// Maps a truncated JSON body to the error type that the replication plugin uses. Passes other errors through.
 pub(super) fn unread(error: Error) -> Result<Answer> {
     match error {
         Error::JsonEof { reason } => Ok(Answer::failure(400, "unexpected_end_of_input_exception", &reason)),
@@ -193,7 +193,7 @@ fn required_fields(call: &Call, parser: &str) -> Result<Vec<Field>> {
     required_fields_for(call, parser, "request body or source parameter is required")
 }
 
-/// The fields of the body; `missing` is what a missing one is called.
+/// Parses the fields of the body. `missing` is the error message for a missing body.
 pub(super) fn required_fields_for(call: &Call, parser: &str, missing: &str) -> Result<Vec<Field>> {
     if call.body.is_empty() {
         return Err(Error::parse(missing));
@@ -251,7 +251,7 @@ pub(super) fn status_json(status: &ReplicationStatus, verbose: bool) -> Value {
     if verbose && (!details.shards.is_empty() || status.status == "RUNNING") {
         body.insert("shard_replication_details".into(), details.shards.iter().map(shard_json).collect());
     }
-    // What OpenSearch does not tell stands apart, so that strict clients find the shape they know.
+    // Fields that OpenSearch lacks go under `tandem`, so that strict clients find the format they know.
     let mut own = details.lag.map_or_else(|| json!({}), |lag| tandem_json(lag, &leaders_of(details)));
     if let Some(bootstrap) = details.bootstrap.filter(|_| status.status == "BOOTSTRAPPING") {
         own["bootstrap"] = rate_json(bootstrap);
@@ -289,7 +289,7 @@ fn bootstrap_json(bootstrap: BootstrapDetails) -> Value {
     })
 }
 
-/// How fast a copy is made, and how long the rest takes at that rate.
+/// Renders the transfer rate of a bootstrap and the estimated time left.
 fn rate_json(bootstrap: BootstrapDetails) -> Value {
     let rate = rate(bootstrap.bytes_recovered, bootstrap.running_time);
     let left = time_left(bootstrap.bytes_total.saturating_sub(bootstrap.bytes_recovered), rate);
@@ -311,7 +311,7 @@ fn tandem_json(lag: Lag, leaders: &[&LeaderContact]) -> Value {
     body
 }
 
-/// What interrupted a shard that does not follow yet.
+/// Returns the most recent failure of a bootstrapping shard.
 fn failure_of(details: &StatusDetails) -> Option<Value> {
     last_failure(details.shards.iter().filter_map(|shard| match shard {
         ShardStatus::Bootstrapping { failure, failed_millis, .. } => Some((failure.as_ref()?, *failed_millis)),
@@ -329,7 +329,7 @@ fn last_failure<'a>(failures: impl Iterator<Item = (&'a Error, Option<i64>)>) ->
     Some(shown)
 }
 
-/// The shards that come, or came, to the leader's state by what differs.
+/// Renders the running and completed delta resyncs.
 fn deltas_json(deltas: &BTreeMap<u32, ShardDelta>) -> Value {
     let shard = |(number, delta): (&u32, &ShardDelta)| match delta {
         ShardDelta::Wanted { .. } => json!({"shard": number, "state": "running"}),
@@ -366,7 +366,7 @@ fn shard_json(shard: &ShardStatus) -> Value {
     }
 }
 
-/// What is known of the leaders of the shards that sync.
+/// Returns the leader contact state of each syncing shard.
 fn leaders_of(details: &StatusDetails) -> Vec<&LeaderContact> {
     let syncing = details.shards.iter().filter_map(|shard| match shard {
         ShardStatus::Syncing { leader, .. } => Some(leader),

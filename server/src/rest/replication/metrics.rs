@@ -1,5 +1,5 @@
-//! The series of replication for Prometheus: `/_prometheus/metrics`, the path that exporters for OpenSearch use, and `/metrics`, where
-//! Prometheus looks by itself. An index may have that name, too: it is shown to whoever does not ask for metrics.
+//! Replication metrics for Prometheus, at `/_prometheus/metrics` (the path of OpenSearch exporters) and `/metrics` (the Prometheus
+//! default). If an index is named `metrics`, clients other than scrapers get that index at `/metrics`.
 
 use crate::rest::respond::Answer;
 use crate::rest::routes::Route;
@@ -22,15 +22,16 @@ const STATES: [(&str, FollowerState); 4] = [
     ("failed", FollowerState::Failed),
 ];
 
-/// What the path is called where Prometheus looks.
+/// The path that Prometheus scrapes by default.
 const NAME: &str = "metrics";
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![Route::new(&[Method::GET], "/_prometheus/metrics", Action("cluster:monitor/prometheus/metrics"), &[], metrics)]
 }
 
-/// Whether a request for an index is one for metrics: of that name, by a scraper or without such an index.
+/// Returns whether `GET /{index}` asks for metrics: the name is `metrics`, and either the client is a scraper or no such index or alias
+/// exists.
 pub(in crate::rest) fn are_meant(app: &App, call: &Call) -> bool {
     let scrapes = call.accept.as_ref().is_some_and(|accept| accept.contains("openmetrics") || accept.contains("version=0.0.4"));
     let is_free = || {
@@ -40,7 +41,7 @@ pub(in crate::rest) fn are_meant(app: &App, call: &Call) -> bool {
     call.value("index") == NAME && (scrapes || is_free())
 }
 
-/// Every series.
+/// Renders all metrics.
 pub(in crate::rest) async fn metrics(app: App, call: Call) -> Result<Answer> {
     let (services, context) = (&app.services, &call.context);
     let (leaders, followers, rules, kept, remotes) = tokio::join!(
@@ -59,15 +60,15 @@ pub(in crate::rest) async fn metrics(app: App, call: Call) -> Result<Answer> {
     Ok(Answer::text(text.0))
 }
 
-/// The text format, version 0.0.4.
+/// A writer for the Prometheus text format, version 0.0.4.
 #[derive(Default)]
 struct Text(String);
 
 impl Text {
-    /// One series with a value for each set of labels.
+    /// Writes one metric, with a sample for each label set.
     fn series(&mut self, name: &str, kind: &str, help: &str, values: impl IntoIterator<Item = (String, String)>) {
         let text = &mut self.0;
-        // Writing into a text cannot fail.
+        // Writing to a `String` cannot fail.
         let _ = write!(text, "# HELP tandem_replication_{name} {help}\n# TYPE tandem_replication_{name} {kind}\n");
         for (labels, value) in values {
             let _ = writeln!(text, "tandem_replication_{name}{labels} {value}");
@@ -111,7 +112,7 @@ impl Text {
         self.series("failed_writes_total", "counter", "Batches that could not be written.", each(|f| f.failed_writes.to_string()));
     }
 
-    /// Whether the cluster of each leader answers this node, and the nodes that have the shards of its follower.
+    /// Writes `leader_reachable`: whether the leader cluster responds both to this node and to the nodes of the follower's shards.
     fn reachable(&mut self, stats: &FollowerStats, remotes: &[RemoteInfo]) {
         let values = stats.aliases.iter().map(|(index, alias)| {
             let answers = remotes.iter().any(|remote| remote.alias == *alias && remote.contact.is_connected);
@@ -132,7 +133,7 @@ impl Text {
         self.series("leader_history_bytes", "gauge", "Bytes of the logs.", each(|f| f.translog_bytes));
     }
 
-    /// What is kept for each follower; the age is that of the lease that was renewed the longest ago.
+    /// Writes the retained bytes of each follower, and the age of its least recently renewed retention lease.
     fn kept(&mut self, indices: &BTreeMap<String, Vec<Follower>>) {
         let each = |value: fn(&Follower) -> String| {
             let followers = indices.iter().flat_map(|(index, followers)| followers.iter().map(move |follower| (index, follower)));
@@ -163,7 +164,7 @@ impl Text {
         let failed = rules.iter().flat_map(|(rule, figures)| {
             let failures = figures.attempts.iter().filter_map(|(leader_index, of)| Some((leader_index, of, of.failure.as_ref()?)));
             failures.map(move |(leader_index, attempt, failure)| {
-                // What is not tried again waits for somebody to make room.
+                // A failure without a retry means that the follower's name is taken and must be freed first.
                 let reason = if attempt.retry_millis == 0 { "name_taken" } else { failure.type_name() };
                 let labels = labels(&[
                     ("leader_alias", &rule.leader_alias),

@@ -11,7 +11,7 @@ mod stats;
 
 use super::routes::Route;
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     [lifecycle::routes(), bulk::routes(), failover::routes(), followers::routes(), metrics::routes(), autofollow::routes(), stats::routes()]
         .concat()

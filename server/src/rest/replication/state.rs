@@ -1,11 +1,11 @@
-//! What the cluster state shows of replication, where tools of the plugin look for it.
+//! The replication sections of `_cluster/state`, as tools for the OpenSearch replication plugin expect them.
 
 use serde_json::{Map, Value, json};
 use tandem_cluster::ClusterState;
 use tandem_cluster::state::{PersistentTask, ReplicationEntry, ReplicationState};
 use tandem_common::NodeId;
 
-/// What follows what (`replication_metadata`).
+/// Renders `replication_metadata`: the state and leader alias of each follower index.
 pub(in crate::rest) fn replications_json(state: &ClusterState) -> Value {
     let shown = state.replications.iter().map(|(index, entry)| {
         let details = json!({"REPLICATION_LAST_KNOWN_OVERALL_STATE": entry.state.as_str(), "connection_name": entry.leader_alias});
@@ -14,8 +14,8 @@ pub(in crate::rest) fn replications_json(state: &ClusterState) -> Value {
     json!({"replication_details": shown.collect::<Map<_, _>>()})
 }
 
-/// What runs for it (`persistent_tasks`): one task for each index that follows, for each of its shards, and for each rule, which is
-/// carried out by the cluster manager.
+/// Renders `persistent_tasks`: one task per running follower index, per shard of such an index, and per active auto-follow rule. Rules run
+/// on the cluster manager.
 pub(in crate::rest) fn tasks_json(state: &ClusterState, manager: Option<&NodeId>) -> Value {
     let running = state.replications.iter().filter(|(_, entry)| entry.state == ReplicationState::Running);
     let mut tasks: Vec<(PersistentTask<'_>, Value)> = running.flat_map(|(index, entry)| of_index(state, index, entry)).collect();
@@ -28,7 +28,7 @@ pub(in crate::rest) fn tasks_json(state: &ClusterState, manager: Option<&NodeId>
     json!({"last_allocation_id": last.unwrap_or(0), "tasks": tasks.into_iter().map(|(_, task)| task).collect::<Vec<_>>()})
 }
 
-/// The task of a follower index and, once its data has arrived, those of its shards.
+/// Returns the task of a follower index and, after its bootstrap, the tasks of its shards.
 fn of_index<'a>(state: &'a ClusterState, name: &'a str, entry: &ReplicationEntry) -> Vec<(PersistentTask<'a>, Value)> {
     let whole = state.index_by_uuid(&entry.follower_uuid).filter(|index| index.was_whole());
     let node = |shard| state.primary(&entry.follower_uuid, shard).and_then(|copy| copy.node.as_ref());

@@ -12,7 +12,7 @@ use tandem_common::{Action, Result};
 use tandem_node::ccr::rule_progress::{Attempt, RuleFigures};
 use tandem_node::ccr::stats::{self, FollowerFigures, FollowerState, FollowerStats, LeaderFigures};
 
-/// The routes of this family.
+/// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let get = &[Method::GET];
     vec![
@@ -51,7 +51,7 @@ fn sum<F: AddAssign + Copy + Default>(indices: &BTreeMap<String, F>) -> F {
 }
 
 fn leader_counters(figures: &LeaderFigures) -> Map<String, Value> {
-    // There is one log and nothing else to read history from, so what is read from Lucene elsewhere is zero here.
+    // History is read only from the translog, so the Lucene counters are zero.
     let counters = [
         ("operations_read", figures.operations_read),
         ("translog_size_bytes", figures.translog_bytes),
@@ -136,7 +136,7 @@ fn rules_json(rules: &[(FollowRule, RuleFigures)]) -> Value {
     })
 }
 
-/// What OpenSearch does not tell: what became of each leader index, and why.
+/// Renders the details that OpenSearch lacks: the outcome for each leader index, and the reasons for failures.
 fn rule_details(rule: &FollowRule, figures: &RuleFigures) -> Value {
     let attempt = |attempt: &Attempt| {
         let mut body = json!({"follower_index": attempt.follower_index, "last_attempt_millis": attempt.at_millis});

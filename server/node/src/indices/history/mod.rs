@@ -1,8 +1,11 @@
-//! A shard's history for whoever may have it: files of a pinned commit, operations, leases.
+//! Serves a shard's history to replicas and followers: the files of a pinned commit, operations and retention leases.
 //!
-//! *What it is*: the serving side, one function for each call. · *Types to know*: [`pins::Pins`]. · **Invariants**: only
-//! operations at or below the global checkpoint leave the shard; a lease is on disk before it is promised. · *How it fails*:
-//! errors that the caller can tell apart: not retained, mismatch, no such index. · *How it is tested*: two clusters.
+//! - *What it is*: the serving side, with one function per RPC.
+//! - *Types to know*: [`pins::Pins`].
+//! - **Invariants**: only operations at or below the global checkpoint leave the shard. A retention lease is on disk before it is
+//!   acknowledged.
+//! - *How it fails*: with distinct errors for history that is not retained, a history mismatch and a missing index.
+//! - *How it is tested*: with two clusters.
 
 pub mod deltas;
 pub mod digests;
@@ -23,8 +26,8 @@ use tandem_common::{Context, Error, Result, Subject, ids, pattern};
 use tandem_engine::shard::IndexShard;
 use tandem_proto::history as wire;
 
-/// The node of this cluster that has the primary of a shard, when that is another one. A node of this cluster is not sent on:
-/// it knows where it wants to go.
+/// Returns a client for forwarding a request, if the shard's primary is on another node. Requests from nodes of this cluster are never
+/// forwarded, because those nodes do their own routing.
 fn elsewhere(services: &Services, context: &Context, shard: Option<&wire::ShardRef>) -> Result<Option<HistoryCalls>> {
     let Some(shard) = shard.filter(|_| context.subject != Subject::Node) else { return Ok(None) };
     check_caller(services, context)?;
@@ -41,7 +44,7 @@ fn elsewhere(services: &Services, context: &Context, shard: Option<&wire::ShardR
     }
 }
 
-/// Whether a caller of another cluster is answered: not when only others may follow.
+/// Rejects a remote cluster that is not among the allowed followers. An empty list allows all.
 ///
 /// # Errors
 /// `status_exception`.
@@ -54,12 +57,12 @@ pub(crate) fn check_caller(services: &Services, context: &Context) -> Result<()>
     Err(Error::Forbidden { reason: format!("[FORBIDDEN] cluster [{name}/{uuid}] is not among [{ALLOWED_FOLLOWERS}]") })
 }
 
-/// The shard that another cluster names, by the identity of its index.
+/// Returns the key of the shard in a request, using the index UUID.
 fn shard_key(shard: Option<&wire::ShardRef>) -> super::ShardKey {
     shard.map_or_else(|| (ids::IndexUuid(String::new()), 0), |shard| (ids::IndexUuid(shard.index_uuid.clone()), shard.shard))
 }
 
-/// The active primary of a shard that another cluster names, by the identity of its index.
+/// Returns the active local primary of the shard in a request, looked up by index UUID.
 fn shard_of(indices: &super::IndicesService, state: &ClusterState, shard: Option<&wire::ShardRef>) -> Result<Arc<IndexShard>> {
     let shard = shard.ok_or_else(|| Error::illegal_argument("the shard is missing"))?;
     let uuid = ids::IndexUuid(shard.index_uuid.clone());

@@ -1,4 +1,4 @@
-//! How much of the shards of this node other clusters have read, and how many may do so at once. In memory: a restart begins at zero.
+//! Statistics and a concurrency limit for reads by follower clusters. The statistics are in memory and reset on restart.
 
 use super::super::ShardKey;
 use parking_lot::Mutex;
@@ -13,18 +13,18 @@ use tandem_common::settings::catalogue::{HISTORY_QUEUE, HISTORY_READERS};
 use tandem_common::{Error, Result};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// A shard that nobody has read from for so long is no longer told of.
+/// A shard that has not been read for this long is dropped from the statistics.
 const ACTIVE_FOR: Duration = Duration::from_secs(300);
 
-/// What was read of each shard.
+/// The read statistics of each shard, and the node's limit on concurrent reads.
 #[derive(Debug, Default)]
 pub struct LeaderReads {
     shards: Mutex<BTreeMap<ShardKey, (Reads, Instant)>>,
-    /// Made when somebody first reads.
+    /// Created on the first read.
     gate: OnceLock<Gate>,
 }
 
-/// Lets so many read at once, so that followers cost a leader no more than their share.
+/// Limits concurrent reads, to bound the load that followers put on a leader.
 #[derive(Debug)]
 struct Gate {
     readers: Semaphore,
@@ -34,7 +34,7 @@ struct Gate {
     refused: AtomicU64,
 }
 
-/// How many may read at once, and how many may wait for that.
+/// The maximum numbers of concurrent and of queued reads.
 #[derive(Clone, Copy, Debug)]
 struct Bounds {
     readers: usize,
@@ -49,20 +49,20 @@ impl Bounds {
     }
 }
 
-/// How busy the readers of history are.
+/// Concurrency and queue statistics of history reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Readers {
-    /// How many may read at once.
+    /// The maximum number of concurrent reads.
     pub size: u64,
-    /// How many do.
+    /// Reads in progress.
     pub active: u64,
-    /// How many may wait.
+    /// The queue capacity.
     pub waiting_max: u64,
-    /// How many do.
+    /// Queued reads.
     pub waiting: u64,
-    /// How many have read since the node began.
+    /// Reads completed since the node started.
     pub completed: u64,
-    /// How many found no room to wait.
+    /// Reads rejected because the queue was full.
     pub refused: u64,
 }
 
@@ -107,7 +107,7 @@ impl Readers {
     }
 }
 
-/// Somebody who waits, until this is dropped.
+/// A guard that counts one queued read until it is dropped.
 struct Waits<'a>(&'a Gate);
 
 impl<'a> Waits<'a> {
@@ -127,32 +127,32 @@ impl Drop for Waits<'_> {
     }
 }
 
-/// What was read of one shard.
+/// The read statistics of one shard.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reads {
-    /// Operations.
+    /// Operations read.
     pub operations: u64,
-    /// Their bytes.
+    /// Bytes read.
     pub bytes: u64,
-    /// How long reading them took.
+    /// The time spent reading, in milliseconds.
     pub millis: u64,
 }
 
 impl LeaderReads {
-    /// Waits for a turn to read, which ends when the permit is dropped.
+    /// Waits for a read permit, which is released on drop.
     ///
     /// # Errors
-    /// [`Error::Rejected`] when too many wait already.
+    /// [`Error::Rejected`] if the queue is full.
     pub(crate) async fn turn(&self, state: &ClusterState) -> Result<SemaphorePermit<'_>> {
         self.gate.get_or_init(|| Gate::new(Bounds::of(state))).enter().await
     }
 
-    /// How busy those are who read.
+    /// Returns the concurrency and queue statistics.
     pub fn readers(&self, state: &ClusterState) -> Readers {
         self.gate.get().map_or_else(|| Readers::idle(Bounds::of(state)), Gate::figures)
     }
 
-    /// Counts one answer, which may be empty.
+    /// Records one response, which may be empty.
     pub fn count(&self, key: &ShardKey, operations: u64, bytes: u64, took: Duration) {
         let mut shards = self.shards.lock();
         let (reads, last) = shards.entry(key.clone()).or_insert_with(|| (Reads::default(), clock::now()));
@@ -162,7 +162,7 @@ impl LeaderReads {
         *last = clock::now();
     }
 
-    /// The shards that were read from lately.
+    /// Returns the statistics of recently read shards, and drops the others.
     pub fn recent(&self) -> Vec<(ShardKey, Reads)> {
         let now = clock::now();
         let mut shards = self.shards.lock();

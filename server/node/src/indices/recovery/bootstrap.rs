@@ -14,25 +14,25 @@ use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result};
 use tandem_engine::shard::{IndexShard, OpenShard};
 use tandem_proto::history as wire;
 
-/// The waits between attempts double from here …
+/// The initial backoff between attempts. It doubles each time.
 const RETRY_FIRST: Duration = Duration::from_millis(500);
-/// … up to here.
+/// The maximum backoff.
 const RETRY_MAX: Duration = Duration::from_secs(10);
-/// Up to this much is added to each.
+/// The maximum jitter added to each backoff.
 const RETRY_SPREAD: Duration = Duration::from_millis(250);
-/// So often what arrived damaged is copied again before the copy has failed.
+/// The bootstrap fails after this many attempts have received corrupt data.
 const DAMAGED_MAX: usize = 3;
-/// How long the leader may take to say whether it has an index.
+/// The timeout for checking whether the leader index exists.
 const DESCRIBE_LIMIT: Duration = Duration::from_secs(10);
 const ACTION: Action = Action("indices:data/read/plugins/replication/file_chunk");
 
-/// Where a copy comes from.
+/// The source and the target of a bootstrap.
 pub struct Source<'a> {
-    /// The connection.
+    /// The alias of the leader cluster.
     pub alias: &'a str,
     /// The leader index.
     pub index: &'a str,
-    /// Its identity.
+    /// The UUID of the leader index.
     pub uuid: &'a IndexUuid,
     /// The follower index.
     pub follower: &'a IndexMetadata,
@@ -40,19 +40,19 @@ pub struct Source<'a> {
     pub shard: u32,
 }
 
-/// The id of the lease that a follower shard holds on its leader. It names the follower's cluster and index by identity, so
-/// that two followers of equal names do not share one.
+/// Returns the id of a follower shard's retention lease on its leader. The id includes the follower's cluster and index UUIDs, so that
+/// followers with the same names do not share a lease.
 pub fn lease_id(state: &ClusterState, follower: &IndexMetadata, shard: u32) -> String {
     format!("replication:{}:{}:[{}/{}][{shard}]", state.cluster_name, state.cluster_uuid, follower.name, follower.uuid)
 }
 
-/// The `source` of such a lease.
+/// Returns the `source` of a follower's retention leases.
 pub fn lease_source(state: &ClusterState) -> String {
     format!("replication:{}:{}", state.cluster_name, state.cluster_uuid)
 }
 
-/// Copies a shard from its leader and opens it. Tries again while the cause may pass; otherwise the replication is marked
-/// failed, with which the index goes, and this waits for its end.
+/// Copies a shard from its leader and opens it. Retries transient errors. On any other error, marks the replication as failed, which
+/// deletes the follower index, and waits to be cancelled.
 #[tandem_common::boxed]
 pub async fn copy(
     cluster: &ClusterService,
@@ -91,7 +91,7 @@ pub async fn copy(
     }
 }
 
-/// Whether the leader says that it no longer has the index: with one that goes its files go, and then reading them fails in any way.
+/// Returns whether the leader reports the index as missing. Deleting an index removes its files, so reads can fail with any error.
 async fn leader_is_gone(state: &ClusterState, remotes: &RemoteClusters, source: &Source<'_>) -> bool {
     let Ok(remote) = remotes.get(state, source.alias) else { return false };
     let request = wire::DescribeIndexRequest { index: source.index.to_owned() };

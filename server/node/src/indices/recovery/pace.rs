@@ -1,5 +1,4 @@
-//! How fast copies are made: how much of a file is asked for at once, how many such parts are under way for a copy, and how much
-//! a second comes to this node for all copies together.
+//! Recovery throttling: the file chunk size, the concurrent chunks per recovery, and the byte rate of all recoveries onto this node.
 
 use crate::indices::history::files::PART_BYTES_MAX;
 use std::time::Duration;
@@ -8,23 +7,23 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{CONCURRENT_FILE_CHUNKS, RECOVERY_BYTES_PER_SECOND, RECOVERY_CHUNK_SIZE};
 use tokio::sync::Mutex;
 
-/// How often whoever waits looks whether another rate is in force.
+/// How often a waiter checks whether the rate limit has changed.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The pace of all copies that a node makes, as the cluster settings say it now.
+/// The throttle shared by all recoveries onto a node. It uses the current cluster settings.
 pub struct Pace {
     cluster: ClusterService,
     last: Mutex<Turn>,
 }
 
-/// What was let through last, and when.
+/// The time and size of the last admitted transfer.
 struct Turn {
     began: Instant,
     bytes: u64,
 }
 
 impl Turn {
-    /// How much longer it takes at a rate in bytes per second.
+    /// Returns the time that remains of this transfer at `rate` bytes per second.
     fn rest(&self, now: Instant, rate: u64) -> Duration {
         let whole = Duration::from_micros(self.bytes.saturating_mul(1_000_000) / rate);
         whole.saturating_sub(now.saturating_duration_since(self.began))
@@ -32,26 +31,26 @@ impl Turn {
 }
 
 impl Pace {
-    /// As fast as it goes, until a setting says otherwise.
+    /// Creates the throttle. The rate is unlimited unless it is set explicitly.
     pub fn new(cluster: ClusterService) -> Self {
         Self { cluster, last: Mutex::new(Turn { began: clock::now(), bytes: 0 }) }
     }
 
-    /// How many bytes of a file are asked for at once.
+    /// Returns the file chunk size in bytes.
     pub(super) fn part_bytes(&self) -> u32 {
         let bytes = u32::try_from(RECOVERY_CHUNK_SIZE.get(&self.cluster.state()));
         bytes.unwrap_or(PART_BYTES_MAX).clamp(1, PART_BYTES_MAX)
     }
 
-    /// How many parts may be under way for one copy.
+    /// Returns the maximum number of concurrent chunk requests per recovery.
     pub(super) fn parts_in_flight(&self) -> usize {
         CONCURRENT_FILE_CHUNKS.get(&self.cluster.state()).max(1)
     }
 
-    /// Waits until so many bytes more may come.
+    /// Waits until the rate limit allows `bytes` more bytes.
     ///
     /// # Cancel safety
-    /// Whoever gives up while it waits takes nobody's time.
+    /// A call that is cancelled while waiting does not count against the limit.
     pub(super) async fn admit(&self, bytes: u64) {
         let mut last = self.last.lock().await;
         while let Some(rate) = self.bytes_per_second() {
@@ -64,7 +63,7 @@ impl Pace {
         *last = Turn { began: clock::now(), bytes };
     }
 
-    /// The rate that is in force; `None` for as fast as it goes.
+    /// Returns the current rate limit; `None` if unlimited.
     fn bytes_per_second(&self) -> Option<u64> {
         let state = self.cluster.state();
         let rate = RECOVERY_BYTES_PER_SECOND.explicit(&state)?;

@@ -1,5 +1,5 @@
-//! A replica comes up: its own store if the primary can go on from it or little differs, else a copy of the primary's files and
-//! log.
+//! The replica's side of peer recovery. The replica reuses its local store if it can catch up by operations or differs little from the
+//! primary. Otherwise it copies the primary's files and translog.
 //!
 //! ```text
 //!                   ┌─ its translog can continue ───────────────────┐
@@ -22,61 +22,61 @@ use tandem_engine::shard::{IndexShard, OpenShard};
 use tandem_proto::history::ShardRef;
 use tandem_proto::shard as wire;
 
-/// How long the primary may take to say how.
+/// The timeout for the primary to return a recovery plan.
 const PLAN_LIMIT: Duration = Duration::from_secs(10);
-/// The pause between attempts doubles from here up to there.
+/// The initial and the maximum backoff between attempts. It doubles each time.
 const RETRY_FIRST: Duration = Duration::from_millis(20);
 const RETRY_MAX: Duration = Duration::from_secs(5);
-/// Up to this much is added to each.
+/// The maximum jitter added to each backoff.
 const RETRY_SPREAD: Duration = Duration::from_millis(20);
-/// After so many attempts that failed for a reason that does not pass by waiting, the copy is given up.
+/// The recovery fails after this many non-transient errors.
 const ATTEMPTS_MAX: u32 = 5;
 
-/// After so many deltas that came to nothing the copy is made of files.
+/// After this many failed delta resyncs, the recovery falls back to copying files.
 const DELTAS_MAX: u32 = 3;
 
-/// What the leases of recovering copies are for.
+/// The `source` of peer recovery retention leases.
 pub const LEASE_SOURCE: &str = "peer recovery";
 
-/// The lease that holds the primary's history for a copy that comes up.
+/// Returns the id of the retention lease that a recovering replica holds on its primary.
 pub fn lease_id(copy: &AllocationId) -> String {
     format!("peer_recovery/{copy}")
 }
 
-/// The copy for which a lease holds history, if it is for one.
+/// Returns the allocation id in a peer recovery lease id; `None` for other leases.
 pub fn copy_of(lease_id: &str) -> Option<AllocationId> {
     lease_id.strip_prefix("peer_recovery/").map(|copy| AllocationId(copy.to_owned()))
 }
 
-/// A replica that is to come up.
+/// A replica to recover.
 pub struct Replica<'a> {
     /// Its index.
     pub index: &'a IndexMetadata,
     /// Its shard.
     pub shard: u32,
-    /// Its data.
+    /// Its allocation id.
     pub allocation_id: &'a AllocationId,
-    /// How to open its store.
+    /// Returns the parameters for opening its store.
     pub open: &'a (dyn Fn() -> Result<OpenShard> + Sync),
-    /// Where its progress is shown.
+    /// Where the recovery records its progress.
     pub progress: &'a RecoveryProgress,
-    /// How fast it may be made.
+    /// The recovery throttle.
     pub pace: &'a Pace,
-    /// Where documents are saved that the primary does not have.
+    /// The file for saving documents that the primary does not have.
     pub saved: PathBuf,
 }
 
-/// What an earlier copy on this node has left.
+/// The store left by an earlier copy on this node.
 struct Left {
     shard: Arc<IndexShard>,
-    /// Deltas that were tried with it.
+    /// The number of delta resyncs attempted on this store.
     deltas: u32,
 }
 
-/// Brings a replica up, trying again while the cause may pass. The shard takes the primary's stream from then on.
+/// Recovers a replica, retrying transient errors. The returned shard is ready for the primary's replication stream.
 ///
 /// # Errors
-/// What does not pass by waiting.
+/// Repeated non-transient errors.
 #[tandem_common::boxed]
 pub async fn bring_up(cluster: &ClusterService, replica: &Replica<'_>) -> Result<Arc<IndexShard>> {
     let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);

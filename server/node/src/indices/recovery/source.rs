@@ -1,4 +1,4 @@
-//! The primary's side of a recovery: how a copy can come up, and the lease that holds the history for it meanwhile.
+//! The primary's side of peer recovery: chooses the method, and adds a retention lease for the operations that the replica needs.
 
 use super::peer::{LEASE_SOURCE, lease_id};
 use crate::indices::IndicesService;
@@ -8,7 +8,7 @@ use tandem_common::{AllocationId, Context, Error, IndexUuid, Result, SeqNo};
 use tandem_engine::shard::{HistoryState, Lineage};
 use tandem_proto::shard as wire;
 
-/// Says how a copy can come up.
+/// Decides whether a replica recovers by operations, by delta resync or by files.
 ///
 /// # Errors
 /// This node does not have the active primary.
@@ -40,7 +40,7 @@ pub async fn plan(indices: &IndicesService, context: &Context, request: wire::Pl
             return Ok(wire::PlanRecoveryResponse { by_operations: true, ..Default::default() });
         }
     }
-    // What is to be thrown away must not count as in sync.
+    // A copy must leave the in-sync set before its data is discarded.
     if shard.copies_in_sync().contains(&copy) {
         let state = indices.cluster.state();
         let mine = state.primary(&key.0, key.1).and_then(|copy| copy.allocation_id.clone());
@@ -52,12 +52,12 @@ pub async fn plan(indices: &IndicesService, context: &Context, request: wire::Pl
         shard.remove_copy(&copy);
         return Err(Error::ShardNotReady { reason: format!("the copy [{copy}] is made anew") });
     }
-    // A delta saves what the copy has to give up, files would not.
+    // A delta resync saves the documents that the replica must drop. A file-based recovery would lose them.
     let by_delta = all_committed || differs_little(&here, &theirs, shard.stats().docs);
     Ok(wire::PlanRecoveryResponse { by_operations: false, by_delta, all_committed })
 }
 
-/// What is known of the log of a copy that wants to come up.
+/// The translog state that the recovering replica reported.
 struct Theirs<'a> {
     lineage: &'a Lineage,
     end: SeqNo,
@@ -65,16 +65,16 @@ struct Theirs<'a> {
     lowest_retained: SeqNo,
 }
 
-/// Whether the history here was parted from theirs by hand, below the end of their log: what they have above may have been
-/// acknowledged, whether or not they heard of it. Pure.
+/// Returns whether an operator forced the primary's history to fork before the end of the replica's translog. The replica's operations
+/// after the fork may have been acknowledged, even those above its global checkpoint. Pure.
 fn was_cut_off(here: &HistoryState, theirs: &Theirs<'_>) -> bool {
     let shared = here.lineage.last_shared(here.max_seq_no, theirs.lineage, theirs.end);
     let parted = |shared: SeqNo| here.lineage.history_at(shared.next()) != theirs.lineage.history_at(shared.next());
     shared.is_some_and(|shared| shared < theirs.end && parted(shared))
 }
 
-/// The first operation that a copy needs, if operations are all it needs: nothing that is committed there is unknown here, the
-/// log here reaches back far enough, and theirs holds everything that leases ask for. Pure.
+/// Returns the first sequence number to send, if the replica can recover by operations alone. The primary must have all of the replica's
+/// committed operations and retain the missing ones, and the replica's translog must cover all retention leases. Pure.
 fn goes_on_from(here: &HistoryState, theirs: &Theirs<'_>, lowest_needed: Option<SeqNo>) -> Option<SeqNo> {
     let shared = here.lineage.last_shared(here.max_seq_no, theirs.lineage, theirs.end)?;
     let from = shared.next();
@@ -82,11 +82,11 @@ fn goes_on_from(here: &HistoryState, theirs: &Theirs<'_>, lowest_needed: Option<
     (shared >= theirs.global_checkpoint && from >= here.lowest_retained && holds_leases).then_some(from)
 }
 
-/// Whether a copy shares so much that what differs is less than the whole: fewer operations lie above what both have than half of
-/// the documents here. Pure.
+/// Returns whether a delta resync is cheaper than a full copy: the operations after the last shared one, on both sides together, number
+/// less than half of the primary's documents. Pure.
 fn differs_little(here: &HistoryState, theirs: &Theirs<'_>, documents: u64) -> bool {
     let Some(shared) = here.lineage.last_shared(here.global_checkpoint, theirs.lineage, theirs.global_checkpoint) else { return false };
-    // Theirs is what a peer says: any number.
+    // Saturate, because the replica's checkpoint is unvalidated input.
     let above = (here.max_seq_no.0.saturating_sub(shared.0)).saturating_add(theirs.global_checkpoint.0.saturating_sub(shared.0));
     shared > SeqNo::NONE && above.unsigned_abs() < documents / 2
 }
@@ -111,7 +111,7 @@ mod tests {
             lowest_retained: SeqNo(lowest),
         };
         let (same, old, other) = (lineage(&[(0, 1), (10, 2)]), lineage(&[(0, 1)]), Lineage::new(HistoryId("x".into())));
-        // (here's lowest, their lineage, end, global, lowest, lowest lease, from)
+        // (primary's lowest retained; replica's lineage, end, global checkpoint, lowest retained; lowest lease; expected start)
         let table = [
             (0, &same, 15, 12, 0, None, Some(16)),
             (0, &old, 13, 9, 0, None, Some(10)),
@@ -126,7 +126,7 @@ mod tests {
             let theirs = Theirs { lineage, end: SeqNo(end), global_checkpoint: SeqNo(global), lowest_retained: SeqNo(retained) };
             assert_eq!(goes_on_from(&here(lowest), &theirs, lease.map(SeqNo)), expected.map(SeqNo), "case {number}");
         }
-        // (our lineage, their lineage, their end, whether they were cut off)
+        // (primary's lineage, replica's lineage, replica's end, expected)
         let mut forked = same.clone();
         forked.fork(HistoryId("f".into()), SeqNo(20));
         let table = [
@@ -141,11 +141,11 @@ mod tests {
             let theirs = Theirs { lineage: theirs, end: SeqNo(end), global_checkpoint: SeqNo(9), lowest_retained: SeqNo(0) };
             assert_eq!(was_cut_off(&here, &theirs), expected, "case {number}");
         }
-        // (their lineage, global, documents here, whether little differs)
+        // (replica's lineage, replica's global checkpoint, primary's documents, expected)
         let table = [
             (&same, 15, 12, true),
             (&same, 15, 11, false),
-            // They share up to 9: eleven operations here and two there.
+            // The last shared operation is 9. The primary has eleven more, the replica two.
             (&old, 11, 28, true),
             (&old, 11, 27, false),
             (&same, -1, 1000, false),
