@@ -1,4 +1,4 @@
-//! Paging with `search_after` shows the hits of one large page, each once, over several indices and segments.
+//! Paging with `search_after` returns the same hits as one large page, each once, across several indices and segments.
 
 use super::search_tests::{index_document, open};
 use super::*;
@@ -10,7 +10,7 @@ use tandem_common::mapping::{Mapping, MappingRules};
 /// The keywords of each segment: one has none, one only high ones, one only low ones.
 const SEGMENTS: [[Option<&str>; 2]; 4] = [[None, None], [Some("c"), Some("d")], [Some("a"), None], [Some("b"), Some("b")]];
 
-/// One of two indices, which map `mixed` in different ways.
+/// Builds one of two indices, which map `mixed` to different types.
 fn index(number: usize) -> ShardSearcher {
     let mapping = json!({"properties": {
         "id": {"type": "long"}, "keyword": {"type": "keyword"}, "words": {"type": "text", "fielddata": true}, "ip": {"type": "ip"},
@@ -68,7 +68,7 @@ fn after_any_hit_come_exactly_those_behind_it() {
             options.insert("order".into(), order.into());
             options.entry("missing").or_insert(missing.into());
             assert_pages(&shards, json!({"sort": [{field: options}, "id"]}));
-            // With `min_score` every match is looked at.
+            // `min_score` forces a scan of every match.
             assert_pages(&shards, json!({"sort": ["_score", {field: options}, "id"], "min_score": 0}));
         }
     }

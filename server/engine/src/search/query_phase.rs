@@ -1,4 +1,4 @@
-//! The first phase of a search: how many documents of a shard match, and which are the best.
+//! The query phase: counts the matches on one shard and finds its top docs.
 
 use super::aggregate::aggregate;
 use super::aggregations::{Held, Limits, Partial};
@@ -33,60 +33,60 @@ use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED};
 /// Whether a total is exact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TotalRelation {
-    /// It is.
+    /// The total is exact.
     #[serde(rename = "eq")]
     Equal,
-    /// There are at least as many.
+    /// The total is a lower bound.
     #[serde(rename = "gte")]
     AtLeast,
 }
 
-/// One of the best documents.
+/// One of the top docs of a shard.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TopDoc {
-    /// Which of the merged results it came from; 0 before they are merged.
+    /// The position of its shard among the reduced results; 0 before the reduce.
     pub shard_position: u32,
-    /// Its segment, in the searcher that found it.
+    /// The segment ordinal in the searcher that found the document.
     pub segment: u32,
-    /// Its place in the segment.
+    /// The doc id within the segment.
     pub doc: u32,
-    /// Its score, where scores were asked for.
+    /// The score, if scores were requested.
     pub score: Option<f32>,
-    /// What it is ordered by; empty when by score alone.
+    /// The sort values; empty when sorting by score alone.
     pub sort: Vec<SortValue>,
-    /// The sequence number of its last change.
+    /// The sequence number of the last operation on the document.
     pub seq_no: i64,
 }
 
-/// What a shard found.
+/// The result of the query phase on one shard.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct QueryResult {
-    /// How many documents match, up to the limit of counting; `None` if they are not counted.
+    /// The number of matches, capped by `track_total_hits`; `None` if they are not counted.
     pub total: Option<u64>,
-    /// Whether that is exact.
+    /// Whether `total` is exact.
     pub relation: TotalRelation,
-    /// The best score, where scores were asked for and something matched.
+    /// The highest score, if scores were requested and a document matched.
     pub max_score: Option<f32>,
-    /// The best, best first: `from + size` of them at most.
+    /// At most `from + size` top docs, best first.
     #[serde(rename = "winners")]
     pub top_docs: Vec<TopDoc>,
-    /// Whether time ran out.
+    /// Whether the search timed out.
     pub timed_out: bool,
     /// Whether `terminate_after` was reached.
     pub terminated_early: bool,
-    /// What the aggregations found, where there are any. It travels on its own, because JSON has no word for many numbers.
+    /// The partial aggregation results, if any. Serialized separately, because JSON cannot represent all their numbers.
     #[serde(skip)]
     pub aggregations: Option<Vec<Partial>>,
-    /// The memory that they take.
+    /// The memory held by `aggregations`.
     #[serde(skip)]
     pub held: Held,
-    /// The best value that the shard has of the field which the search is sorted by first, where that orders shards.
+    /// The shard's best value of the primary sort field, if shards are ordered by that field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub best_value: Option<SortValue>,
 }
 
 impl QueryResult {
-    /// What a shard finds that is not searched.
+    /// Returns the empty result of a skipped shard.
     pub fn nothing() -> Self {
         QueryResult {
             total: Some(0),
@@ -102,9 +102,9 @@ impl QueryResult {
     }
 }
 
-/// Finds the best documents of a shard.
+/// Finds the top docs of a shard.
 ///
-/// `now_millis` is what `now` in dates means; `settings` are those of the index.
+/// `now_millis` is the value of `now` in date math. `settings` are the index settings.
 ///
 /// # Errors
 /// A window that is too large, and queries or sorts that do not fit the mapping.
@@ -112,7 +112,7 @@ pub fn query_phase(shard: &ShardSearcher, source: &SearchSource, now_millis: i64
     query_phase_while(shard, source, now_millis, settings, (&Limits::usual(), &Wanted::default()))
 }
 
-/// The same within limits, and for as long as it is wanted. What is found after that is of no use to anybody.
+/// As `query_phase`, with aggregation limits and cancellation through `wanted`. The result of a cancelled search must not be used.
 ///
 /// # Errors
 /// As [`query_phase`].
@@ -148,13 +148,13 @@ pub fn query_phase_while(
     let shows_scores = (by_score && source.size() > 0) || source.track_scores || keys.iter().any(SortKey::needs_score);
     let needs_scores = (limit > 0 && shows_scores) || source.min_score.is_some();
     let same_score = if needs_scores { same_score(&*query) } else { Some(0.0) };
-    // Equal hits come in the order of the index sort, except where that would keep top docs by score from skipping documents.
+    // Ties follow the index sort, except where that would prevent dynamic pruning by score.
     let is_sorted = !index_sort.is_empty() && (!by_score || (same_score.is_some() && source.search_after.is_none()));
     if is_sorted {
         if by_score {
             keys.clear();
         }
-        // Behind other keys `_doc` only breaks ties, and stays the sequence number, which is the same on every copy.
+        // As a secondary key `_doc` only breaks ties. It then remains the sequence number, which is the same on every copy.
         keys.iter_mut().take(1).for_each(|first| first.follow(&index_sort));
         for spec in index_sort.iter().filter(|spec| specs.iter().all(|asked| asked.field != spec.field)) {
             keys.push(SortKey::resolve(&context, spec)?);
@@ -205,7 +205,7 @@ pub fn query_phase_while(
     })
 }
 
-/// How many documents match, in an index without settings.
+/// Counts the matching documents, using default index settings.
 ///
 /// # Errors
 /// A query that does not fit the mapping.
@@ -232,7 +232,7 @@ pub(super) fn counted(track: TrackTotalHits, total: u64) -> (Option<u64>, TotalR
     }
 }
 
-/// Puts the top docs of one shard in order.
+/// Sorts the top docs of one shard.
 pub(super) fn sort_top_docs<'s>(specs: impl IntoIterator<Item = &'s SortSpec> + Clone, top_docs: &mut [TopDoc]) {
     top_docs.sort_by(|a, b| {
         compare_top_docs(specs.clone(), a, b).then_with(|| (a.seq_no, a.segment, a.doc).cmp(&(b.seq_no, b.segment, b.doc)))
@@ -291,12 +291,12 @@ struct Search<'c> {
 }
 
 impl Search<'_> {
-    /// Whether nothing but the query decides what is counted.
+    /// Whether neither `min_score` nor `terminate_after` is set.
     fn is_plain(&self) -> bool {
         self.source.min_score.is_none() && self.source.terminate_after == 0
     }
 
-    /// Whether the order follows without a score for each.
+    /// Whether constant-score matches can be ordered without scoring each one.
     fn knows_keys(&self) -> bool {
         (self.by_score && self.source.search_after.is_none()) || !self.keys.iter().any(SortKey::needs_score)
     }
@@ -316,11 +316,11 @@ impl Search<'_> {
         self.keys.iter().map(|key| key.reader(&self.context, segment)).collect()
     }
 
-    /// All matches have the same score, so that most of them need not be looked at.
+    /// Finds the top docs when all matches have the same score, so that most can be skipped.
     fn unscored(&mut self, filter: &Filter, score: Score) -> Result<Vec<TopDoc>> {
         let is_first = self.by_score && self.source.search_after.is_none();
         let mut segments = segments(self.context.shard, filter, if is_first { Order::Ascending } else { Order::Any });
-        // Behind the last page there is a best score too.
+        // `max_score` is reported even past the last page, which requires knowing whether anything matches.
         if self.count_limit > 0 || (self.needs_scores && self.source.search_after.is_some()) {
             self.total = count_matches(&mut segments, self.count_limit, &self.patience)?;
         }
@@ -350,7 +350,7 @@ impl Search<'_> {
         Ok(top_docs)
     }
 
-    /// Looks at every match.
+    /// Finds the top docs by visiting every match.
     fn scan(&mut self, query: &dyn IndexQuery) -> Result<Vec<TopDoc>> {
         if self.source.terminate_after < 0 {
             self.ended = Some(Ended::Enough);
@@ -381,7 +381,7 @@ impl Search<'_> {
         Ok(top_docs)
     }
 
-    /// The best by score where what matches is known without running the query.
+    /// Finds the top docs by score when `filter` can determine the matches without running the query.
     fn scored(&mut self, filter: &Filter, query: &dyn IndexQuery) -> Result<Vec<TopDoc>> {
         let shard = self.context.shard;
         let mut segments = segments(shard, filter, Order::Ascending);
@@ -411,7 +411,7 @@ impl Search<'_> {
             if alive.is_none_or(|alive| alive.is_alive(doc)) {
                 let score = if self.needs_scores { scorer.score() } else { 0.0 };
                 if self.source.min_score.is_none_or(|min| score >= min) {
-                    // It ends early only where there would have been more.
+                    // Report early termination only if there is another match.
                     if self.is_enough() {
                         self.ended = Some(Ended::Enough);
                         break;
@@ -447,14 +447,14 @@ impl Search<'_> {
         let mut keys = smallvec::SmallVec::<[u64; 2]>::new();
         keys.push(first_key);
         keys.extend(pairs.map(|(key, reader)| key.key(reader, doc, score)));
-        // What equals the values to start after was shown before.
+        // Hits up to and including the `search_after` values belong to earlier pages.
         if after.is_some_and(|after| keys.as_slice() <= after) {
             return;
         }
         best.offer(Candidate { keys, seq_no: seq_no(), segment, doc, score });
     }
 
-    /// Whether the one more document that was found is one too many.
+    /// Whether `terminate_after` documents have been collected.
     fn is_enough(&self) -> bool {
         let wanted = self.source.terminate_after;
         wanted != 0 && u64::try_from(wanted).is_ok_and(|wanted| self.total >= wanted)

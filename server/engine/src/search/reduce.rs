@@ -1,20 +1,20 @@
-//! The results of several shards become one.
+//! Merges the query results of several shards.
 
 use super::query_phase::{QueryResult, TopDoc, TotalRelation, compare_top_docs, counted};
 use super::source::{SearchSource, TrackTotalHits};
 
-/// What all shards found together.
+/// The merged query result of all shards.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Reduced {
-    /// How many documents match, up to the limit of counting; `None` if they are not counted.
+    /// The number of matches, capped by `track_total_hits`; `None` if they are not counted.
     pub total: Option<u64>,
-    /// Whether that is exact.
+    /// Whether `total` is exact.
     pub relation: TotalRelation,
-    /// The best score, where scores were asked for and something matched.
+    /// The highest score, if scores were requested and a document matched.
     pub max_score: Option<f32>,
-    /// Those that are shown, best first; [`TopDoc::shard_position`] says whose they are.
+    /// The top docs of the requested page, best first. [`TopDoc::shard_position`] identifies the shard of each.
     pub top_docs: Vec<TopDoc>,
-    /// Whether time ran out on a shard.
+    /// Whether any shard timed out.
     pub timed_out: bool,
     /// Whether a shard reached `terminate_after`.
     pub terminated_early: bool,
@@ -44,7 +44,7 @@ pub fn reduce(results: Vec<QueryResult>, source: &SearchSource) -> Reduced {
         let position = u32::try_from(position).unwrap_or(u32::MAX);
         reduced.top_docs.extend(result.top_docs.into_iter().map(|top_doc| TopDoc { shard_position: position, ..top_doc }));
     }
-    // The sorts are stable: equal hits stay in the order of the shards, and in that which their shard gave them.
+    // The sorts are stable: ties stay in shard order, and keep their order within a shard.
     if source.is_by_score() {
         reduced.top_docs.sort_by(|a, b| b.score.unwrap_or(0.0).total_cmp(&a.score.unwrap_or(0.0)));
     } else {

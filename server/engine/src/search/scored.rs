@@ -1,7 +1,7 @@
-//! The best documents by score, without a score for most of the others.
+//! Finds the top docs by score without scoring most other matches.
 //!
-//! A query consists of a part that scores and of filters. Whichever finds fewer documents leads; the other is only asked about those.
-//! Where more documents match than are counted, the index library skips what cannot reach the worst score that is kept.
+//! A query is split into a scoring part and filters. The more selective side leads the iteration, and the other is checked only on its
+//! matches. When the scoring part leads, dynamic pruning skips documents that cannot reach the minimum competitive score.
 
 use super::collect::Best;
 use super::filter::{Filter, Matches, NO_BLOCK, Order, Segment, SegmentContext};
@@ -19,15 +19,15 @@ use tantivy::fastfield::AliveBitSet;
 use tantivy::query::{AllQuery, BooleanQuery, EnableScoring, Occur, Query as IndexQuery, TermQuery, Weight};
 use tantivy::{DocId, DocSet, Score, TERMINATED};
 
-/// Filters that let through fewer than one in so many documents lead.
+/// A filter leads if fewer than one in this many documents match.
 const SELECTIVE: u64 = 16;
 
-/// A query in two parts.
+/// A query split into its scoring part and its filters.
 pub(super) struct SplitQuery {
     scored: Box<dyn IndexQuery>,
-    /// What else must be so.
+    /// The non-scoring clauses.
     filter: Option<Filter>,
-    /// Whether all matches fit the part that scores.
+    /// Whether every match of the query also matches the scoring part.
     all_scored: bool,
 }
 
@@ -63,8 +63,8 @@ impl SplitQuery {
         Ok(SplitQuery { scored, filter: Some(filter), all_scored })
     }
 
-    /// Whether the documents that match have to be found first: those that a filter lets through, where they are few or the part
-    /// that scores does not know them all. `total` is how many match, where that is certain.
+    /// Returns whether the filter should lead: matches are few, or the scoring part is optional and would miss some. `total` is the exact
+    /// match count, if known.
     pub(super) fn are_filtered(&self, segments: &mut [Segment<'_>], total: Option<u64>) -> Result<bool> {
         if self.filter.is_none() {
             return Ok(false);
@@ -78,7 +78,7 @@ impl SplitQuery {
     }
 }
 
-/// Finds the best documents of all segments.
+/// Collects the top docs across segments.
 pub(super) struct Scored<'p> {
     split: &'p SplitQuery,
     weight: Box<dyn Weight>,
@@ -96,7 +96,7 @@ impl<'p> Scored<'p> {
         Ok(Scored { split, weight, words: Words::of(shard, &*split.scored)?, best: Best::new(limit), patience })
     }
 
-    /// Scores what is known to match.
+    /// Scores every match of the segment, with the filter leading.
     ///
     /// # Errors
     /// An index that cannot be read.
@@ -118,7 +118,7 @@ impl<'p> Scored<'p> {
         Ok(())
     }
 
-    /// Looks for documents that score well, and then whether they match.
+    /// Lets the scoring part lead: finds competitive documents, then checks them against the filter.
     ///
     /// # Errors
     /// An index that cannot be read.
@@ -147,7 +147,7 @@ impl<'p> Scored<'p> {
                 Ok(false) => {}
                 Err(error) => failed = Some(error),
             }
-            // Nothing reaches this, so that it ends soon.
+            // An infinite threshold prunes all remaining documents, which ends the pass.
             if failed.is_some() || (doc.is_multiple_of(64) && patience.ends()) { Score::INFINITY } else { wanted }
         };
         self.weight.for_each_pruning(at_first, place.segment, &mut callback).map_err(index_error)?;
@@ -184,7 +184,7 @@ impl<'p> Scored<'p> {
     }
 }
 
-/// Which documents of a segment may be among the best: they are there, and a filter lets them through.
+/// The documents of a segment that are live and pass the filter.
 pub(super) struct Admitted<'s> {
     matches: Option<Matches<'s>>,
     alive: Option<&'s AliveBitSet>,
@@ -211,13 +211,13 @@ impl<'s> Admitted<'s> {
     }
 }
 
-/// When the documents of a segment were sequenced.
+/// The sequence numbers of a segment's documents.
 pub(super) struct Sequence<'s> {
     seq_nos: Option<Arc<NumberColumn>>,
     runs: Option<&'s [Run]>,
-    /// For each run the lowest sequence number behind it.
+    /// For each run, the lowest sequence number of all later runs.
     behind: Vec<i64>,
-    /// The run that was reached.
+    /// The index of the current run.
     at: usize,
 }
 
@@ -238,12 +238,12 @@ impl<'s> Sequence<'s> {
         seq_no_of(self.seq_nos.as_deref(), doc)
     }
 
-    /// No document of the segment has a lower sequence number.
+    /// Returns a lower bound on the sequence numbers in the segment.
     pub(super) fn lowest(&self) -> i64 {
         self.runs.and_then(|runs| runs.iter().map(|run| run.seq_no).min()).unwrap_or(i64::MIN)
     }
 
-    /// No document behind `doc`, which has this sequence number, has a lower one. To be asked in the order of the documents.
+    /// Returns a lower bound on the sequence numbers of the documents after `doc`, which has `seq_no`. Call it in doc id order.
     pub(super) fn lowest_behind(&mut self, doc: DocId, seq_no: i64) -> i64 {
         let Some(runs) = self.runs else { return i64::MIN };
         while runs.get(self.at).is_some_and(|run| run.end <= doc) {

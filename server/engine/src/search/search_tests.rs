@@ -1,4 +1,4 @@
-//! Searches over a small index: what OpenSearch 3.1 answers to each, scores included.
+//! Searches over a small index, compared with the responses of OpenSearch 3.1, scores included.
 //!
 //! The scores follow from idf = ln(1 + (N - n + 0.5) / (n + 0.5)) and tf / (tf + 1.2 * (0.25 + 0.75 * length / average)), N being the
 //! documents that have the field.
@@ -40,7 +40,7 @@ fn build_without(mapping: &Value, documents: &[Value], deleted: &[&str]) -> Shar
     open(mapping, |schema, writer| {
         for (number, document) in documents.iter().enumerate() {
             index_document(schema, writer, number, document);
-            // The first segment is the smaller one, so that segments do not stand in the order of indexing.
+            // The first segment is the smaller one, so that segment order differs from indexing order.
             if number == 1 {
                 writer.commit().unwrap();
             }
@@ -52,7 +52,7 @@ fn build_without(mapping: &Value, documents: &[Value], deleted: &[&str]) -> Shar
     })
 }
 
-/// A searcher on what `fill` writes.
+/// Returns a searcher over the documents that `fill` writes.
 pub(super) fn open(mapping: Mapping, fill: impl FnOnce(&ShardSchema, &mut IndexWriter<IndexDocument>)) -> ShardSearcher {
     let schema = Arc::new(ShardSchema::derive(Arc::new(mapping), None));
     let index = Index::create_in_ram(schema.tantivy().clone());
@@ -69,7 +69,7 @@ pub(super) fn open(mapping: Mapping, fill: impl FnOnce(&ShardSchema, &mut IndexW
     ShardSearcher::new(shard, searcher, schema, checkpoint, Default::default())
 }
 
-/// Writes a document, and what is nested in it before it.
+/// Indexes a document, preceded by its nested documents.
 pub(super) fn index_document(schema: &ShardSchema, writer: &mut IndexWriter<IndexDocument>, number: usize, document: &Value) {
     let source = serde_json::to_vec(document).unwrap();
     let id = (number + 1).to_string();
@@ -85,7 +85,7 @@ pub(super) fn index_document(schema: &ShardSchema, writer: &mut IndexWriter<Inde
     writer.run(schema.documents(parsed, meta).into_iter().map(tantivy::indexer::UserOperation::Add)).unwrap();
 }
 
-/// Both phases on one shard, in the shape of the tables below.
+/// Runs the query and fetch phases on one shard, and returns the result in the format of `CASES`.
 fn run(shard: &ShardSearcher, body: &Value) -> Result<Value> {
     let source = SearchSource::parse(body)?;
     let found = query_phase(shard, &source, NOW, &Settings::new())?;
@@ -101,7 +101,7 @@ fn run(shard: &ShardSearcher, body: &Value) -> Result<Value> {
     Ok(json!({"total": reduced.total, "max": reduced.max_score, "hits": shown.collect::<Vec<_>>()}))
 }
 
-/// Equal, numbers within what 32 bits and another order of adding leave.
+/// Compares JSON values, with a tolerance for `f32` rounding and summation order.
 fn is_close(a: &Value, b: &Value) -> bool {
     match (a, b) {
         (Value::Number(a), Value::Number(b)) => {
@@ -110,7 +110,7 @@ fn is_close(a: &Value, b: &Value) -> bool {
         }
         (Value::Array(a), Value::Array(b)) => a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_close(a, b)),
         (Value::Object(a), Value::Object(b)) => a.len() == b.len() && a.iter().all(|(key, a)| b.get(key).is_some_and(|b| is_close(a, b))),
-        // Long texts are cut in the table.
+        // Long strings are truncated in the table.
         (Value::String(a), Value::String(b)) => a == b || (b.len() == 20 && a.starts_with(b.as_str())),
         _ => a == b,
     }
@@ -152,7 +152,7 @@ fn deleted_documents_are_neither_found_nor_counted() {
     assert_eq!(count(&shard, None, NOW).unwrap(), 197);
 }
 
-/// Documents with few different scores, so that many are equal.
+/// Returns documents with few distinct scores, so that many tie.
 fn two_hundred() -> Vec<Value> {
     (0..200)
         .map(|number| {
@@ -255,8 +255,8 @@ fn a_shard_may_stop_early() {
     assert!(error.starts_with("Result window is too large, from + size must be less than or equal to: [5] but was [6]."), "{error}");
 }
 
-/// A body, and what OpenSearch 3.1 answers: total, best score, and for each hit id, score and sort values. (Where it counts five
-/// documents with a title and shows six, the six stand here.)
+/// Request bodies with the responses of OpenSearch 3.1: total, max score, and each hit's id, score and sort values. Where OpenSearch counts
+/// five documents with a title but returns six, the table expects six.
 const CASES: &[(&str, &str)] = &[
     (
         r#"{"sort": ["b"]}"#,

@@ -1,4 +1,4 @@
-//! By what hits are ordered: what was asked, and the values that order them.
+//! Sort specifications, and the sort values of hits.
 
 use super::sort_nested::NestedSort;
 use serde::{Deserialize, Serialize};
@@ -11,7 +11,7 @@ use tandem_common::mapping::{FieldType, Mapping};
 use tandem_common::settings::nearest;
 use tandem_common::{Error, Result};
 
-/// Which way.
+/// The sort direction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SortOrder {
     /// Lowest first.
@@ -20,16 +20,16 @@ pub enum SortOrder {
     Desc,
 }
 
-/// Where documents without a value come.
+/// Where documents without a value are sorted.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) enum Missing {
     First,
     Last,
-    /// As if they had this.
+    /// As if they had this value.
     Value(Value),
 }
 
-/// Which of several values counts.
+/// How a multi-valued field is reduced to one sort value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum SortMode {
     Min,
@@ -39,12 +39,12 @@ pub(super) enum SortMode {
     Median,
 }
 
-/// One thing that hits are ordered by.
+/// One sort criterion.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SortSpec {
     /// A field, or `_score`, or `_doc`.
     pub field: String,
-    /// Which way.
+    /// The sort direction.
     pub order: SortOrder,
     pub(super) missing: Missing,
     pub(super) mode: Option<SortMode>,
@@ -77,7 +77,7 @@ impl SortSpec {
         SortSpec { field: field.to_owned(), order, missing: Missing::Last, mode: None, unmapped_type: None, nested: None }
     }
 
-    /// Reads `sort` of a body: a name, an object, or a list of both.
+    /// Parses `sort` in a request body: a field name, an object, or an array of those.
     pub(super) fn read(node: &Node<'_>) -> Result<Vec<SortSpec>> {
         let mut specs = Vec::new();
         if node.is_array() {
@@ -95,13 +95,13 @@ impl SortSpec {
         Ok(specs)
     }
 
-    /// Reads one entry of the URL's `sort`: `field` or `field:desc`.
+    /// Parses one entry of the URL parameter `sort`: `field` or `field:desc`.
     ///
     /// # Errors
-    /// An order that is none.
+    /// Never fails.
     pub fn parse_url(text: &str) -> Result<SortSpec> {
         match text.rsplit_once(':') {
-            // What is no direction leaves the usual one.
+            // An invalid direction falls back to the default.
             Some((field, order)) => {
                 let mut spec = Self::by(field);
                 spec.order = parse_order(order).unwrap_or(spec.order);
@@ -143,7 +143,7 @@ impl SortSpec {
             return Ok(spec);
         }
         if !options.is_object() {
-            // The parser has gone on to what closes the sort.
+            // OpenSearch's parser has already advanced to the closing token of the sort.
             return Err(refused(options.after(), "Expected START_OBJECT but was: END_OBJECT".to_owned(), None));
         }
         for field in options.fields() {
@@ -187,7 +187,7 @@ impl SortSpec {
         Ok(spec)
     }
 
-    /// What [`SortSpec::read`] reads as this.
+    /// Serializes to the JSON that [`SortSpec::read`] parses.
     pub fn to_json(&self) -> Value {
         let mut options = Map::new();
         options.insert("order".to_owned(), if self.order == SortOrder::Asc { "asc" } else { "desc" }.into());
@@ -212,11 +212,11 @@ impl SortSpec {
         self.field == "_score" && self.order == SortOrder::Desc
     }
 
-    /// Which of two values of this comes first.
+    /// Compares two sort values in the order of this criterion.
     pub(super) fn compare(&self, a: &SortValue, b: &SortValue) -> Ordering {
         match (a, b) {
             (SortValue::Null, SortValue::Null) => Ordering::Equal,
-            // Only texts are null; numbers stand at an end of their range instead.
+            // Missing numbers are never null: they sort as the minimum or maximum of their type.
             (SortValue::Null, _) => {
                 if self.missing == Missing::First {
                     Ordering::Less
@@ -242,7 +242,7 @@ impl SortSpec {
 /// Checks that the hits of indices with these mappings can be merged.
 ///
 /// # Errors
-/// A sort field that is `unsigned_long` in only some of them: their ranges differ, and so does what stands for a missing value.
+/// A sort field is `unsigned_long` in only some indices. The value ranges differ, and so do the placeholders for missing values.
 pub fn check_sort_types<'m>(specs: &[SortSpec], mappings: impl Iterator<Item = &'m Mapping> + Clone) -> Result<()> {
     for spec in specs {
         let unmapped = spec.unmapped_type.as_deref().and_then(FieldType::from_name);
@@ -271,19 +271,19 @@ fn parse_mode(text: &str) -> Result<SortMode> {
 /// A value that a hit is ordered by.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum SortValue {
-    /// No text.
+    /// A missing non-numeric value.
     Null,
-    /// A whole number, a date in milliseconds, a boolean as 0 or 1.
+    /// An integer, a date in milliseconds, or a boolean as 0 or 1.
     Long(i64),
-    /// A number, as its bits: infinities stand for missing ones and JSON has no word for them.
+    /// A double. Serialized as its bits, because missing values are infinities, which JSON cannot represent.
     Double(#[serde(with = "bits64")] f64),
-    /// A number of 32 bits, or a score.
+    /// A 32-bit float, or a score.
     Float(#[serde(with = "bits32")] f32),
-    /// A text.
+    /// A string.
     Text(String),
-    /// A whole number beyond those with a sign.
+    /// An `unsigned_long`.
     Unsigned(u64),
-    /// An address.
+    /// An IP address.
     Ip(Ipv6Addr),
 }
 
@@ -328,7 +328,7 @@ impl SortValue {
             (SortValue::Text(a), SortValue::Text(b)) => a.cmp(b),
             (SortValue::Unsigned(a), SortValue::Unsigned(b)) => a.cmp(b),
             (SortValue::Ip(a), SortValue::Ip(b)) => a.cmp(b),
-            // Indices may map a field differently; numbers still compare, and come before texts.
+            // Indices may map a field to different types. Numbers still compare with each other, and sort before strings.
             _ => match (self.number(), other.number()) {
                 (Some(a), Some(b)) => a.total_cmp(&b),
                 (Some(_), None) => Ordering::Less,
@@ -338,7 +338,7 @@ impl SortValue {
         }
     }
 
-    /// The value as hits show it.
+    /// Returns the value as it appears in the `sort` array of a hit.
     pub fn to_json(&self) -> Value {
         let number = |value: f64, text: String| {
             if value.is_finite() { text.parse::<f64>().map_or(Value::Null, Value::from) } else { java_double(value).into() }
@@ -347,7 +347,7 @@ impl SortValue {
             SortValue::Null => Value::Null,
             SortValue::Long(value) => (*value).into(),
             SortValue::Double(value) => number(*value, value.to_string()),
-            // The shortest text of 32 bits, not that of the same number in 64.
+            // Use the shortest decimal form of the `f32`, not of the widened `f64`.
             SortValue::Float(value) => number(f64::from(*value), value.to_string()),
             SortValue::Text(text) => text.as_str().into(),
             SortValue::Unsigned(value) => (*value).into(),

@@ -1,4 +1,4 @@
-//! Sorting by the fields of nested objects: the documents before the one around them that have a say in its order.
+//! Nested sorting: selects the nested documents that supply a root document's sort value. They precede the root in the segment.
 
 use super::query::{Bits, Query, QueryContext, around, bits_of};
 use super::sort_keys::index_error;
@@ -9,29 +9,28 @@ use tandem_common::{Error, Result};
 use tantivy::query::EnableScoring;
 use tantivy::{DocId, DocSet, SegmentReader, TERMINATED, Term};
 
-/// How deep objects of a sort may nest, which bounds recursion.
+/// The maximum depth of `nested` in a sort, which bounds recursion.
 const LEVELS_MAX: usize = 20;
 
-/// `nested` of a sort.
+/// The `nested` option of a sort.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct NestedSort {
-    /// The paths from the outermost object on, each with the filter that its objects must match.
+    /// The nested paths, outermost first, each with its optional filter.
     levels: Vec<(String, Option<Value>)>,
-    /// Only the first of the objects count.
+    /// `max_children`: how many nested documents are considered per root document.
     children_max: usize,
-    /// What it was read from.
+    /// The original JSON.
     json: Value,
 }
 
 impl NestedSort {
-    /// The objects of one path.
+    /// Creates a nested sort on one path, without a filter.
     pub(super) fn of_path(path: &str) -> Self {
         let json = serde_json::json!({"path": path});
         NestedSort { levels: vec![(path.to_owned(), None)], children_max: usize::MAX, json }
     }
 
-    /// Reads the value of `nested`; `None` when it names no path. `failed_at` is set to the place of what is wrong, where that
-    /// is not the whole.
+    /// Parses the value of `nested`. Returns `None` if it has no path. For an unknown key, sets `failed_at` to the location of its value.
     pub(super) fn read(node: &Node<'_>, failed_at: &mut Location) -> Result<Option<Self>> {
         let mut sort = NestedSort { levels: Vec::new(), children_max: usize::MAX, json: node.to_value()? };
         let mut level = Some(node);
@@ -73,10 +72,10 @@ impl NestedSort {
         self.json.clone()
     }
 
-    /// Whether all its paths are nested objects.
+    /// Checks that every path is mapped as `nested`.
     ///
     /// # Errors
-    /// One that is not.
+    /// A path that is unmapped or not nested.
     pub(super) fn check(&self, context: &QueryContext<'_>) -> Result<()> {
         let mapping = context.shard.schema.mapping();
         if let Some((path, _)) = self.levels.iter().find(|(path, _)| !mapping.is_nested(path)) {
@@ -91,7 +90,7 @@ impl NestedSort {
         Ok(())
     }
 
-    /// The objects of a segment that have a say.
+    /// Returns the nested documents of a segment that match the paths and filters.
     ///
     /// # Errors
     /// A filter that does not fit the mapping, and an index that cannot be read.
@@ -108,7 +107,7 @@ impl NestedSort {
                 None => all.clone(),
             };
             if let Some((outer_all, outer_allowed)) = &outer {
-                // An object counts where the one around it does.
+                // A nested document is kept only if its parent was kept.
                 allowed.keep(|doc| outer_allowed.has(outer_all.next(doc)));
             }
             objects = allowed.clone();
@@ -119,7 +118,7 @@ impl NestedSort {
     }
 }
 
-/// A filter that cannot be read, as the parser of sorts says it: at the place of what is wrong in it.
+/// Wraps the parse error of a filter as OpenSearch's sort parser does, keeping the location of the cause.
 fn unreadable_filter(filter: &Node<'_>, cause: Error) -> Error {
     let position = match &cause {
         Error::Parsing { position: Some(position), .. } => *position,
@@ -140,7 +139,7 @@ fn matching(context: &QueryContext<'_>, segment: &SegmentReader, path: &str, fil
     Ok(bits)
 }
 
-/// The objects of one segment that have a say in the order of the documents around them.
+/// The nested documents of one segment that supply sort values to their root documents.
 pub(super) struct Children {
     objects: Bits,
     around: Bits,
@@ -148,7 +147,7 @@ pub(super) struct Children {
 }
 
 impl Children {
-    /// Those before a document that have a value, in their order.
+    /// Returns the first `max` children of the root document `doc` that have a value, in doc id order.
     pub(super) fn before(&self, doc: DocId, has_value: impl Fn(DocId) -> bool) -> Vec<DocId> {
         let is_inner = |doc: &DocId| !self.around.has(*doc);
         let mut found: Vec<DocId> = (0..doc).rev().take_while(is_inner).filter(|doc| self.objects.has(*doc)).collect();

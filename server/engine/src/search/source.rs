@@ -1,4 +1,4 @@
-//! The body of a search.
+//! The body of a search request.
 
 use super::aggregations::Aggregations;
 use super::query::Query;
@@ -13,94 +13,94 @@ use std::time::Duration;
 use tandem_common::json::{self, Node, NodeValue};
 use tandem_common::{Checkpoint, Error, Result, units};
 
-/// How many hits are counted exactly unless asked otherwise.
+/// The default of `track_total_hits`.
 pub const TRACK_TOTAL_HITS_DEFAULT: u64 = 10_000;
 
-/// How many hits come back unless asked otherwise.
+/// The default of `size`.
 const SIZE_DEFAULT: usize = 10;
 
-/// How exactly hits are counted.
+/// How accurately hits are counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TrackTotalHits {
-    /// All of them.
+    /// Count all hits.
     Exact,
-    /// None: the answer has no total.
+    /// Do not count. The response has no total.
     Off,
-    /// Up to a number; beyond it the answer says that there are more.
+    /// Count up to this limit. Beyond it, the total is a lower bound.
     UpTo(u64),
 }
 
-/// What a search asks for. The fields may be changed by parameters of the URL.
+/// A parsed search request. URL parameters may override its fields.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct SearchSource {
-    /// Which documents; all if `None`.
+    /// The query; `None` matches all documents.
     pub query: Option<Query>,
-    /// How many of the best are skipped.
+    /// The number of hits to skip.
     pub from: Option<usize>,
-    /// How many are shown.
+    /// The number of hits to return.
     pub size: Option<usize>,
-    /// By what they are ordered; by score if empty.
+    /// The sort criteria; empty to sort by score.
     pub sort: Vec<SortSpec>,
-    /// What is shown of the source.
+    /// The `_source` filter.
     pub source: SourceFilter,
-    /// How exactly they are counted; up to 10,000 if `None`.
+    /// How accurately hits are counted; up to 10,000 if `None`.
     pub track_total_hits: Option<TrackTotalHits>,
-    /// Documents that score less are no hits.
+    /// Documents with a lower score are excluded.
     pub min_score: Option<f32>,
-    /// Whether hits show their version.
+    /// Whether hits include their version.
     pub version: bool,
-    /// Whether hits show sequence number and primary term.
+    /// Whether hits include their sequence number and primary term.
     pub seq_no_primary_term: bool,
     /// Whether hits have scores although they are sorted by something else.
     pub track_scores: bool,
     /// The sort values after which hits begin.
     pub search_after: Option<Vec<Value>>,
-    /// How long a shard may take.
+    /// The timeout per shard.
     pub timeout: Option<Duration>,
-    /// After how many documents a shard stops; 0 for never, less for at once.
+    /// The maximum number of documents to collect per shard. 0 means no limit, and a negative value stops immediately.
     pub terminate_after: i64,
-    /// Which stored fields were asked for, which leaves out the source unless it is among them or asked for.
+    /// The requested stored fields. If set, `_source` is omitted unless it is listed here or requested explicitly.
     pub stored_fields: Option<StoredFields>,
-    /// Whether `_source` was asked for in so many words.
+    /// Whether `_source` was requested explicitly.
     pub source_is_asked: bool,
-    /// Whether hits show the scores of the named queries that they fit.
+    /// Whether hits include the scores of their matched named queries.
     pub named_queries_score: bool,
-    /// Whether each shard tells which state it showed.
+    /// Whether each shard reports the checkpoint of the searcher that it used.
     #[serde(rename = "published")]
     pub reports_checkpoint: bool,
-    /// What each shard is to have shown before it answers.
+    /// The checkpoints that must be searchable before the shards run the search.
     pub awaited: Option<Awaited>,
-    /// The groups in whose name the search is counted.
+    /// The statistics groups that the search is counted in.
     pub stats_groups: Vec<String>,
-    /// Fields whose columns are shown, with their formats.
+    /// The fields whose doc values are returned, with their formats.
     pub docvalue_fields: Vec<(String, Option<String>)>,
-    /// How many clauses a query may have; as everywhere if `None`.
+    /// The maximum clause count of a query; the default if `None`.
     pub clauses_max: Option<usize>,
-    /// What is to be suggested.
+    /// The requested suggestions.
     pub suggest: Vec<SuggestRequest>,
-    /// What hits have to match as well; aggregations look at the others, too.
+    /// A filter that applies to hits but not to aggregations.
     #[serde(default)]
     pub post_filter: Option<Query>,
-    /// The filter of the alias that the index was named by, which holds where the query does not.
+    /// The filter of the alias through which the index is searched. It applies even where the query is ignored.
     #[serde(default)]
     pub alias_filter: Option<Query>,
-    /// Whether results may be kept for others who ask the same; as the index says if `None`.
+    /// Whether to use the request cache; `None` follows the index setting.
     #[serde(default)]
     pub request_cache: Option<bool>,
-    /// What is wanted to know of all matches.
+    /// The requested aggregations.
     #[serde(default)]
     pub aggregations: Option<Aggregations>,
-    /// The same number for searches of one kind, whatever they look for.
+    /// A hash of the request's structure, equal for searches that differ only in the values searched for.
     #[serde(default)]
     pub shape: u64,
 }
 
-/// Operations that a search is to see.
+/// The operations that must be visible to a search.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Awaited {
-    /// The last of them in each shard; none for the shards that do not matter.
+    /// The last required operation of each shard. Shards without an entry do not wait.
     pub checkpoints: Vec<Checkpoint>,
-    /// How long they may take to arrive.
+    /// How long to wait for the operations.
     pub timeout: Duration,
 }
 
@@ -111,7 +111,7 @@ fn stats_groups(node: &Node<'_>) -> Result<Vec<String>> {
     node.items().map(|item| Ok(text_of(&item?.to_value()?))).collect()
 }
 
-/// Keys that OpenSearch has and this does not.
+/// Keys that OpenSearch supports and Tandem does not.
 const UNSUPPORTED: [&str; 13] = [
     "highlight",
     "rescore",
@@ -140,7 +140,7 @@ pub(super) fn text_of(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// A 32-bit number, which may also be written as text; what is behind the point does not count.
+/// Parses a 32-bit integer from a number or a string, truncating any fraction.
 fn integer(node: &Node<'_>) -> Result<i32> {
     let value = node.to_value()?;
     let text = text_of(&value);
@@ -171,11 +171,10 @@ fn not_negative(name: &str, number: i32) -> Result<usize> {
 }
 
 impl SearchSource {
-    /// Reads the body of a search.
+    /// Parses the body of a search request.
     ///
     /// # Errors
-    /// Text that is no JSON, keys that do not exist, values of the wrong shape, and what is not supported; whichever comes
-    /// first in the text.
+    /// Invalid JSON, an unknown key, a malformed value or an unsupported feature, whichever comes first in the body.
     pub fn parse_text(body: &[u8]) -> Result<SearchSource> {
         let mut source = SearchSource { shape: shape_of(body), ..SearchSource::default() };
         if body.iter().all(u8::is_ascii_whitespace) {
@@ -196,34 +195,34 @@ impl SearchSource {
         }
     }
 
-    /// As [`SearchSource::parse_text`], for a body that did not come as text; `null` asks for nothing special.
+    /// As [`SearchSource::parse_text`], for a JSON value. `null` gives the default search.
     ///
     /// # Errors
-    /// The same.
+    /// As `parse_text`.
     pub fn parse(body: &Value) -> Result<SearchSource> {
         if body.is_null() { Ok(SearchSource::default()) } else { Self::parse_text(body.to_string().as_bytes()) }
     }
 
-    /// Takes over a query.
+    /// Parses and sets the query.
     ///
     /// # Errors
-    /// What is none.
+    /// An unknown or malformed query.
     pub fn take_query(&mut self, node: &Node<'_>) -> Result<()> {
         self.query = Some(Query::read(node)?);
         Ok(())
     }
 
-    /// Takes over what `fields` say, over what was said before.
+    /// Parses `fields` as keys of the body, overriding earlier values.
     ///
     /// # Errors
-    /// Keys that do not exist and values of the wrong shape.
+    /// An unknown key or a malformed value.
     pub fn merge(&mut self, fields: &Map<String, Value>) -> Result<()> {
         let text = serde_json::to_vec(fields).map_err(|error| Error::internal(error.to_string()))?;
         self.shape = self.shape.rotate_left(1) ^ shape_of(&text);
         self.take_fields(&json::parse_tree(&text)?)?.map_or(Ok(()), Err)
     }
 
-    /// Gives back what is wrong, but is told only when nothing else is.
+    /// Parses the keys of `body`. May return a deferred error, to be reported only if there is no other error.
     fn take_fields(&mut self, body: &Node<'_>) -> Result<Option<Error>> {
         let mut late = None;
         for field in body.fields() {
@@ -274,7 +273,7 @@ impl SearchSource {
             "track_scores" => self.track_scores = node.flag()?,
             "timeout" => self.timeout = units::parse_time(&text_of(value), "timeout")?,
             "terminate_after" => self.terminate_after = i64::from(integer(node)?),
-            // They change nothing that is shown.
+            // Accepted, but without effect on the response.
             "include_named_queries_score" | "verbose_pipeline" => drop(node.flag()?),
             "explain" | "profile" if !node.flag()? => {}
             "explain" | "profile" => return Err(not_taken(key, node)),
@@ -283,7 +282,7 @@ impl SearchSource {
         Ok(())
     }
 
-    /// Reads `track_total_hits`: true, false or a number.
+    /// Parses `track_total_hits`: true, false or a number.
     fn take_track_total_hits(&mut self, node: &Node<'_>, late: &mut Option<Error>) -> Result<()> {
         self.track_total_hits = Some(match text_of(&node.to_value()?).as_str() {
             "true" => TrackTotalHits::Exact,
@@ -303,7 +302,7 @@ impl SearchSource {
         Ok(())
     }
 
-    /// What cannot be asked together. Shards say it, so that a search of no shards may ask for anything.
+    /// Rejects incompatible options. The check runs on the shards, so a search over no shards never fails it.
     pub(super) fn check(&self) -> Result<()> {
         let refused = |reason: &str| Err(Error::Search { reason: reason.to_owned() });
         if self.search_after.is_some() && self.from() > 0 {
@@ -315,7 +314,7 @@ impl SearchSource {
         Ok(())
     }
 
-    /// Whether hits have their source, or what the filter leaves of it.
+    /// Whether hits include `_source`, whole or filtered.
     pub(super) fn shows_source(&self) -> bool {
         match &self.stored_fields {
             None => !self.source.is_off(),
@@ -324,30 +323,29 @@ impl SearchSource {
         }
     }
 
-    /// What tells this search from others whose result it could have; `None` where it has to be carried out. What depends on the
-    /// time it is asked at is never kept.
+    /// Returns the request cache key, or `None` if the search is not cacheable. A request that contains `now` is never cached.
     pub fn cache_key(&self, enabled: bool) -> Option<Vec<u8>> {
         let is_kept = self.size() == 0 && self.request_cache.unwrap_or(enabled) && self.suggest.is_empty();
         let key = is_kept.then(|| serde_json::to_vec(self).ok()).flatten()?;
         (!key.windows(3).any(|part| part == b"now")).then_some(key)
     }
 
-    /// Whether suggestions are all that is asked for: then nothing is searched.
+    /// Whether the request has suggestions but no query, in which case no query is run.
     pub fn is_only_suggest(&self) -> bool {
         !self.suggest.is_empty() && self.query.is_none()
     }
 
-    /// How many of the best are skipped.
+    /// Returns the number of hits to skip.
     pub fn from(&self) -> usize {
         self.from.unwrap_or(0)
     }
 
-    /// How many are shown.
+    /// Returns the number of hits to return.
     pub fn size(&self) -> usize {
         self.size.unwrap_or(SIZE_DEFAULT)
     }
 
-    /// How exactly hits are counted.
+    /// Returns how accurately hits are counted.
     pub fn track_total_hits(&self) -> TrackTotalHits {
         self.track_total_hits.unwrap_or(TrackTotalHits::UpTo(TRACK_TOTAL_HITS_DEFAULT))
     }
@@ -357,7 +355,7 @@ impl SearchSource {
         self.sort.len() < 2 && self.sort.iter().all(SortSpec::is_best_score_first)
     }
 
-    /// The body that [`SearchSource::parse`] reads as this, for another node.
+    /// Serializes to a body that another node can pass to [`SearchSource::parse`].
     pub fn to_json(&self) -> Value {
         let mut out = Map::new();
         let mut put = |key: &str, value: Option<Value>| {
@@ -398,7 +396,7 @@ impl SearchSource {
     }
 }
 
-/// A key that is not taken in this shape, or not at all.
+/// Returns the error for a key that is unsupported, unknown, or has a value of the wrong type.
 fn not_taken(key: &str, node: &Node<'_>) -> Error {
     if UNSUPPORTED.contains(&key) {
         return Error::illegal_argument(format!("[{key}] is not supported in a search"));

@@ -1,7 +1,7 @@
-//! Scoring every match of a query, on two threads where that takes long and a processor is idle.
+//! Scores every match of a query, on two threads if the shard is large and a CPU is idle.
 //!
-//! Words that stand next to each other in few documents may be frequent each. So the documents that have all words of a phrase are found
-//! first, block by block, and only in those their positions are compared.
+//! A rare phrase may consist of frequent terms. So the documents that contain all its terms are found first, block by block, and positions
+//! are compared only in those.
 
 use super::collect::Best;
 use super::filter::{Filter, NO_BLOCK, Order, SegmentContext};
@@ -18,17 +18,17 @@ use tantivy::query::{BooleanQuery, EnableScoring, Occur, PhraseQuery, Query as I
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocId, DocSet, Score, SeekDangerResult};
 
-/// The stack of a thread that searches. tantivy takes some 25 KB for each level of boolean queries, and a query string within nested
-/// queries may have 350 levels. Only what is used of it is memory.
+/// The stack size of a search thread. tantivy uses about 25 KB per level of boolean queries, and a query string within nested queries may
+/// have 350 levels. Only the touched pages use memory.
 pub const STACK_BYTES: usize = 16 << 20;
 
-/// With fewer documents a second thread costs more than it saves. Tests have few, and two threads all the same.
+/// Below this document count a second thread costs more than it saves. Low in tests, so that they use two threads too.
 const LARGE: u32 = if cfg!(test) { 50 } else { 200_000 };
 
-/// How many threads of the process search.
+/// The number of threads in this process that are running a search.
 static SEARCHING: AtomicUsize = AtomicUsize::new(0);
 
-/// A thread that searches.
+/// A guard that counts one thread in `SEARCHING`.
 pub(super) struct Searching;
 
 impl Searching {
@@ -37,7 +37,7 @@ impl Searching {
         Searching
     }
 
-    /// One more, if there is an idle processor.
+    /// Reserves a helper thread if a CPU is idle.
     fn join() -> Option<Self> {
         static PROCESSORS: OnceLock<usize> = OnceLock::new();
         let processors = *PROCESSORS.get_or_init(|| std::thread::available_parallelism().map_or(1, usize::from));
@@ -52,10 +52,10 @@ impl Drop for Searching {
     }
 }
 
-/// A query of which only the index library knows what it matches.
+/// A query whose matches only tantivy can determine.
 struct Unknown {
     weight: Box<dyn Weight>,
-    /// What every match has.
+    /// For a phrase, the conjunction of its terms: a superset of the matches.
     words: Option<Filter>,
 }
 
@@ -71,7 +71,7 @@ impl Unknown {
     }
 }
 
-/// What was found in some segments.
+/// The match count and top docs of part or all of a shard.
 pub(super) struct Scored {
     pub(super) total: u64,
     pub(super) max_score: Option<Score>,
@@ -89,16 +89,16 @@ impl Scored {
     }
 }
 
-/// The best `limit` documents by score, and how many match.
+/// Returns the top `limit` documents by score, and the match count.
 ///
 /// # Errors
-/// A query that does not fit the index, and one that cannot be read.
+/// A query that does not fit the index, or an index that cannot be read.
 pub(super) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: usize, patience: &Patience<'_>) -> Result<Scored> {
     let query = &Unknown::of(shard, query)?;
     let documents: u32 = SegmentContext::all(shard).map(|place| place.segment.max_doc()).sum();
     let helper = if documents < LARGE { None } else { Searching::join() };
     let (mut mine, mut theirs, mut before) = (Vec::new(), Vec::new(), 0);
-    // The first half of the documents goes to this thread, wherever in a segment it ends.
+    // This thread takes the first half of the documents. The split may fall inside a segment.
     let half = if helper.is_some() { documents / 2 } else { documents };
     for place in SegmentContext::all(shard) {
         let end = place.segment.max_doc();
@@ -138,7 +138,7 @@ fn score_some(parts: &[(SegmentContext<'_>, Range<DocId>)], query: &Unknown, lim
     Ok(found)
 }
 
-/// Scores what the library finds.
+/// Scores every live document that tantivy's scorer matches.
 fn score_each(
     found: &mut Scored,
     (place, docs): (SegmentContext<'_>, &Range<DocId>),
@@ -162,7 +162,7 @@ fn score_each(
     Ok(())
 }
 
-/// Scores those that have what every match has, if they do match.
+/// Checks each candidate from `words` against the query, and scores the matches.
 fn score_among(
     found: &mut Scored,
     (place, docs): (SegmentContext<'_>, &Range<DocId>),
@@ -181,7 +181,7 @@ fn score_among(
         }
         let first = u32::try_from(block * BLOCK).unwrap_or(u32::MAX);
         for doc in places(&matches.block(block)?).map(|at| first + at as u32).filter(|doc| docs.contains(doc)) {
-            // Without looking for the next match where this is none.
+            // The `danger` variants do not advance to the next match if `doc` does not match.
             let (reached, scorer) = match &mut scorer {
                 Some(scorer) => (DocSet::seek_danger(scorer, doc), scorer),
                 none => {

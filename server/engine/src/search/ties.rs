@@ -1,10 +1,10 @@
-//! Dynamic pruning when many documents tie with the worst score that is kept.
+//! Dynamic pruning when many documents tie at the minimum competitive score.
 //!
 //! The oldest document wins a tie, and a merged segment is not in sequence order. A pass in document order would therefore decode every
 //! block with a tie until it has passed the oldest documents. Once ties prove frequent, the pass skips them instead. They are collected
 //! afterwards in sequence order, which can stop at the first document that is too new.
 //!
-//! This is done for single terms only. A sum of term scores depends on their order in its last bit, so two passes may disagree on a tie.
+//! This is done for single terms only. The last bit of a sum of scores depends on summation order, so two passes may disagree on a tie.
 
 use tantivy::{DocId, Score};
 

@@ -1,7 +1,7 @@
-//! Holds the fast ways of a search to a plain scan, and pages to the whole.
+//! Checks the search fast paths against a plain scan, and paged results against a single page.
 //!
-//! `terminate_after` makes a search look at every match, one after the other. With a limit that is never reached it finds what the
-//! same search finds without.
+//! `terminate_after` forces a scan of every match. With a limit that is never reached, the result must equal that of the same search
+//! without it.
 
 use super::search_tests::{index_document, open};
 use super::*;
@@ -12,7 +12,7 @@ use tandem_common::mapping::{Mapping, MappingRules};
 
 const NOW: i64 = 1_795_500_000_000;
 
-/// A small generator, so that a seed is all that a failure needs.
+/// A small random generator, so that a seed reproduces a failure.
 struct Random(u64);
 
 impl Random {
@@ -136,7 +136,7 @@ fn sort(random: &mut Random) -> Value {
         }
         keys.push(json!({field: options}));
     }
-    // Something that no two documents share, so that pages have borders.
+    // A unique tiebreaker, so that page boundaries are well defined.
     keys.push(json!({"id": random.of(&["asc", "desc"])}));
     keys.into()
 }
@@ -206,7 +206,7 @@ fn pages_show_each_document_once() {
 fn a_sort_finds_its_page_in_any_group_of_blocks() {
     const COUNT: usize = 3_500;
     let mapping = Mapping::parse(&json!({"properties": {"n": {"type": "long"}}}), &MappingRules::default()).unwrap();
-    // Rising, with one gap in the second block of a group.
+    // Ascending values, with one missing in the second block of a group.
     let has_value = |number: &usize| *number != 1_800;
     let shard = open(mapping, |schema, writer| {
         (0..COUNT).for_each(|number| index_document(schema, writer, number, &json!({"n": Some(number).filter(has_value)})));

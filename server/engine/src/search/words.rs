@@ -1,8 +1,8 @@
-//! The best documents for any of several words.
+//! Finds the top docs for a disjunction of terms.
 //!
-//! Where words are frequent, nearly each stretch of documents has one that might be among the best, and skipping costs more than it
-//! saves. So all scores of a stretch are added up in an array, word by word, beginning with the rarest. Once the most frequent word
-//! cannot reach the worst score that is kept by itself, it only adds to what the others have found.
+//! With frequent terms, nearly every window of documents has a competitive one, so skipping costs more than it saves. Instead, the scores
+//! of a window are summed in an array, term at a time, rarest term first. Once the most frequent term alone cannot reach the minimum
+//! competitive score, it only adds to documents that other terms have matched.
 
 use super::collect::Best;
 use super::filter::SegmentContext;
@@ -18,20 +18,20 @@ use tantivy::query::{Bm25Weight, BooleanQuery, Occur, Query as IndexQuery, TermQ
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocId, Score, SegmentReader, Term};
 
-/// How many documents are looked at together.
+/// The number of documents in a scoring window.
 const STRETCH: usize = 4_096;
 
-/// With a word that is so much rarer than another, going from one of its documents to the next is faster.
+/// If one term is this many times rarer than another, skipping along its postings is faster.
 const RARER: u32 = 64;
 
 /// How many postings a full block has.
 const POSTINGS: usize = 128;
 
-/// Words of one field, any of which matches.
+/// A disjunction of terms on one field.
 pub(super) struct Words(Vec<(Term, Bm25Weight)>);
 
 impl Words {
-    /// `None` for any other query.
+    /// Returns `None` unless `query` is such a disjunction.
     ///
     /// # Errors
     /// An index that cannot be read.
@@ -53,7 +53,7 @@ impl Words {
         Ok(Some(Words(words)))
     }
 
-    /// The words of a segment; `None` where the index library is faster.
+    /// Opens the postings of the terms in a segment. Returns `None` if tantivy's scorer would be faster.
     ///
     /// # Errors
     /// An index that cannot be read.
@@ -82,7 +82,7 @@ impl Words {
     }
 }
 
-/// The documents of several words in a segment, the rarest word first.
+/// The postings of several terms in one segment, rarest term first.
 pub(super) struct WordLists {
     lists: Vec<WordList>,
     lengths: FieldNormReader,
@@ -90,10 +90,10 @@ pub(super) struct WordLists {
 
 struct WordList {
     postings: BlockSegmentPostings,
-    /// The next one of the postings that are loaded.
+    /// The index of the next posting in the loaded block.
     at: usize,
     weight: Bm25Weight,
-    /// The score of a text that has the word once, by its length.
+    /// The score for a term frequency of 1, by fieldnorm id.
     once: [Score; 256],
 }
 
@@ -119,7 +119,7 @@ impl WordLists {
                 most_frequent.add(first, &mut scores, &self.lengths, Some(wanted));
             }
             for (part, some) in scores.chunks(64).enumerate() {
-                // All of them, because a loop that may end early looks at one after the other.
+                // `fold` instead of `any`, because an early exit prevents vectorization.
                 let least = wanted.max(0.0);
                 if !some.iter().fold(false, |found, score| found | (*score > least)) {
                     continue;
@@ -140,8 +140,8 @@ impl WordLists {
 }
 
 impl WordList {
-    /// Adds the scores of the documents from `first` on, as many as there is room for. Where this word alone stays below `alone`, only to
-    /// those that have a score.
+    /// Adds this term's scores to the window `scores`, which starts at doc id `first`. In blocks whose maximum score does not exceed
+    /// `alone`, adds only to documents that already have a score.
     fn add(&mut self, first: DocId, scores: &mut [Score], lengths: &FieldNormReader, alone: Option<Score>) {
         loop {
             let only_others = alone.is_some_and(|wanted| self.postings.block_max_score(lengths, &self.weight) <= wanted);

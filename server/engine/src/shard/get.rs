@@ -10,12 +10,12 @@ use tandem_common::planted::{self, Bug};
 use tandem_common::{Result, blocking};
 
 impl IndexShard {
-    /// Reads a document. With `realtime`, as the last acknowledged operation left it: an operation in flight on the id is
-    /// waited for, neither shown early nor passed over. Without, as the current searcher shows it.
+    /// Gets a document. A `realtime` get reflects the last acknowledged operation: it waits for an in-flight operation on the id rather
+    /// than exposing or ignoring it. Otherwise the document is read from the current searcher.
     ///
     /// # Errors
-    /// [`tandem_common::Error::Timeout`] when an operation in flight does not end by the deadline;
-    /// [`tandem_common::Error::ShardNotReady`] on a new primary whose copies are not heard of until then.
+    /// [`tandem_common::Error::Timeout`] if an in-flight operation does not complete by the deadline;
+    /// [`tandem_common::Error::ShardNotReady`] if a new primary has not heard from its in-sync copies by then.
     #[tandem_common::boxed]
     pub async fn get(&self, id: &str, realtime: bool, deadline: Instant) -> Result<Option<GetResult>> {
         let started = clock::now();
@@ -43,13 +43,13 @@ impl Inner {
             let Some(version) = known else { return self.get_refreshed(id).await };
             if version.seq_no > self.global() && !planted::is(Bug::InFlightShown) {
                 if self.settings.load().asynchronous {
-                    // Nothing is shown before it is durable, and nobody else may be waiting for that.
+                    // Only durable operations are visible, and under `async` durability no writer requests the sync.
                     self.work.sync_wanted.store(true, Ordering::Release);
                     self.wake_log();
                 }
                 let ended = |progress: &Progress| progress.global >= version.seq_no || progress.cuts > cuts;
                 self.wait(deadline, "an operation in flight", ended).await?;
-                // Another operation may have followed meanwhile, or this one was undone; only what is committed now matters.
+                // Look up the id again: a newer operation may have arrived, or this one may have been rolled back.
                 continue;
             }
             if version.deleted {

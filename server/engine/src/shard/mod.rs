@@ -70,7 +70,7 @@ use tokio::sync::{Notify, watch};
 use translog::Translog;
 use write::sequencer::Sequencer;
 
-/// What a shard needs to be opened.
+/// The parameters for opening a shard copy.
 pub struct OpenShard {
     /// The shard.
     pub shard: ShardId,
@@ -84,7 +84,7 @@ pub struct OpenShard {
     pub settings: Arc<Settings>,
     /// Where background work runs.
     pub tasks: Tasks,
-    /// The memory that the shards of a node share.
+    /// The indexing buffer shared by the shards of a node.
     pub buffer: IndexBuffer,
 }
 
@@ -106,20 +106,20 @@ pub struct IndexShard {
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Role {
-    /// Opened; nobody has said yet what this copy is.
+    /// Opened, but not yet assigned a role.
     Inactive,
     /// The primary: writes are sequenced here, under this term.
     Primary(PrimaryTerm),
     /// The primary of a follower index: operations come sequenced from another cluster; the term only fences.
     Follower(PrimaryTerm),
-    /// One of the other copies: operations come from the primary of this term, in its order.
+    /// A replica: operations come from the primary of this term, in sequence order.
     Replica(PrimaryTerm),
     /// Closed.
     Closed,
 }
 
 impl Role {
-    /// The term under which it is held.
+    /// Returns the primary term of an active role.
     fn primary_term(self) -> Option<PrimaryTerm> {
         match self {
             Role::Primary(primary_term) | Role::Follower(primary_term) | Role::Replica(primary_term) => Some(primary_term),
@@ -128,20 +128,20 @@ impl Role {
     }
 }
 
-/// How long the first search after a while waits for what came meanwhile.
+/// How long the first search on a search-idle shard waits for a refresh.
 const FIRST_SEARCH_WAIT: Duration = Duration::from_secs(1);
 
 /// The name of this copy in its own tracker.
 const SELF: &str = "_self";
 
-/// How long to wait before background work that could not be done is tried again.
+/// The delay before failed background work is retried.
 const RETRY_PAUSE: Duration = if cfg!(test) { Duration::from_millis(5) } else { Duration::from_secs(1) };
 
 struct Inner {
     shard: ShardId,
     /// The folder of the copy.
     base: PathBuf,
-    /// The folder of its store, which is another after a delta.
+    /// The folder of the current store generation. A delta resync changes it.
     path: PathBuf,
     tasks: Tasks,
     analysis: Arc<AnalyzerRegistry>,
@@ -149,19 +149,19 @@ struct Inner {
     settings: ArcSwap<ShardSettings>,
     buffer: IndexBuffer,
     log: Translog,
-    /// The turn of this log at the disk.
+    /// Queues the disk syncs of this translog.
     syncs: SyncQueue,
     sequencer: Mutex<Sequencer>,
     tracker: Mutex<ReplicationTracker>,
     leases: Mutex<RetentionLeases>,
-    /// Held while the leases are changed and stored, so that the file never goes back.
+    /// Held while retention leases are updated and persisted, so that an older state never overwrites a newer one.
     lease_turn: Arc<tokio::sync::Mutex<()>>,
     engine: Arc<tokio::sync::Mutex<Engine>>,
-    /// Held over a flush and over changes of role.
+    /// Held during a flush and during role changes.
     flush_turn: tokio::sync::Mutex<()>,
     searcher: ArcSwap<ShardSearcher>,
     segment_numbers: Mutex<SegmentNumbers>,
-    /// Locked last and shortly: nothing else is locked while a borrow of it is held.
+    /// Last in the lock order: borrow it briefly, and take no other lock meanwhile.
     progress: watch::Sender<Progress>,
     /// The checkpoint of the durable commit.
     durable: AtomicI64,
@@ -169,29 +169,29 @@ struct Inner {
     request_cache: RequestCache,
     merges: Arc<AtomicU64>,
     work: Work,
-    /// The lock on the folder, given back when the shard is closed.
+    /// The lock on the folder, released when the shard is closed.
     folder_lock: Mutex<Option<fs::File>>,
 }
 
-/// What keeps the background loops going.
+/// The signals and state of the background loops.
 struct Work {
     index_wake: Notify,
     index_running: AtomicBool,
     log_wake: Notify,
     log_running: AtomicBool,
-    /// Wakes who streams to other copies: an operation was appended, the global checkpoint moved, a copy acknowledged, the
-    /// mapping or the role changed, or it is over.
+    /// Wakes the tasks that stream to other copies: an operation was appended, the global checkpoint advanced, a copy acknowledged, the
+    /// mapping or role changed, or the shard stopped.
     news: Notify,
     sync_wanted: AtomicBool,
     stopped: AtomicBool,
-    /// The log, or the index, was refused space and has not written since: no operation is taken.
+    /// Set from a disk-full error of the translog (or the index) until its next successful write. Operations are rejected meanwhile.
     log_full: AtomicBool,
     index_full: AtomicBool,
-    /// Forced merges under way.
+    /// The number of running force merges.
     merging: AtomicUsize,
-    /// The loop behind the index has begun a flush that has not ended.
+    /// Whether a flush started by the indexing loop is running.
     flushing: AtomicBool,
-    /// When something was last written and searched, and when a searcher was last refreshed and what that cost.
+    /// The times of the last write, search, refresh and sync, and the duration of that refresh.
     times: Mutex<Times>,
 }
 
@@ -225,7 +225,7 @@ impl Work {
 }
 
 impl IndexShard {
-    /// Whether it was closed: nothing can be waited for on it any more.
+    /// Whether the shard is closed, in which case it makes no more progress to wait for.
     pub fn is_closed(&self) -> bool {
         self.inner.sequencer.lock().role == Role::Closed
     }
@@ -235,7 +235,7 @@ impl IndexShard {
         &self.inner.shard
     }
 
-    /// Takes a newer mapping. New fields become known to the index with the next operations.
+    /// Updates the mapping, unless `mapping` is older. New fields are added to the schema before the next operations are applied.
     pub fn set_mapping(&self, mapping: Arc<Mapping>) {
         if mapping.version >= self.inner.mapping.load().version {
             self.inner.mapping.store(mapping);
@@ -244,7 +244,7 @@ impl IndexShard {
         }
     }
 
-    /// Takes newer settings.
+    /// Updates the index settings.
     pub fn set_settings(&self, settings: Arc<Settings>) {
         self.inner.settings.store(Arc::new(ShardSettings::new(&settings)));
         self.inner.wake_index();
@@ -256,7 +256,7 @@ impl IndexShard {
         ShardSearcher::clone(&self.inner.searcher.load())
     }
 
-    /// What searches without hits have found.
+    /// Returns the shard request cache, which holds the results of searches with `size: 0`.
     pub fn request_cache(&self) -> &RequestCache {
         &self.inner.request_cache
     }
@@ -271,12 +271,12 @@ impl IndexShard {
         self.inner.mapping.load_full()
     }
 
-    /// Why the shard no longer works, if it does not.
+    /// Returns the error that failed the shard, if any.
     pub fn failure(&self) -> Option<Error> {
         self.inner.progress.borrow().failed.clone()
     }
 
-    /// The numbers of the shard.
+    /// Returns the shard's statistics.
     pub fn stats(&self) -> ShardStats {
         let inner = &self.inner;
         let searcher = inner.searcher.load();
@@ -321,7 +321,7 @@ impl IndexShard {
         }
     }
 
-    /// An update of a document changed nothing.
+    /// Counts a no-op update.
     pub fn count_noop_update(&self) {
         self.inner.counters.noop_updates.fetch_add(1, Ordering::Relaxed);
     }
@@ -339,17 +339,17 @@ impl IndexShard {
         }
     }
 
-    /// A search looked for documents here, in the name of `groups`.
+    /// Records a query phase in the statistics of the shard and of `groups`.
     pub fn count_query(&self, took: Duration, groups: &[String]) {
         self.inner.counters.count_query(took, groups);
     }
 
-    /// A search loaded documents from here.
+    /// Records a fetch phase in the statistics of the shard and of `groups`.
     pub fn count_fetch(&self, took: Duration, groups: &[String]) {
         self.inner.counters.count_fetch(took, groups);
     }
 
-    /// The segments of the current searcher, oldest number first.
+    /// Returns the segments of the current searcher, lowest generation number first.
     ///
     /// # Errors
     /// A durable commit that cannot be read.
@@ -402,8 +402,8 @@ impl Inner {
         self.work.news.notify_waiters();
     }
 
-    /// Notes that somebody wants to see what is new, so that it is refreshed soon. Returns whether much may be unrefreshed because
-    /// nobody did for a while.
+    /// Marks the shard as searched, so that it refreshes soon. Returns whether it was search-idle under the adaptive refresh interval, and
+    /// so may have many unrefreshed operations.
     fn note_search(&self) -> bool {
         let (now, settings) = (clock::now(), self.settings.load());
         let before = self.work.times.lock().searched.replace(now);
@@ -414,7 +414,7 @@ impl Inner {
         was_idle && settings.refresh_interval == RefreshInterval::Adaptive
     }
 
-    /// The error of a failed or closed shard.
+    /// Returns an error if the shard has failed or is closed.
     fn check(&self) -> Result<()> {
         if let Some(error) = &self.progress.borrow().failed {
             return Err(error.clone());
@@ -426,7 +426,7 @@ impl Inner {
         Error::ShardNotReady { reason: format!("{} is closed", self.shard) }
     }
 
-    /// From here on every call returns this error. Current searchers go on.
+    /// Fails the shard: all later calls return this error. Open searchers keep working.
     fn fail(&self, error: Error) {
         tracing::error!(shard = %self.shard, %error, "shard failed");
         self.progress.send_modify(|progress| {
@@ -435,14 +435,14 @@ impl Inner {
         self.stop();
     }
 
-    /// Fails the shard, unless only space is missing, which ends by itself, or the shard was closed meanwhile.
+    /// Fails the shard, unless the error is a full disk, which is transient, or the shard was closed meanwhile.
     fn judge(&self, error: &Error) {
         if !matches!(error, Error::DiskFull { .. } | Error::ShardNotReady { .. }) {
             self.fail(error.clone());
         }
     }
 
-    /// Notes whether the disk had space, for the log or for the index.
+    /// Sets or clears the disk-full flag `part` of the translog or the index, and logs a change.
     fn note_space(&self, full: bool, part: &AtomicBool) {
         if part.swap(full, Ordering::AcqRel) != full {
             if full {
@@ -459,7 +459,7 @@ impl Inner {
         if full { Err(Error::disk_full_block(&self.shard.index)) } else { Ok(()) }
     }
 
-    /// Waits until `reached` holds; the error of a shard that fails meanwhile.
+    /// Waits until `reached` holds. Returns an error if the shard fails or closes first, or at the deadline.
     async fn wait(&self, deadline: Instant, what: &str, reached: impl Fn(&Progress) -> bool) -> Result<()> {
         let mut progress = self.progress.subscribe();
         let waiting = progress.wait_for(|progress| progress.failed.is_some() || progress.closed || reached(progress));
@@ -475,11 +475,11 @@ impl Inner {
         }
     }
 
-    /// Waits until `reached` holds for an operation of the log, named by its number and its term.
+    /// Waits until `reached` holds for the translog operation with this sequence number and op term.
     ///
     /// # Errors
-    /// [`Error::ShardNotReady`] when the operation was cut off the log meanwhile: it never happened. Another one may stand at
-    /// its number by then.
+    /// [`Error::ShardNotReady`] if a translog truncation has rolled the operation back. Another operation may have its sequence number by
+    /// then.
     async fn wait_for_operation(
         &self,
         deadline: Instant,

@@ -1,23 +1,23 @@
-//! What goes into a shard and what comes out: operations as they are asked for, as they are logged, and their results.
+//! The input and output types of a shard: write requests, translog operations and results.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tandem_common::mapping::ParsedDocument;
 use tandem_common::{PrimaryTerm, SeqNo};
 
-/// A write as it is asked for.
+/// A requested write.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WriteOperation {
-    /// The document.
+    /// The document id.
     pub id: String,
     /// Its routing, if one was given.
     pub routing: Option<String>,
-    /// What to do.
+    /// The kind of write.
     pub kind: WriteKind,
-    /// Under which condition.
+    /// The concurrency control condition.
     pub condition: Condition,
-    /// Names this operation however often it is sent; 0 for none. Best are ids that rise with time, and by one from one
-    /// operation of a request to the next: see [`tandem_common::ids::operation_id`].
+    /// Identifies the operation for idempotent retries; 0 for none. Ids should increase over time and be consecutive within a request: see
+    /// [`tandem_common::ids::operation_id`].
     pub operation_id: u64,
 }
 
@@ -34,8 +34,8 @@ pub enum WriteKind {
         /// The document as it was sent.
         source: Bytes,
     },
-    /// Writes a document whose id was just made up, so that it cannot exist: no look-up, unless the operation may be a retry
-    /// that was forgotten.
+    /// Writes a document with an auto-generated id. Skips the version lookup, unless the operation could be a retry whose operation id is
+    /// no longer tracked.
     IndexNew {
         /// The document as it was sent.
         source: Bytes,
@@ -44,10 +44,10 @@ pub enum WriteKind {
     Delete,
 }
 
-/// What must hold for a write to happen.
+/// The precondition of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Condition {
-    /// Nothing.
+    /// The write is unconditional.
     None,
     /// The last operation on the document must be this one.
     IfSeqNo {
@@ -56,13 +56,13 @@ pub enum Condition {
         /// Its op term.
         primary_term: PrimaryTerm,
     },
-    /// The given version must be greater than the present one, and becomes it.
+    /// The given version must be greater than the current version, and replaces it.
     External(i64),
-    /// The given version must not be lower than the present one, and becomes it.
+    /// The given version must be at least the current version, and replaces it.
     ExternalOrEqual(i64),
 }
 
-/// A write whose document was read and can be indexed.
+/// A write whose document has been parsed and can be indexed.
 #[derive(Clone, Debug)]
 pub struct ParsedOperation {
     pub(super) operation: WriteOperation,
@@ -71,7 +71,7 @@ pub struct ParsedOperation {
 }
 
 impl ParsedOperation {
-    /// The mapping that must be added before the operation can be written; then it must be parsed again.
+    /// Returns the dynamic mapping update that the write requires, if any. After the update, the operation must be parsed again.
     pub fn dynamic_update(&self) -> Option<&serde_json::Value> {
         self.document.as_ref()?.dynamic_update.as_ref()
     }
@@ -81,16 +81,16 @@ impl ParsedOperation {
         &self.operation.id
     }
 
-    /// The operation, to parse it again after a change of the mapping.
+    /// Returns the original operation, to parse it again after a mapping update.
     pub fn into_operation(self) -> WriteOperation {
         self.operation
     }
 }
 
-/// What a write has done.
+/// The result of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WriteResult {
-    /// Its place in the log.
+    /// The sequence number of the operation.
     pub seq_no: SeqNo,
     /// The term under which it was sequenced (`_primary_term`).
     pub op_term: PrimaryTerm,
@@ -103,54 +103,54 @@ pub struct WriteResult {
 /// What happened to a document.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WriteOutcome {
-    /// It did not exist before.
+    /// The document did not exist before.
     Created,
-    /// It existed before.
+    /// An existing document was replaced.
     Updated,
-    /// It is gone.
+    /// The document was deleted.
     Deleted,
-    /// There was nothing to delete; the deletion was logged all the same.
+    /// The document did not exist. The delete is still written to the translog.
     NotFound,
 }
 
-/// An operation as the log keeps it, the same in every copy and in every cluster.
+/// An operation as stored in the translog. It is identical on every copy and in every cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LoggedOperation {
-    /// Its place in the log.
+    /// The sequence number.
     pub seq_no: SeqNo,
     /// The term under which it was first sequenced.
     pub op_term: PrimaryTerm,
-    /// The mapping under which its document must be read.
+    /// The mapping version needed to parse the document.
     pub mapping_version: u64,
-    /// The attempt of the client; 0 for none.
+    /// The id for idempotent retries; 0 for none.
     pub operation_id: u64,
-    /// The document's version after it.
+    /// The document's version after the operation.
     pub version: i64,
-    /// The document.
+    /// The document id.
     pub id: String,
     /// Its routing, if one was given.
     pub routing: Option<String>,
-    /// Whether it is known that there was no such document before: nothing has to be looked for that leaves the index for it. As
-    /// every copy applies the same operations in the same order, it is true on each.
+    /// Whether the document is known not to have existed, so that no previous version needs deleting from the index. This is valid on every
+    /// copy, because all apply the same operations in the same order.
     pub fresh: bool,
-    /// What it does.
+    /// The kind of operation.
     pub kind: LoggedKind,
 }
 
 /// What a logged operation does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LoggedKind {
-    /// The document becomes this.
+    /// Creates or replaces the document.
     Index {
         /// The document as it was sent.
         source: Bytes,
     },
-    /// The document is gone.
+    /// Deletes the document.
     Delete,
 }
 
 impl LoggedOperation {
-    /// About how many bytes it takes, in memory as on disk.
+    /// Returns the approximate size in bytes, in memory or on disk.
     pub fn bytes(&self) -> usize {
         let source = match &self.kind {
             LoggedKind::Index { source } => source.len(),
@@ -160,7 +160,7 @@ impl LoggedOperation {
     }
 }
 
-/// What an operation takes beside its texts: the struct, its entry in the version map and its record header.
+/// The size of an operation besides its id, routing and source: the struct, its version map entry and its record header.
 const OPERATION_OVERHEAD_BYTES: usize = 160;
 
 /// A document that was found.
@@ -168,9 +168,9 @@ const OPERATION_OVERHEAD_BYTES: usize = 160;
 pub struct GetResult {
     /// Its version.
     pub version: i64,
-    /// The last operation on it.
+    /// The sequence number of the last operation on the document.
     pub seq_no: SeqNo,
-    /// The term of that operation.
+    /// The op term of that operation.
     pub op_term: PrimaryTerm,
     /// Its routing, if one was given.
     pub routing: Option<String>,

@@ -1,4 +1,4 @@
-//! Words that are nearly the same: what `fuzziness` makes of a word.
+//! Fuzzy matching: expands a term to the indexed terms within the edit distance of `fuzziness`.
 
 use super::field::text_term;
 use super::rewrite::Rewrite;
@@ -11,19 +11,19 @@ use tandem_common::{Error, Result};
 use tantivy::Term;
 use tantivy::query::FuzzyTermQuery;
 
-/// How many words one word may stand for unless set.
+/// The default of `max_expansions`.
 const EXPANSIONS_DEFAULT: usize = 50;
 
-/// How far words may differ.
+/// The maximum edit distance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fuzziness {
-    /// One change from `low` letters on, two from `high` on.
+    /// One edit for terms of at least `low` characters, two for at least `high`.
     Auto { low: usize, high: usize },
-    /// This many changes.
+    /// A fixed number of edits.
     Edits(u8),
 }
 
-/// `fuzziness` and what goes with it.
+/// `fuzziness` and its related options.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FuzzyOptions {
     pub(super) fuzziness: Option<Fuzziness>,
@@ -56,7 +56,7 @@ impl Fuzziness {
             return Ok(Fuzziness::Auto { low: read(low)?, high: read(high)? });
         }
         match text.parse::<f64>() {
-            // More than two are taken for two.
+            // The edit distance is capped at 2.
             Ok(edits) if edits >= 0.0 => Ok(Fuzziness::Edits((edits as u8).min(2))),
             _ => Err(refused()),
         }
@@ -83,7 +83,7 @@ impl Fuzziness {
 }
 
 impl FuzzyOptions {
-    /// Whether the key was one of them.
+    /// Parses a fuzzy option. Returns false if `key` is not one.
     pub(super) fn take(&mut self, key: &str, value: &Node<'_>) -> Result<bool> {
         let size = |value: &Node<'_>| whole(value).map(|number| usize::try_from(number).unwrap_or(0));
         match key {
@@ -98,8 +98,8 @@ impl FuzzyOptions {
     }
 }
 
-/// Any of the words of the index that are near enough to `word`; the nearer, the higher the score. `None` if only the word
-/// itself will do.
+/// Builds a query for the indexed terms within the edit distance of `word`. Closer terms score higher. Returns `None` if the caller should
+/// use a plain term query.
 ///
 /// # Errors
 /// An index that cannot be read.
@@ -127,7 +127,7 @@ pub(super) fn fuzzy_query(
     rewrite.build(context, leaf, term.field(), terms).map(Some)
 }
 
-/// The words of the index within `edits` changes, with how many it takes.
+/// Returns the indexed terms within `edits` edits, each with its edit distance.
 fn near_words(context: &QueryContext<'_>, term: &Term, word: &str, edits: u8, options: &FuzzyOptions) -> Result<BTreeMap<String, u8>> {
     let prefix: String = word.chars().take(options.prefix_length).collect();
     let mut near = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! `match`: the words of a text in one field.
+//! `match`: a full-text query on one field.
 
 use super::field::{FieldTarget, exact_term, normalized, not_searchable, term_query, word_query};
 use super::fuzzy::{FuzzyOptions, fuzzy_query};
@@ -19,7 +19,7 @@ pub(super) struct MatchQuery {
     pub(super) options: MatchOptions,
 }
 
-/// What `match` and `multi_match` have in common.
+/// The options shared by `match` and `multi_match`.
 #[derive(Clone, Debug, Default)]
 pub(super) struct MatchOptions {
     pub(super) all_words: bool,
@@ -43,12 +43,12 @@ pub(super) fn is_and_operator(value: &Node<'_>) -> Result<bool> {
 }
 
 impl MatchOptions {
-    /// What stands for a text without terms.
+    /// Returns the query to use when analysis yields no terms.
     pub(super) fn zero_terms_query(&self) -> Built {
         if self.zero_terms_all { everything() } else { nothing() }
     }
 
-    /// Whether the key was one of them.
+    /// Parses a match option. Returns false if `key` is not one.
     pub(super) fn take(&mut self, key: &str, value: &Node<'_>) -> Result<bool> {
         match key {
             "operator" => self.all_words = is_and_operator(value)?,
@@ -65,7 +65,7 @@ impl MatchOptions {
             "slop" => {
                 self.slop = u32::try_from(super::whole(value)?).map_err(|_| Error::illegal_argument("No negative slop allowed."))?;
             }
-            // There are no synonyms, and every frequency is as good as any other.
+            // Accepted but ignored: synonyms generate no phrase queries, and frequent terms get no special treatment.
             "auto_generate_synonyms_phrase_query" | "cutoff_frequency" => {}
             _ => return self.fuzzy.take(key, value),
         }
@@ -80,11 +80,11 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     common.query(Kind::Match(MatchQuery { field, text, options }))
 }
 
-/// `{field: text}` or `{field: {"query": text, …}}`
+/// Parses `{field: text}` or `{field: {"query": text, …}}`.
 pub(super) fn parse_text_query(query: &str, body: &Node<'_>, common: &mut Common, options: &mut MatchOptions) -> Result<(String, Value)> {
     let no_text = |at| parsing_at(at, "No text specified for text query");
     let Some((field, value)) = single_field(query, body, common)? else {
-        // Each of the two has its own words for it.
+        // OpenSearch words this error differently for `match`.
         let missing = Error::illegal_argument(format!("[{query}] requires fieldName"));
         return Err(if query == "match" { no_text(body.close) } else { missing });
     };
@@ -121,7 +121,7 @@ pub(super) fn parse_text_query(query: &str, body: &Node<'_>, common: &mut Common
     if text.is_null() { Err(no_text(no_text_at)) } else { Ok((field.to_owned(), text)) }
 }
 
-/// The words of a text for one field, or a finished query where the field has no words.
+/// The terms of a query text for one field, or a finished query if the field is not analyzed.
 pub(super) enum Analyzed {
     Words(Vec<(usize, Term)>),
     Done(Built),
@@ -129,10 +129,10 @@ pub(super) enum Analyzed {
     NoTerms,
 }
 
-/// What a text becomes for a field: words for text fields, one exact value for all others.
+/// Analyzes a query text for a field: into terms for a text field, as one exact value otherwise.
 pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, text: &Value, options: &MatchOptions) -> Result<Analyzed> {
     if let Some(analyzer) = &options.analyzer {
-        // Checked even where the field does not use it.
+        // The analyzer must exist even if the field does not use it.
         words(context, query, analyzer, "")?;
     }
     let FieldTarget::Leaf(number, leaf) = FieldTarget::find(context, field) else {
@@ -163,7 +163,7 @@ pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, tex
     Ok(Analyzed::Words(found.into_iter().map(|word| (word.position, Term::from_field_text(index_field, &word.text))).collect()))
 }
 
-/// The words of a text for a keyword field.
+/// Splits a query text on whitespace and normalizes the parts, for a keyword field.
 fn split_at_blanks(context: &QueryContext<'_>, leaf: &LeafField, text: &str) -> Vec<Word> {
     let parts = text.split_whitespace().enumerate();
     parts.map(|(position, part)| Word { text: normalized(context, leaf, part), position }).collect()
@@ -175,7 +175,7 @@ impl MatchQuery {
     }
 }
 
-/// `None` for a text without terms.
+/// Returns `None` if analysis yields no terms.
 pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Option<Built>> {
     let terms = match analyzed(context, "match", field, text, options)? {
         Analyzed::Done(built) => {
@@ -204,7 +204,7 @@ pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value,
             let occur = if options.all_words { Occur::Must } else { Occur::Should };
             let wanted = match &options.minimum_should_match {
                 Some(minimum) if !options.all_words => minimum.of(count)?,
-                // None of them is optional, so that a number is too high.
+                // With `AND` there are no optional clauses, so a positive minimum cannot be met.
                 Some(minimum) if minimum.of(0)? > 0 => return Ok(Some(nothing())),
                 _ => 0,
             };

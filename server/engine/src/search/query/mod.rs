@@ -1,9 +1,11 @@
-//! The catalogue of queries: from JSON to a tree, and from the tree to what the index library runs.
+//! The query catalogue: parses JSON into a query tree, and builds tantivy queries from the tree.
 //!
-//! *What it is*: one file per query. · *Types to know*: [`Query`], [`QueryContext`]. · **Invariants**: reading a query needs no
-//! index, building one needs no JSON; scores are those of BM25 without the factor k1 + 1; filters score nothing. · *How it
-//! fails*: [`Error::Parsing`] for a bad shape, [`Error::QueryShard`] for a query that does not fit the mapping. · *How it is
-//! tested*: scores and hits of OpenSearch 3.1 as tables in `search_tests.rs`.
+//! - *What it is*: one file per query.
+//! - *Types to know*: [`Query`], [`QueryContext`].
+//! - **Invariants**: parsing a query needs no index, and building one needs no JSON. Scores are BM25 without the factor k1 + 1. Filters do
+//!   not contribute to the score.
+//! - *How it fails*: [`Error::Parsing`] for a malformed query, [`Error::QueryShard`] for a query that does not fit the mapping.
+//! - *How it is tested*: against tables of OpenSearch 3.1's scores and hits in `search_tests.rs`.
 
 mod automaton;
 mod bool;
@@ -64,20 +66,20 @@ use tantivy::Term;
 use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, Query as IndexQuery, TermQuery, TermSetQuery};
 use tantivy::schema::IndexRecordOption;
 
-/// The most terms that one fuzzy word or one phrase expands to.
+/// The maximum number of terms that one fuzzy term or one phrase expands to.
 const EXPANSIONS_MAX: usize = 1_024;
 
 /// How deep queries may nest, which bounds recursion.
 const DEPTH_MAX: usize = 100;
 
-/// A query as it was sent. It travels as the JSON that it was read from.
+/// A parsed query. It is serialized as the JSON that it was parsed from.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(into = "Value", try_from = "Value")]
 pub struct Query {
     kind: Kind,
     boost: f32,
     name: Option<String>,
-    /// The JSON it was read from; only the outermost keeps it.
+    /// The original JSON. Only the outermost query keeps it.
     json: Option<Arc<Value>>,
 }
 
@@ -131,28 +133,28 @@ const NAMES: [&str; 23] = [
     "geo_polygon",
 ];
 
-/// What building a query needs to know.
+/// The context for building a query on one shard.
 #[derive(Clone)]
 pub(super) struct QueryContext<'c> {
     pub(super) shard: &'c ShardSearcher,
-    /// Those of the index.
+    /// The index settings.
     pub(super) settings: &'c Settings,
-    /// What `now` means.
+    /// The value of `now` in date math.
     pub(super) now_millis: i64,
-    /// The nested object whose documents are looked at; none for the outermost ones.
+    /// The path of the nested documents being queried; `None` for root documents.
     pub(super) scope: Option<&'c str>,
     /// How many clauses a query may have.
     pub(super) clauses_max: usize,
-    /// What the query has so far of parts that are no combination of others.
+    /// The leaf clauses counted so far.
     pub(super) leaves: Rc<Leaves>,
     pub(super) automata: Rc<RefCell<automaton::Automata>>,
 }
 
-/// How many parts of a query were counted.
+/// Counts the leaf clauses of a query.
 #[derive(Default)]
 pub(super) struct Leaves {
     count: Cell<usize>,
-    /// A word that is asked for again is joined with itself, and counts once.
+    /// The terms already counted. A repeated term counts once.
     words: RefCell<HashSet<Term>>,
 }
 
@@ -169,7 +171,7 @@ impl<'c> QueryContext<'c> {
         }
     }
 
-    /// For a search that knows how many clauses a query may have.
+    /// Creates a context with the clause limit of `source`.
     pub(super) fn of(shard: &'c ShardSearcher, settings: &'c Settings, now_millis: i64, source: &SearchSource) -> Self {
         QueryContext {
             clauses_max: source.clauses_max.unwrap_or_else(|| MAX_CLAUSE_COUNT.default_value()),
@@ -177,21 +179,21 @@ impl<'c> QueryContext<'c> {
         }
     }
 
-    /// Counts parts of the query that are no combination of others, and refuses it once it has too many of them altogether.
+    /// Adds `count` leaf clauses, and fails once the whole query exceeds the clause limit.
     fn count_leaves(&self, count: usize) -> Result<()> {
         let leaves = self.leaves.count.get() + count;
         self.leaves.count.set(leaves);
-        // Lucene looks before it counts, so that one more than the limit gets through.
+        // Lucene checks before it increments, so it allows one clause more than the limit.
         if leaves > self.clauses_max + 1 { Err(Error::TooManyNestedClauses { limit: self.clauses_max }) } else { Ok(()) }
     }
 
-    /// Counts the words of a text.
+    /// Counts each term not seen before as a leaf clause.
     fn count_words<'t>(&self, words: impl Iterator<Item = &'t Term>) -> Result<()> {
         let mut known = self.leaves.words.borrow_mut();
         self.count_leaves(words.filter(|word| known.insert(Term::clone(word))).count())
     }
 
-    /// As how many parts one value of a field counts: what is both indexed and a column can be looked up in either.
+    /// Returns how many leaf clauses a query on `field` counts as: two if it can use either the index or doc values.
     fn leaves_of(&self, field: &str) -> usize {
         let Some((_, leaf)) = self.shard.schema.mapping().field(field) else { return 1 };
         let options = leaf.options();
@@ -199,7 +201,7 @@ impl<'c> QueryContext<'c> {
         if options.index && options.doc_values && !is_term { 2 } else { 1 }
     }
 
-    /// Refuses a query of too many clauses.
+    /// Fails if `count` exceeds the clause limit.
     fn check_clauses(&self, count: usize) -> Result<()> {
         if count > self.clauses_max { Err(Error::TooManyClauses { limit: self.clauses_max }) } else { Ok(()) }
     }
@@ -228,25 +230,25 @@ impl Query {
         Query { kind: Kind::MatchAll, boost: 1.0, name: None, json: None }
     }
 
-    /// Reads a query that did not come as text.
+    /// Parses a query from a JSON value.
     ///
     /// # Errors
-    /// A query that does not exist or has the wrong shape.
+    /// An unknown or malformed query.
     pub fn parse(value: &Value) -> Result<Query> {
         Self::read(&parse_tree(value.to_string().as_bytes())?)
     }
 
-    /// Reads a query.
+    /// Parses a query from a node of the request body.
     ///
     /// # Errors
-    /// A query that does not exist or has the wrong shape; what is wrong with the text.
+    /// An unknown or malformed query, or invalid JSON.
     pub(super) fn read(node: &Node<'_>) -> Result<Query> {
         let mut query = Self::parse_at(node, 0)?;
         query.json = Some(Arc::new(node.to_value()?));
         Ok(query)
     }
 
-    /// The JSON that [`Query::parse`] read it from.
+    /// Returns the JSON that was given to [`Query::parse`].
     pub fn to_json(&self) -> Value {
         self.json.as_ref().map_or_else(|| serde_json::json!({"match_all": {}}), |json| Value::clone(json))
     }
@@ -258,7 +260,7 @@ impl Query {
             )));
         }
         if !node.is_object() {
-            // The parser has gone on to see whether it starts there.
+            // OpenSearch's parser has already advanced one token, looking for the start of the object.
             return Err(parsing_at(node.after(), "[_na] query malformed, must start with start_object"));
         }
         let mut entries = node.fields();
@@ -324,21 +326,21 @@ impl Query {
         }
     }
 
-    /// This query without what a filter leaves out; the filter scores nothing.
+    /// Returns `query` restricted by `filter`, which does not affect scores.
     ///
     /// # Errors
-    /// None that both do not have.
+    /// The combined query cannot be parsed, for example because it nests too deeply.
     pub(super) fn filtered(query: Option<&Query>, filter: &Query) -> Result<Query> {
         let query = query.map_or_else(|| serde_json::json!({"match_all": {}}), Query::to_json);
         Query::parse(&serde_json::json!({"bool": {"must": [query], "filter": [filter.to_json()]}}))
     }
 
-    /// Its `_name`, if it has one.
+    /// Returns the query's `_name`, if any.
     pub fn name(&self) -> Option<&str> {
         self.name.as_deref()
     }
 
-    /// The queries in it that have names, the inner ones first.
+    /// Collects the named queries of this tree, inner queries first.
     pub(super) fn collect_named<'q>(&'q self, into: &mut Vec<(&'q str, &'q Query)>) {
         match &self.kind {
             Kind::Bool(query) => query.clauses().for_each(|query| query.collect_named(into)),
@@ -349,7 +351,7 @@ impl Query {
         into.extend(self.name().map(|name| (name, self)));
     }
 
-    /// The query for one shard.
+    /// Builds the tantivy query for one shard.
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let built: Built = match &self.kind {
             Kind::MatchAll => Box::new(AllQuery),
@@ -381,7 +383,7 @@ impl Query {
             Kind::Pattern(query) => context.leaves_of(&query.field),
             Kind::Geo(query) => context.leaves_of(&query.field),
             Kind::MatchAll | Kind::Exists(_) | Kind::Ids(_) => 1,
-            // The others consist of queries, or count the words of their texts.
+            // Compound queries are counted through their children, and full-text queries count their own terms.
             _ => 0,
         };
         context.count_leaves(leaves)?;
@@ -391,7 +393,7 @@ impl Query {
     /// As [`Query::build`], with errors as a shard reports them.
     pub(super) fn build_on_shard(&self, context: &QueryContext<'_>) -> Result<Built> {
         self.build(context).map_err(|cause| match cause {
-            // A date that cannot be read in a range is found before the query is made.
+            // OpenSearch reports an unparsable date in a range before it creates the query, so that error is not wrapped.
             Error::Parse { .. } | Error::QueryShard { .. } | Error::TooManyNestedClauses { .. } => cause,
             cause => context.failed_to_create(cause),
         })
@@ -422,11 +424,11 @@ fn nothing() -> Built {
     Box::new(EmptyQuery)
 }
 
-/// More terms than this are looked for in one pass over a segment's terms.
+/// Larger sets of terms are looked up in one pass over a segment's term dictionary.
 const SINGLE_TERMS_MAX: usize = 16;
 
-/// What has any of the terms. That of the index library for a set of terms builds an automaton first, which takes a megabyte, and a
-/// bit for each document of a segment.
+/// Matches documents that have any of the terms. Small sets avoid tantivy's `TermSetQuery`, which first builds an automaton (about a
+/// megabyte) and a bitset over the segment.
 fn any_of(terms: impl IntoIterator<Item = Term>) -> Built {
     let mut terms: Vec<Term> = terms.into_iter().collect();
     if terms.len() > SINGLE_TERMS_MAX {
@@ -444,10 +446,10 @@ fn everything() -> Built {
     Box::new(AllQuery)
 }
 
-/// What every query takes: `boost` and `_name`.
+/// The options that every query accepts: `boost` and `_name`.
 struct Common {
     boost: f32,
-    /// The parser and the place of `boost`, for parsers that name both.
+    /// The query name and the location of `boost`, for queries whose errors report both.
     strict: Option<(String, Location)>,
     name: Option<String>,
 }
@@ -457,7 +459,7 @@ impl Common {
         Common { boost: 1.0, strict: None, name: None }
     }
 
-    /// Whether the key was one of the two.
+    /// Parses `boost` or `_name`. Returns false for any other key.
     fn take(&mut self, key: &str, value: &Node<'_>) -> Result<bool> {
         match key {
             "boost" => self.boost = number(value)? as f32,
@@ -467,7 +469,7 @@ impl Common {
         Ok(true)
     }
 
-    /// As [`Common::take`], for the queries whose parsers say which of their fields they failed at.
+    /// As [`Common::take`], for queries whose parse errors name the failing field.
     fn take_strictly(&mut self, query: &str, key: &str, value: &Node<'_>) -> Result<bool> {
         if (key == "boost" || key == "_name") && (value.is_object() || value.is_array()) {
             return Err(wrong_kind(query, key, value));
@@ -478,7 +480,7 @@ impl Common {
         self.take(key, value).map_err(|cause| failed_field(query, key, value, cause))
     }
 
-    /// The query, once all of it was read.
+    /// Creates the query after all its fields have been parsed.
     ///
     /// # Errors
     /// A negative boost.
@@ -493,19 +495,19 @@ impl Common {
             None => cause,
             Some((query, place)) => {
                 let failed = failed_at(&query, "boost", place, cause);
-                // The smallest queries hand it on as an error of the whole.
+                // Except for `bool`, OpenSearch wraps the field error in a `parsing_exception`.
                 if query == "bool" { failed } else { parsing_at_of(place, failed) }
             }
         })
     }
 }
 
-/// A `parsing_exception` that says where.
+/// Returns a `parsing_exception` with a location.
 pub(super) fn parsing_at(place: Location, reason: impl Into<String>) -> Error {
     Error::Parsing { reason: reason.into(), position: Some(place), cause: None }
 }
 
-/// An error of a parser of fields, as the parsers of whole queries report it.
+/// Wraps the parse error of a field in a `parsing_exception`.
 fn parsing_of(value: &Node<'_>, cause: Error) -> Error {
     parsing_at_of(value.place, cause)
 }
@@ -533,12 +535,12 @@ pub(super) fn wrong_kind(query: &str, key: &str, value: &Node<'_>) -> Error {
     Error::XContentParse { reason: format!("[{line}:{column}] [{query}] {key} doesn't support values of type: {kind}"), cause: None }
 }
 
-/// `[1:35] [bool] failed to parse field [must]`, at the place that the cause names where it names one.
+/// Returns `[1:35] [bool] failed to parse field [must]`, with the location of the cause if it has one.
 fn failed_field(query: &str, key: &str, value: &Node<'_>, cause: Error) -> Error {
     failed_at(query, key, value.place, cause)
 }
 
-/// The same for a query within a query, which fails where it ends unless it says where.
+/// As `failed_field`, for an inner query. The default location is the end of that query.
 fn failed_clause(query: &str, key: &str, clause: &Node<'_>, cause: Error) -> Error {
     let place = match clause.fields().next() {
         Some(Ok((_, body))) => body.close,
@@ -574,7 +576,7 @@ fn text(value: &Node<'_>) -> Result<String> {
     Ok(text_of(&value.to_value()?))
 }
 
-/// A list of texts, or one.
+/// Parses an array of strings, or a single string.
 fn texts(query: &str, key: &str, value: &Node<'_>) -> Result<Vec<String>> {
     if value.is_object() {
         return Err(unsupported(query, key, value));
@@ -613,12 +615,12 @@ fn whole(value: &Node<'_>) -> Result<i64> {
     Ok(number as i64)
 }
 
-/// The one field of a query such as `{"term": {field: …}}`, beside `boost` and `_name`.
+/// Returns the single field of a query such as `{"term": {field: …}}`. Parses `boost` and `_name` into `common`.
 fn single_field<'b>(query: &str, body: &'b Node<'_>, common: &mut Common) -> Result<Option<(&'b str, &'b Node<'b>)>> {
     let mut found: Option<(&str, &Node<'_>)> = None;
     for field in body.fields() {
         let (key, value) = field?;
-        // Beside a field that comes as an object these two belong to the query.
+        // These two keys are query options, unless the value is an object: then they are field names.
         if (key == "boost" || key == "_name") && !value.is_object() && common.take(key, value)? {
             continue;
         }

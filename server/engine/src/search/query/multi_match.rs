@@ -1,4 +1,4 @@
-//! `multi_match`: the words of a text in several fields.
+//! `multi_match`: a full-text query on several fields.
 
 use super::field::FieldTarget;
 use super::match_::{MatchOptions, build_match};
@@ -100,20 +100,20 @@ pub(super) fn field_and_boost(text: &str) -> Result<(String, f32)> {
     }
 }
 
-/// The fields that a query names, or else those of `index.query.default_field`; empty for every field.
+/// Returns `fields`, or `index.query.default_field` if none are given. An empty result means all fields.
 pub(super) fn or_default_fields(context: &QueryContext<'_>, fields: &[(String, f32)]) -> Result<Vec<(String, f32)>> {
     if !fields.is_empty() {
         return Ok(fields.to_vec());
     }
     match QUERY_DEFAULT_FIELD.explicit(context.settings) {
-        // An empty list means no field, and none has this name.
+        // An empty setting means no fields. The empty name matches none.
         Some(names) if names.is_empty() => Ok(vec![(String::new(), 1.0)]),
         Some(names) if names != ["*"] => names.iter().map(|name| field_and_boost(name)).collect(),
         _ => Ok(Vec::new()),
     }
 }
 
-/// The fields that names and patterns stand for, with their boosts, and whether there were patterns. None stand for all.
+/// Expands names and patterns to fields with boosts, and returns whether there was a pattern. Empty `fields` means all fields.
 pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> Result<(Vec<(String, f32)>, bool)> {
     let mapping = context.shard.schema.mapping();
     let mut found: Vec<(String, f32)> = Vec::new();
@@ -144,7 +144,7 @@ impl MultiMatchQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let (fields, has_patterns) = expanded(context, &or_default_fields(context, &self.fields)?)?;
         let mut options = self.options.clone();
-        // A pattern meets fields that nobody thought of; they do not fail the query.
+        // A pattern may match fields of unexpected types, which must not fail the query.
         options.lenient |= has_patterns;
         let mut built: Vec<Built> = Vec::new();
         for (field, boost) in &fields {
@@ -165,8 +165,8 @@ fn best_of(mut queries: Vec<Built>, tie_breaker: f32) -> Option<Built> {
     if queries.len() < 2 { queries.pop() } else { Some(Box::new(DisjunctionMaxQuery::with_tie_breaker(queries, tie_breaker))) }
 }
 
-/// One clause of a query string in each of the mapped fields: the best counts, and of the others the part that `tie_breaker` says.
-/// `None` where it has terms in none of them, and is left out of the query.
+/// Builds one query string clause for each mapped field, combined as a `dis_max` with `tie_breaker`. Returns `None` if the clause has no
+/// terms in any field, so that it is left out of the query.
 pub(super) fn over_fields(
     context: &QueryContext<'_>,
     fields: &[(String, f32)],

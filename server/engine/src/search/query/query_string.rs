@@ -1,4 +1,4 @@
-//! `query_string`, and `q` of a URL: Lucene's syntax over one or several fields.
+//! `query_string` and the URL parameter `q`: Lucene's query syntax over one or several fields.
 
 use super::excluded::excluded;
 use super::fuzzy::{Fuzziness, FuzzyOptions};
@@ -128,7 +128,7 @@ impl QueryStringQuery {
     }
 }
 
-/// The minimum holds for the outermost boolean query, whatever boosts are around it.
+/// Applies `minimum_should_match` to the outermost boolean query, looking through boost wrappers.
 fn with_minimum(query: Built, minimum: &MinimumShouldMatch) -> Result<Built> {
     match query.downcast_ref::<Boosted>() {
         Some(outer) => Ok(boosted(with_minimum(outer.inner.box_clone(), minimum)?, outer.boost)),
@@ -143,7 +143,7 @@ struct Builder<'b> {
 }
 
 impl Builder<'_> {
-    /// `None` where no clause has terms.
+    /// Returns `None` if no clause has terms.
     fn clauses(&self, clauses: &[Clause], fields: &[(String, f32)]) -> Result<Option<Built>> {
         self.context.check_clauses(clauses.len())?;
         let mut built = Vec::new();
@@ -151,7 +151,7 @@ impl Builder<'_> {
         for (number, clause) in clauses.iter().enumerate() {
             let query = self.node(&clause.node, fields)?;
             starts_plain |= number == 0 && query.is_some() && !clause.has_modifier;
-            // Words that were analyzed together count one by one.
+            // Terms that were analyzed together count separately towards `minimum_should_match`.
             let is_counted = self.query.minimum_should_match.is_some() && matches!(&clause.node, Node::Words(text) if text.contains(' '));
             match query.as_deref().filter(|_| is_counted).and_then(boolean_clauses) {
                 Some(words) => clause.add_to(&mut built, words.into_iter().map(|(_, word)| word)),
@@ -184,7 +184,7 @@ impl Builder<'_> {
             Node::Fuzzy(text, edits) => {
                 let mut options = self.options();
                 options.fuzzy.fuzziness = Some(edits.map_or(Fuzziness::AUTO, Fuzziness::Edits));
-                // A stop word still has terms near it.
+                // A stop word is removed by analysis, but can still have fuzzy matches.
                 let unanalyzed = MatchOptions { analyzer: Some("keyword".to_owned()), ..options.clone() };
                 self.over_fields(fields, |field| match build_match(self.context, field, &text.as_str().into(), &options)? {
                     None => build_match(self.context, field, &text.to_lowercase().into(), &unanalyzed),
@@ -223,7 +223,7 @@ impl Builder<'_> {
             let value = match &analyzed_prefix {
                 _ if !is_text(self.context, field) => pattern.to_owned(),
                 Some(prefix) => return build_bool_prefix(self.context, field, prefix, &self.options()),
-                // Words of texts are in lower case, so what is looked for among them is, too.
+                // Terms of text fields are assumed to be lowercase, so lowercase the pattern too.
                 None => pattern.to_lowercase(),
             };
             let query = PatternQuery { rewrite: self.query.rewrite, ..PatternQuery::new(field, value, PatternKind::Wildcard) };
@@ -242,16 +242,16 @@ impl Builder<'_> {
         }
     }
 
-    /// The best of what a query finds in each field.
+    /// Builds a query for each field and combines them as a `dis_max`.
     fn over_fields(&self, fields: &[(String, f32)], build: impl Fn(&str) -> Result<Option<Built>>) -> Result<Option<Built>> {
         let (mut found, _) = expanded(self.context, fields)?;
         let mapping = self.context.shard.schema.mapping();
         let is_implied = |name: &str| mapping.field(name).is_some_and(|(_, leaf)| leaf.field_type.is_implied());
-        // What comes with another field is searched only by its name.
+        // Implicit subfields are searched only when named explicitly.
         found.retain(|(name, _)| !is_implied(name) || fields.iter().any(|(asked, _)| asked == name));
         let is_single = matches!(fields, [(name, _)] if !name.contains('*'));
         over_fields(self.context, &found, self.query.tie_breaker, |field| match build(field) {
-            // What a field cannot hold, it does not hold.
+            // A value that is invalid for the field matches nothing.
             Err(_) if self.lenient || !is_single => Ok(Some(nothing())),
             built => built,
         })

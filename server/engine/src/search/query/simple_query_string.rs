@@ -1,4 +1,4 @@
-//! `simple_query_string`: the small syntax over one or several fields, whose scores add up.
+//! `simple_query_string`: the simplified query syntax over one or several fields, whose scores are summed.
 
 use super::excluded::excluded;
 use super::field::FieldTarget;
@@ -26,7 +26,7 @@ pub(super) struct SimpleQueryStringQuery {
     pub(super) all_words: bool,
     pub(super) lenient: Option<bool>,
     pub(super) analyzer: Option<String>,
-    /// What the names of fields that hold phrases end with.
+    /// The suffix appended to field names for quoted phrases.
     pub(super) quote_field_suffix: Option<String>,
     pub(super) minimum_should_match: Option<MinimumShouldMatch>,
     pub(super) fuzzy: FuzzyOptions,
@@ -165,7 +165,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Words of texts are in lower case, so what is looked for among them is, too.
+    /// Lowercases `text` for a text field, whose terms are assumed to be lowercase.
     fn normalized(&self, field: &str, text: &str) -> String {
         if is_text(self.context, field) { text.to_lowercase() } else { text.to_owned() }
     }
@@ -192,7 +192,7 @@ impl Builder<'_> {
 
     fn over_fields(&self, tie_breaker: f32, build: impl Fn(&str) -> Result<Option<Built>>) -> Result<Option<Built>> {
         over_fields(self.context, &self.fields, tie_breaker, |field| match build(field) {
-            // What a field cannot hold, it does not hold.
+            // A value that is invalid for the field matches nothing.
             Err(_) if self.lenient || self.has_patterns => Ok(Some(nothing())),
             built => built,
         })

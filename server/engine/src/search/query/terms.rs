@@ -62,7 +62,7 @@ impl TermsQuery {
             );
             return Err(Error::illegal_argument(reason));
         }
-        // One boolean is searched as a term, and scored as one.
+        // A single boolean value is run and scored as a `term` query.
         if let ([value], FieldTarget::Leaf(_, leaf)) = (self.values.as_slice(), target)
             && leaf.field_type == tandem_common::mapping::FieldType::Boolean
         {

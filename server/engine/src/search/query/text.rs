@@ -1,4 +1,4 @@
-//! Scores and tokens of text fields.
+//! Scoring and query analysis for text fields.
 
 use super::similarity::is_constant;
 use super::{Built, EXPANSIONS_MAX, QueryContext};
@@ -10,13 +10,13 @@ use tantivy::query::{Bm25StatisticsProvider, BooleanQuery, EnableScoring, Occur,
 use tantivy::schema::Field;
 use tantivy::{Searcher, Term};
 
-/// A query on one field whose scores are computed from that field's documents alone.
+/// A query on one field, scored with BM25 statistics of only the documents that have the field.
 #[derive(Clone)]
 pub(in crate::search) struct FieldScored {
     pub(in crate::search) inner: Arc<dyn IndexQuery>,
     documents: u64,
     tokens: u64,
-    /// How many documents every term is said to be in.
+    /// Overrides the document frequency of every term.
     frequency: Option<u64>,
 }
 
@@ -27,13 +27,13 @@ impl std::fmt::Debug for FieldScored {
 }
 
 impl FieldScored {
-    /// What its scores are computed from.
+    /// Returns the BM25 statistics that the query is scored with.
     pub(in crate::search) fn statistics<'s>(&'s self, searcher: &'s Searcher) -> impl Bm25StatisticsProvider + 's {
         FieldStatistics { searcher, query: self }
     }
 }
 
-/// The clauses of what is a boolean query to the user; the terms that a fuzzy word or a pattern expands to are not.
+/// Returns the clauses of a user-level boolean query. The expansion of a fuzzy term or a pattern does not count as one.
 pub(super) fn boolean_clauses(query: &dyn IndexQuery) -> Option<Vec<(Occur, Built)>> {
     let Some(scored) = query.downcast_ref::<FieldScored>().filter(|scored| scored.frequency.is_none()) else {
         return Some(query.downcast_ref::<BooleanQuery>()?.clauses().iter().map(|(occur, clause)| (*occur, clause.box_clone())).collect());
@@ -76,11 +76,11 @@ impl Bm25StatisticsProvider for FieldStatistics<'_> {
     }
 }
 
-/// How many documents have a word in a field.
+/// Returns the number of documents that have at least one term in the field.
 pub(super) fn field_documents(context: &QueryContext<'_>, leaf: &LeafField) -> u64 {
     if context.shard.schema.is_counted(&leaf.path) {
         let segments = context.shard.searcher.segment_readers().iter().zip(context.shard.views());
-        // Deleted ones count too, as in the frequencies of terms.
+        // Deleted documents count too, as they do in document frequencies.
         let columns = segments.filter_map(|(segment, view)| view.numbers(segment, &leaf.path).ok().flatten());
         return columns.map(|column| u64::from(column.documents())).sum();
     }
@@ -89,16 +89,16 @@ pub(super) fn field_documents(context: &QueryContext<'_>, leaf: &LeafField) -> u
     frequency(&present).saturating_sub(frequency(&wordless))
 }
 
-/// `inner`, made of words and phrases that are scored from the statistics of `leaf` alone; `terms` are those that it looks for.
+/// Wraps `inner` so that its terms and phrases are scored with the statistics of `leaf`. `terms` are the terms of `inner`.
 pub(super) fn scored(context: &QueryContext<'_>, leaf: &LeafField, terms: &[Term], inner: Built) -> Built {
     let Some(field) = terms.first().map(Term::field).filter(|_| !is_constant(context, leaf)) else { return inner };
     let frequency = |term: &Term| context.shard.searcher.doc_freq(term).unwrap_or(0);
-    // A term can be in no more documents than there are; the formula is not defined otherwise.
+    // IDF is undefined if a document frequency exceeds the document count.
     let documents = terms.iter().map(frequency).fold(field_documents(context, leaf), u64::max);
     with_statistics(context, leaf, inner, (documents, field, None))
 }
 
-/// `inner`, scored from these statistics: documents, the field, and how frequent every term is to be taken for.
+/// Wraps `inner` to score it with the given document count, field and optional document frequency override.
 pub(super) fn with_statistics(
     context: &QueryContext<'_>,
     leaf: &LeafField,
@@ -107,7 +107,7 @@ pub(super) fn with_statistics(
 ) -> Built {
     let searcher = &context.shard.searcher;
     let tokens: u64 = if leaf.field_type == FieldType::Boolean {
-        // Without lengths every value counts as one word.
+        // Boolean fields have no norms, so each value counts as one token.
         [true, false].map(|value| searcher.doc_freq(&Term::from_field_bool(field, value)).unwrap_or(0)).iter().sum()
     } else {
         let indexes = searcher.segment_readers().iter().filter_map(|reader| reader.inverted_index(field).ok());
@@ -116,13 +116,13 @@ pub(super) fn with_statistics(
     Box::new(FieldScored { inner: Arc::from(inner), documents: documents.max(1), tokens: tokens.max(1), frequency })
 }
 
-/// One word of a text that is searched for.
+/// One token of an analyzed query text.
 pub(super) struct Word {
     pub(super) text: String,
     pub(super) position: usize,
 }
 
-/// The words of a text, by an analyzer's name.
+/// Analyzes `text` with the named analyzer.
 ///
 /// # Errors
 /// `[match] analyzer [x] not found`
@@ -136,7 +136,7 @@ pub(super) fn words(context: &QueryContext<'_>, query: &str, analyzer: &str, tex
     while stream.advance() {
         let token = stream.token();
         words.push(Word { text: token.text.clone(), position: token.position });
-        // A phrase is one clause, however long; only not without end.
+        // A phrase is one clause, so the clause limit applies only to very long phrases, to bound their size.
         if query != "match_phrase" || words.len() > EXPANSIONS_MAX {
             context.check_clauses(words.len())?;
         }
@@ -144,7 +144,7 @@ pub(super) fn words(context: &QueryContext<'_>, query: &str, analyzer: &str, tex
     Ok(words)
 }
 
-/// The fields whose path fits a pattern with `*`.
+/// Returns the fields whose path matches a `*` pattern.
 pub(super) fn fields_matching<'m>(mapping: &'m Mapping, pattern: &str) -> impl Iterator<Item = &'m LeafField> {
     let regex = regex::Regex::new(&format!("^{}$", regex::escape(pattern).replace("\\*", ".*"))).ok();
     let matching = mapping.leaves().iter().filter(move |leaf| regex.as_ref().is_some_and(|regex| regex.is_match(&leaf.path)));

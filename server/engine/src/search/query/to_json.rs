@@ -1,11 +1,11 @@
-//! Queries as OpenSearch shows them in the refusal of a negative boost: every option, and a boost of 1.
+//! Serializes queries as OpenSearch does in its error for a negative boost: with every option, and a boost of 1.
 
 use super::match_::MatchOptions;
 use super::pattern::PatternKind;
 use super::{Kind, Query, text_of};
 use serde_json::{Map, Value, json};
 
-/// The text of a query whose boost is not set yet.
+/// Pretty-prints a query whose boost is not set yet.
 pub(super) fn to_json(kind: &Kind) -> String {
     let mut out = String::new();
     write(&json_of(kind, 1.0), 0, &mut out);
@@ -16,12 +16,12 @@ fn inner(query: &Query) -> Value {
     json_of(&query.kind, query.boost)
 }
 
-/// A float as the shortest number that it is, not as the double nearest to it.
+/// Converts through the shortest decimal form of the `f32`. Widening to `f64` would add digits.
 fn float(value: f32) -> Value {
     value.to_string().parse::<f64>().unwrap_or_default().into()
 }
 
-/// An object of what there is, in this order, with the boost at its end.
+/// Builds an object from the fields that are set, in order, with `boost` last.
 fn object<const N: usize>(fields: [(&str, Option<Value>); N], boost: f32) -> Value {
     let present = fields.into_iter().filter_map(|(key, value)| value.map(|value| (key.to_owned(), value)));
     present.chain([("boost".to_owned(), float(boost))]).collect::<Map<_, _>>().into()
@@ -133,7 +133,7 @@ fn json_of(kind: &Kind, boost: f32) -> Value {
         }
         Kind::ConstantScore(query) => ("constant_score", object([("filter", Some(inner(&query.filter)))], boost)),
         Kind::DisMax(query) => {
-            // Its queries are added after the boost is set.
+            // OpenSearch adds the inner queries after it sets the boost, so the list is still empty.
             ("dis_max", object([("tie_breaker", Some(float(query.tie_breaker))), ("queries", Some(json!([])))], boost))
         }
         Kind::Pattern(query) => match query.kind {
@@ -207,14 +207,14 @@ fn json_of(kind: &Kind, boost: f32) -> Value {
     json!({ name: body })
 }
 
-/// `title^2.0`, by name.
+/// Formats fields as `title^2.0`, sorted by name.
 fn weighted(fields: &[(String, f32)]) -> Value {
     let mut shown: Vec<String> = fields.iter().map(|(field, boost)| format!("{field}^{}", text_of(&float(*boost)))).collect();
     shown.sort();
     shown.into()
 }
 
-/// As Java's printer lays it out.
+/// Pretty-prints JSON with OpenSearch's layout.
 fn write(value: &Value, depth: usize, out: &mut String) {
     let (open, close, count) = match value {
         Value::Object(fields) => ('{', '}', fields.len()),

@@ -1,46 +1,46 @@
-//! The numbers of a column file, read a block of 512 at a time.
+//! Decodes a bit-packed doc values column in blocks of 512 values.
 //!
-//! The index library reads them one by one. Its file says more: for each block a line, and how many bits each number lies above
-//! it. So the ends of a block are known without reading it, and a block that is read is unpacked in one go.
+//! tantivy reads values one at a time. Its blockwise linear format stores, for each block, a line and the bit width of the offsets above
+//! that line. This gives the bounds of a block without decoding it, and lets a block be unpacked in bulk.
 //!
-//! A number is `least + divisor * steps`. Steps mostly fit in 32 bits, and are compared and added up as they are.
+//! A value is `least + divisor * steps`. Steps usually fit in 32 bits, and are compared and summed without conversion.
 
 use super::super::store::norms::take_number;
 use bitpacking::{BitPacker as _, BitPacker1x};
 use tantivy::directory::OwnedBytes;
 
-/// How many numbers a block has; the last one of a column may have fewer.
+/// The number of values in a block. The last block of a column may have fewer.
 pub(crate) const BLOCK: usize = 512;
 
-/// The numbers of a block as steps above the least of the column.
+/// The values of a block, as steps above the column's minimum.
 pub(crate) type Steps = [u32; BLOCK];
 
 /// How many numbers are unpacked at once.
 const GROUP: usize = BitPacker1x::BLOCK_LEN;
 
-/// The codes of the two kinds of file that are written.
+/// The ids of the two codecs in use: bit-packed and blockwise linear.
 const PLAIN: u8 = 0;
 const LINES: u8 = 2;
 
-/// Steps beyond this might be taken for negative ones of a line.
+/// Larger steps could be confused with negative, wrapped values of a line.
 const RANGE_MAX: u64 = 1 << 62;
 
-/// What a block is packed with.
+/// The header of a block.
 #[derive(Clone, Copy, Default)]
 struct Head {
-    /// In parts of 2^32.
+    /// Fixed point, in units of 2^-32.
     slope: u64,
     intercept: u64,
-    /// Where its bits begin.
+    /// The byte offset of the block's packed data.
     start: usize,
     bits: u8,
-    /// No number of the block has fewer steps, or more.
+    /// Inclusive bounds on the steps in the block.
     low: u64,
     high: u64,
 }
 
 impl Head {
-    /// Finds the ends of a block of `count` numbers in a column of so many steps.
+    /// Computes `low` and `high` for a block of `count` values. `range` is the column's maximum in steps.
     fn find_ends(&mut self, count: usize, range: u64) {
         (self.low, self.high) = (0, range);
         let (first, last) = (self.line(0) as i64, self.line(count.saturating_sub(1)) as i64);
@@ -52,7 +52,7 @@ impl Head {
         }
     }
 
-    /// Where the line is at the number `at` of the block; what lies below zero wraps.
+    /// Evaluates the line at index `at` of the block. Negative results wrap.
     fn line(&self, at: usize) -> u64 {
         let rise = ((at as u64).wrapping_mul(self.slope) >> 32) as u32 as i32;
         self.intercept.wrapping_add(i64::from(rise) as u64)
@@ -60,18 +60,18 @@ impl Head {
 }
 
 enum Heads {
-    /// All blocks lie above zero, with as many bits.
+    /// No lines: all blocks store their steps directly, with this bit width.
     Plain(u8),
     Lines(Box<[Head]>),
 }
 
-/// A column of numbers in the order of their rows.
+/// A numeric column, in row order.
 pub(super) struct Packed {
     data: OwnedBytes,
     heads: Heads,
     least: u64,
     divisor: u64,
-    /// The highest number in steps.
+    /// The maximum value, in steps.
     range: u64,
     rows: u32,
 }
@@ -80,19 +80,19 @@ fn mask(bits: u8) -> u64 {
     if bits == 0 { 0 } else { u64::MAX >> (64 - u32::from(bits.min(64))) }
 }
 
-/// The `bits` bits from a place on. The library never packs with 57 to 63, so that they lie in eight bytes.
+/// Reads `bits` bits at bit offset `at`. tantivy never uses widths of 57 to 63, so a value spans at most eight bytes.
 fn bits_at(data: &[u8], at: usize, bits: u8) -> u64 {
     let bytes = data.get(at / 8..).unwrap_or_default();
     let word = match bytes.first_chunk::<8>() {
         Some(word) => u64::from_le_bytes(*word),
-        // The last numbers of a file.
+        // Fewer than eight bytes remain at the end of the data.
         None => bytes.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte)),
     };
     word >> (at % 8) & mask(bits)
 }
 
 impl Packed {
-    /// Reads what the file says of its numbers; `None` if it is of another kind.
+    /// Parses the column's metadata. Returns `None` for another codec or malformed data.
     pub(super) fn open(bytes: &OwnedBytes) -> Option<Packed> {
         let mut rest = bytes.as_slice();
         let (kind, after) = rest.split_first()?;
@@ -116,7 +116,7 @@ impl Packed {
         (data.len() >= used).then_some(Packed { data, heads, least, divisor, range, rows })
     }
 
-    /// The heads lie behind the blocks, then their length.
+    /// Parses the block headers. They follow the blocks, and are followed by their total length.
     fn read_heads(data: &[u8], range: u64, rows: u32) -> Option<(Heads, usize)> {
         let (front, length) = data.split_last_chunk::<4>()?;
         let mut rest = front.get(front.len().checked_sub(u32::from_le_bytes(*length) as usize)?..)?;
@@ -172,12 +172,12 @@ impl Packed {
         BLOCK.min((self.rows as usize).saturating_sub(block * BLOCK))
     }
 
-    /// Whether the file tells the ends of its blocks.
+    /// Whether the column is blockwise linear, and so has bounds per block.
     pub(super) fn has_lines(&self) -> bool {
         matches!(self.heads, Heads::Lines(_))
     }
 
-    /// Between which numbers those of a block lie, the ends included.
+    /// Returns inclusive bounds on the values of a block.
     pub(super) fn bounds(&self, block: usize) -> (u64, u64) {
         match &self.heads {
             Heads::Lines(heads) => {
@@ -187,7 +187,7 @@ impl Packed {
         }
     }
 
-    /// Whether a block rises by one from number to number; then the first of them.
+    /// Returns the first value of a block if its values are consecutive integers.
     pub(super) fn counted_from(&self, block: usize) -> Option<u64> {
         let head = self.head(block);
         let rises = self.count(block) == 1 || head.slope == 1 << 32;
@@ -201,12 +201,12 @@ impl Packed {
         head.line(at).wrapping_add(packed)
     }
 
-    /// The number of one row.
+    /// Returns the value of one row.
     pub(super) fn get(&self, row: u32) -> u64 {
         self.number(self.steps_at(row as usize))
     }
 
-    /// The steps of a block, where they fit; how many it has.
+    /// Decodes the steps of a block and returns their count. Requires `has_steps`.
     pub(super) fn read_steps(&self, block: usize, steps: &mut Steps) -> usize {
         let head = self.head(block);
         let count = self.count(block);
@@ -221,7 +221,7 @@ impl Packed {
                 if packed.len() >= length {
                     BitPacker1x.decompress(packed, into, head.bits);
                 } else {
-                    // The last numbers of a file.
+                    // Pad the incomplete group at the end of the data.
                     let mut padded = [0; GROUP * 4];
                     for (to, from) in padded.iter_mut().zip(packed) {
                         *to = *from;
@@ -246,7 +246,7 @@ impl Packed {
         count
     }
 
-    /// The numbers from a row on.
+    /// Fills `into` with the values starting at `first_row`.
     pub(super) fn read(&self, first_row: u32, into: &mut [u64]) {
         let mut row = first_row as usize;
         let mut rest = into;
@@ -254,7 +254,7 @@ impl Packed {
         while !rest.is_empty() {
             let at = row % BLOCK;
             let (part, after) = rest.split_at_mut(rest.len().min(BLOCK - at));
-            // Unpacking all costs as much as finding some eighty one by one.
+            // Unpacking a whole block costs as much as reading about 80 single values.
             if self.has_steps() && part.len() > 80 {
                 self.read_steps(row / BLOCK, &mut steps);
                 let read = steps.get(at..).unwrap_or_default();

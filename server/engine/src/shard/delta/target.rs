@@ -1,9 +1,11 @@
-//! The target of a delta: a new generation of the store beside the present one.
+//! The target side of a delta resync: builds a new generation of the store beside the current one.
 //!
-//! The order that makes it safe: everything of this copy is committed and durable, its files are linked, never changed; what
-//! it has above the shared history is in the saved file before it is dropped; the generation is durable as a whole before it
-//! is called complete; the switch is one small file. A crash before the switch leaves the present generation, one after it the
-//! new one.
+//! This order of steps makes it safe:
+//!
+//! 1. All operations of this copy are committed and durable. Its files are hard-linked, never modified.
+//! 2. Documents above the shared history are written to the saved file before they are dropped.
+//! 3. The whole generation is durable before it is marked complete.
+//! 4. The switch writes one small file. A crash before it leaves the current generation, a crash after it the new one.
 
 use super::messages::{DeltaBegin, DeltaDocument, DeltaPeer, Tombstone};
 use super::saved::{Reason, SavedFile};
@@ -27,61 +29,61 @@ use tandem_common::planted::{self, Bug};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, blocking, checked_file};
 use tantivy::DocAddress;
 
-/// The log is read in steps of this size.
+/// The translog is read in batches of this size.
 const READ_STEP_BYTES: usize = 4 << 20;
 
-/// What whoever drives a delta says beside the source.
+/// The parameters of a delta resync that come from the caller rather than from the source.
 #[derive(Clone, Debug)]
 pub struct DeltaOrder {
-    /// Names the delta, so that it is known whether a generation was made for it.
+    /// Identifies the resync, so that a generation can be matched to it.
     pub id: u64,
-    /// The mapping of the source, at the version that the source names or later.
+    /// The source's mapping, at the version that the source reports or later.
     pub mapping: Arc<Mapping>,
-    /// Where the documents are saved that are dropped or brought back. A name for each attempt, outside of the folder of the copy,
-    /// which goes when the copy moves.
+    /// The file that receives dropped and restored documents. It must be unique per attempt, and outside the copy's folder, which is
+    /// deleted when the copy relocates.
     pub saved: PathBuf,
-    /// Whether the log that was copied beside this copy's own ([`CopiedLog::beside`](crate::shard::CopiedLog::beside)) is to be
-    /// that of the generation; else its log begins behind the checkpoint.
+    /// Whether the new generation adopts the translog copied with [`CopiedLog::beside`](crate::shard::CopiedLog::beside). Otherwise it gets
+    /// an empty translog that starts after the checkpoint.
     pub whole_log: bool,
 }
 
-/// What a delta did.
+/// The statistics of a delta resync.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeltaReport {
-    /// Document states above the shared history that this copy gave up.
+    /// Document versions above the shared history that this copy discarded.
     pub dropped: u64,
-    /// Documents that this copy had deleted above the shared history and has again.
+    /// Documents that this copy had deleted above the shared history and that were restored.
     pub brought_back: u64,
-    /// Documents of the shared history that the source has deleted or written again since.
+    /// Documents of the shared history that the source has since deleted or overwritten.
     pub removed: u64,
     /// Documents of the shared history that this copy lacked.
     pub fetched: u64,
-    /// Documents from above the shared history.
+    /// Documents that the source wrote above the shared history.
     pub added: u64,
-    /// About how many bytes came from the source.
+    /// The approximate number of bytes transferred.
     pub bytes_moved: u64,
-    /// The file with every document that was dropped or brought back, if there was one.
+    /// The file with all dropped and restored documents, if there were any.
     pub saved: Option<PathBuf>,
 }
 
 /// A complete generation that waits for the switch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PreparedGeneration {
-    /// The delta that it was made for.
+    /// The id of the delta resync that built the generation.
     pub id: u64,
-    /// Its number.
+    /// The generation number.
     pub generation: u64,
     /// The last operation that both sides shared.
     pub shared: SeqNo,
-    /// The state of the source that it holds.
+    /// The source's checkpoint that the generation reflects.
     pub checkpoint: SeqNo,
-    /// The end of this copy's log when it was prepared: the generation is of no use once the log has gone on.
+    /// This copy's max sequence number at preparation. Any later operation invalidates the generation.
     pub replaces: SeqNo,
-    /// What was done.
+    /// The statistics of the resync.
     pub report: DeltaReport,
 }
 
-/// The new generation while it is made.
+/// The new generation under construction.
 struct Work {
     id: u64,
     begin: DeltaBegin,
@@ -89,14 +91,14 @@ struct Work {
     generation: u64,
     whole_log: bool,
     engine: Engine,
-    /// Live documents of the shared history in the present generation, and the documents above.
+    /// The live documents of the current generation: `live` within the shared history, `above` after it.
     live: SeqNoSet,
     above: Vec<(SeqNo, DocAddress)>,
     present: ShardSearcher,
-    /// Ids, hashed, of the documents above the shared history.
+    /// The hashed ids of the documents above the shared history.
     dropped_ids: HashSet<u64>,
     hasher: foldhash::quality::RandomState,
-    /// Documents whose last operation above the shared history was a deletion, as far as the log goes back.
+    /// The ids whose last operation above the shared history is a delete, as far as the retained translog shows.
     deleted: HashSet<String>,
     saved: SavedFile,
     tombstones: Vec<Tombstone>,
@@ -115,7 +117,7 @@ impl Work {
         let base = inner.base.clone();
         let abandoned: Option<PreparedGeneration> = generation::waiting(&base)?;
         generation::discard_next(&base)?;
-        // What was saved for a generation that is never switched to is still here.
+        // The abandoned generation never took effect, so no document was dropped and its saved file is obsolete.
         if let Some(saved) = abandoned.and_then(|abandoned| abandoned.report.saved) {
             fs::remove_file_if_exists(&saved)?;
         }
@@ -153,7 +155,7 @@ impl Work {
         Ok(work)
     }
 
-    /// What this copy has: live documents on both sides of the end of the shared history, and deletions above it.
+    /// Fills `live`, `above` and `deleted` from this copy's index and translog.
     fn look_around(&mut self, inner: &Inner) -> Result<()> {
         let shared = self.begin.shared;
         let (live, above) = (&mut self.live, &mut self.above);
@@ -183,7 +185,7 @@ impl Work {
         Ok(())
     }
 
-    /// Saves and drops what lies above the shared history.
+    /// Saves and drops the documents above the shared history.
     fn drop_above(&mut self) -> Result<()> {
         for (seq_no, address) in std::mem::take(&mut self.above) {
             let document = self.present.document_at(seq_no, address)?;
@@ -197,7 +199,7 @@ impl Work {
         Ok(())
     }
 
-    /// Compares the shared history; returns what this copy lacks.
+    /// Removes the shared-history documents that are not `live` on the source. Returns those that this copy lacks.
     fn compare(&mut self, live: &SeqNoSet) -> Result<SeqNoSet> {
         if live.len() != self.begin.live_shared {
             return Err(untrue(format!("[{}] live documents of [{}]", live.len(), self.begin.live_shared)));
@@ -212,7 +214,7 @@ impl Work {
         Ok(live.without(&self.live))
     }
 
-    /// Takes documents from above the shared history. They rise from `from` on.
+    /// Adds the source's documents above the shared history. Their sequence numbers must ascend, starting at `from` or later.
     fn add_above(&mut self, documents: &[DeltaDocument], from: SeqNo) -> Result<()> {
         let mut lowest = from.max(self.begin.shared.next());
         for document in documents {
@@ -229,13 +231,13 @@ impl Work {
         Ok(())
     }
 
-    /// Takes documents of the shared history that were asked for.
+    /// Adds the requested documents of the shared history.
     fn add_shared(&mut self, documents: &[DeltaDocument], asked: &[SeqNo]) -> Result<()> {
         for (document, asked) in documents.iter().zip(asked) {
             if *asked != document.seq_no {
                 return Err(untrue(format!("operation [{}] was not asked for", document.seq_no)));
             }
-            // It was live when the histories parted, and here it is neither as it was nor in a later state.
+            // The document was live at the fork. If this copy has no later version either, it had deleted the document.
             if self.deleted.contains(&document.id) || !self.dropped_ids.contains(&self.hasher.hash_one(&document.id)) {
                 self.brought_back(document)?;
             }
@@ -250,7 +252,7 @@ impl Work {
         self.saved.add(Reason::BroughtBack, document)
     }
 
-    /// Makes the generation durable and says that it is complete.
+    /// Makes the generation durable and marks it complete.
     fn finish(mut self, replaces: SeqNo) -> Result<PreparedGeneration> {
         let DeltaBegin { shared, checkpoint, lineage, mapping_version, live_shared, live_above, operation_id_max } = self.begin;
         let payload = CommitPayload::new(checkpoint, self.engine.mapping_version().max(mapping_version), lineage.clone());
@@ -278,7 +280,7 @@ impl Work {
     }
 }
 
-/// Runs a step on the blocking pool with the work in hand.
+/// Runs a step on the blocking pool, moving `work` there and back.
 async fn step<T: Send + 'static>(work: Box<Work>, step: impl FnOnce(&mut Work) -> Result<T> + Send + 'static) -> Result<(Box<Work>, T)> {
     let mut work = work;
     blocking::run(move || {
@@ -288,7 +290,7 @@ async fn step<T: Send + 'static>(work: Box<Work>, step: impl FnOnce(&mut Work) -
     .await
 }
 
-/// Where a source goes on must lie ahead, or the delta would never end.
+/// Checks that the source's cursor advances. Otherwise the resync would never end.
 fn ahead(next: Option<SeqNo>, from: SeqNo) -> Result<Option<SeqNo>> {
     match next {
         Some(next) if next <= from => Err(untrue(format!("after [{from}] it goes on at [{next}]"))),
@@ -297,7 +299,7 @@ fn ahead(next: Option<SeqNo>, from: SeqNo) -> Result<Option<SeqNo>> {
 }
 
 impl Inner {
-    /// This copy takes no writes any more, and all that it has is committed and in the durable index.
+    /// Stops accepting writes, flushes, and checks that the global checkpoint covers the whole translog. Returns the max sequence number.
     async fn settle(self: &Arc<Self>) -> Result<SeqNo> {
         {
             let mut sequencer = self.sequencer.lock();
@@ -317,10 +319,10 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// The description of this copy for the source of a delta. From here on it takes no writes until it is activated again.
+    /// Returns the request that describes this copy to the resync source. The copy rejects writes until it is activated again.
     ///
     /// # Errors
-    /// [`Error::ShardNotReady`] when not all of its log is committed.
+    /// [`Error::ShardNotReady`] if the translog has operations above the global checkpoint.
     #[tandem_common::boxed]
     pub async fn request_delta(&self, lease: &str, lease_source: &str) -> Result<super::DeltaRequest> {
         let max_seq_no = self.inner.settle().await?;
@@ -329,12 +331,12 @@ impl IndexShard {
         Ok(super::DeltaRequest { lineage, max_seq_no, lease, lease_source, whole_log: false })
     }
 
-    /// Makes the next generation of this copy's store from what it has and what the source has. Searches go on undisturbed on
-    /// the present one.
+    /// Builds the next generation of the store from this copy's documents and the source's. Searches continue on the current generation.
     ///
     /// # Errors
-    /// [`Error::HistoryMismatch`] when the two do not share what the source says; [`Error::IllegalArgument`] when a field has
-    /// another type here; [`Error::IllegalState`] when this copy went on meanwhile; an error of the peer. The present generation is as before.
+    /// [`Error::HistoryMismatch`] if the shared history is not what the source claims; [`Error::IllegalArgument`] if a field has a
+    /// different type here; [`Error::IllegalState`] if the mapping is too old or the copied translog is missing or incomplete; any error of
+    /// the peer. The current generation is unchanged.
     ///
     /// # Cancel safety
     /// Dropping the call ends the attempt; the next one starts over.
@@ -366,7 +368,7 @@ impl IndexShard {
         blocking::run(move || work.finish(replaces)).await
     }
 
-    /// The complete generation that waits for the switch, if there is one; it outlives a crash.
+    /// Returns the complete generation that awaits the switch, if any. It survives a crash.
     ///
     /// # Errors
     /// [`Error::Corrupt`].
@@ -376,7 +378,7 @@ impl IndexShard {
         blocking::run(move || generation::waiting(&base)).await
     }
 
-    /// What is known of the making of the present generation; `None` when it came to be in another way.
+    /// Returns the record of the delta resync that built the current generation, or `None` if no resync built it.
     ///
     /// # Errors
     /// [`Error::Corrupt`].
@@ -386,12 +388,12 @@ impl IndexShard {
         blocking::run(move || generation::about_present(&base)).await
     }
 
-    /// Switches to a prepared generation: closes this copy, whose searchers go on as long as they are held, and opens the
-    /// store again as `open` says, inactive, at the checkpoint of the source and under its lineage. Leases do not come along.
+    /// Switches to a prepared generation. Closes this copy and reopens the store with `open`: inactive, at the source's checkpoint and with
+    /// its lineage. Open searchers keep working. This copy's retention leases are not carried over.
     ///
     /// # Errors
-    /// [`Error::IllegalState`] when there is no such generation or this copy went on since it was prepared; nothing has
-    /// changed then. Any other error leaves this copy closed; opening it leads to the old or to the new generation.
+    /// [`Error::IllegalState`] if there is no such generation, or this copy was activated or written to since it was prepared; nothing has
+    /// changed then. Any other error leaves this copy closed, and reopening it gives either the old or the new generation.
     #[tandem_common::boxed]
     pub async fn switch_generation(&self, prepared: &PreparedGeneration, open: OpenShard) -> Result<Arc<IndexShard>> {
         let inner = &self.inner;

@@ -16,7 +16,7 @@ use tandem_common::mapping::{Mapping, MappingRules};
 use tandem_common::settings::SettingValue;
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
 
-/// Text that does not compress to nothing.
+/// Returns a document that compresses poorly.
 fn text(id: usize, round: usize) -> Bytes {
     let mut state = (id as u64 + 1) * 0x9e37_79b9 + round as u64;
     let mut word = || {
@@ -46,7 +46,7 @@ async fn digest(shard: &IndexShard) -> Digest {
     shard.searcher().digest(SeqNo(0)..=SeqNo(i64::MAX)).unwrap()
 }
 
-/// A leader with documents in several segments, updated and deleted, and a follower that followed in other steps.
+/// Returns a leader with updates and deletes in several segments, and a follower with the same documents in different segments.
 async fn pair(here: &TestStore, there: &TestStore, documents: usize) -> (Arc<IndexShard>, Arc<IndexShard>) {
     let leader = here.primary().await;
     let follower = IndexShard::create(there.open_shard(), HistoryId("history".into())).await.unwrap();
@@ -69,7 +69,6 @@ async fn pair(here: &TestStore, there: &TestStore, documents: usize) -> (Arc<Ind
     (leader, follower)
 }
 
-/// What is said of a delta by whoever drives it.
 fn order(target: &IndexShard, mapping: Arc<Mapping>) -> DeltaOrder {
     DeltaOrder { id: 7, mapping, saved: target.inner.base.join("saved").join("saved.ndjson"), whole_log: false }
 }
@@ -98,7 +97,7 @@ async fn an_old_leader_becomes_equal_to_the_new_one_by_what_differs() {
     const DOCUMENTS: usize = 4000;
     let (here, there) = (TestStore::new(), TestStore::new());
     let (old, new) = pair(&here, &there, DOCUMENTS).await;
-    // One operation that the follower never got, then both go their own ways.
+    // One operation that the follower never received, then the histories diverge.
     old.one(write(0, 7)).await.unwrap();
     let fork = new.history().max_seq_no;
     new.open_for_writes(HistoryId("own".into()), PrimaryTerm(1000), &alone()).await.unwrap();
@@ -116,7 +115,7 @@ async fn an_old_leader_becomes_equal_to_the_new_one_by_what_differs() {
     assert_eq!((prepared.shared, prepared.checkpoint), (fork, new.history().global_checkpoint));
     assert_eq!(digest(&old).await, before, "searches go on as they were");
     let searcher = old.searcher();
-    // The source goes on meanwhile.
+    // The source keeps taking writes meanwhile.
     new.all((500..600).map(|id| write(id, 6)).collect()).await;
     new.one(delete("700")).await.unwrap();
     new.force_merge(1).await.unwrap();
@@ -176,7 +175,7 @@ async fn a_copy_that_only_fell_behind_gets_what_is_new_and_loses_what_is_gone() 
     assert!(leader.operations(follower.history().max_seq_no.next(), 1).await.is_err(), "the history is gone");
     let (_, prepared) = delta(&follower, &leader).await;
     let report = &prepared.report;
-    // Of the ten that were written again, document 4 had been deleted before.
+    // Of the ten rewritten documents, document 4 had been deleted before.
     assert_eq!((report.added, report.removed, report.dropped, report.fetched), (10, 19, 0, 0));
     assert_eq!(report.saved, None);
     let follower = follower.switch_generation(&prepared, there.open_shard()).await.unwrap();
@@ -250,7 +249,7 @@ async fn tombstones_come_along_and_end_when_the_index_has_gone_on() {
     assert_eq!(follower.one(index("again", "c")).await.unwrap().version, 4);
 }
 
-/// Fails at the n-th call, and counts them.
+/// A peer that counts its calls and fails call number `at`.
 struct Fails {
     source: Arc<DeltaSource>,
     calls: AtomicUsize,
@@ -336,7 +335,7 @@ async fn a_complete_generation_outlives_a_crash_before_the_switch() {
     assert_eq!(saved(&prepared.report).len(), 3);
     let again = old.switch_generation(&prepared, here.open_shard()).await;
     assert!(again.is_err(), "it is closed");
-    // And back again: the generations count on.
+    // Resync in both directions again: generation numbers keep increasing.
     switched.activate_follower(PrimaryTerm(2000), &alone()).await.unwrap();
     switched.open_for_writes(HistoryId("third".into()), PrimaryTerm(3000), &alone()).await.unwrap();
     switched.one(write(7, 8)).await.unwrap();
@@ -435,7 +434,7 @@ async fn strangers_and_lies_are_refused() {
     old.prepare_delta(begin, &pinned, order(&old, old.mapping())).await.unwrap();
 }
 
-/// Writes between the answers.
+/// A peer that writes to the source shard before each response.
 struct Busy {
     source: Arc<DeltaSource>,
     shard: Arc<IndexShard>,
@@ -493,8 +492,8 @@ async fn a_source_under_writes_gives_the_state_of_its_pin_and_the_rest_as_operat
     assert_ne!(old.text("1").await, Some(source("x")));
 }
 
-/// The states that a crash may leave of what was done from `began` on, each opened and checked: of those before `dense` one in
-/// so many, of those after it all.
+/// Opens and checks the disk states that a crash could leave from position `began` on. States before `dense` are sampled, and all later
+/// ones are checked.
 async fn crash_states<T>(
     place: &TestStore,
     disk: &TestDisk,
@@ -507,7 +506,7 @@ async fn crash_states<T>(
         replay.advance(position);
         for variant in Variant::all(position as u64) {
             let state = replay.state(variant);
-            // The same folder may come again after the work has ended.
+            // Skip duplicate states, but check a state again if it recurs at the final position.
             if !seen.insert((state.digest(), position == replay.len())) || seen.len() % CRASH_STRIDE != 0 && position < dense {
                 continue;
             }
@@ -523,7 +522,7 @@ async fn crash_states<T>(
     outcomes
 }
 
-/// One in so many states is opened where they are many.
+/// When sampling, one in this many crash states is checked.
 const CRASH_STRIDE: usize = 9;
 
 #[tokio::test]

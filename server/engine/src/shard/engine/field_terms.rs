@@ -1,23 +1,22 @@
-//! The terms of one field in the open segment, and where they occur.
+//! The in-memory terms and postings of one field in the open segment.
 //!
-//! Most terms of ids, paths and numbers occur once. Such a term is one entry in a list and its text behind the others: nothing
-//! is linked to it. The further places of the others are kept in the order in which they come, for the whole field, and are
-//! sorted by term once, at the end. Terms are put in order by their first bytes where those differ.
+//! Most terms of ids, paths and numbers occur once. Such a term takes only one list entry and its bytes in a shared buffer, with no
+//! postings list. Further occurrences are appended to one list for the whole field, and are grouped by term once, when the segment is
+//! written. Terms are sorted by their leading bytes, with a full comparison only on ties.
 //!
-//! Nearly every look at a term is one at memory that no cache holds. So terms wait until there are some, and are looked for
-//! together: a processor waits for many such places at once as long as for one.
+//! Nearly every term lookup is a CPU cache miss. So terms are buffered and looked up in batches, which lets the CPU overlap the misses.
 
 use std::hash::{BuildHasher as _, Hasher as _};
 use tantivy::DocId;
 use tantivy::postings::FieldSerializer;
 
-/// So many terms are looked for together.
+/// The number of terms in a lookup batch.
 const TOGETHER: usize = 64;
 
-/// The further places are kept in pieces of at most so many: a list that grows is copied, again and again.
+/// The maximum chunk length for further occurrences. Chunks avoid the repeated copying of a growing vector.
 const PIECE_MAX: usize = 16 << 10;
 
-/// A place that a term has in a document.
+/// One occurrence of a term.
 #[derive(Clone, Copy, Debug, Default)]
 struct Occurrence {
     doc: DocId,
@@ -26,17 +25,17 @@ struct Occurrence {
 
 #[derive(Debug)]
 struct Term {
-    /// Where its text begins, and how long it is: the index library takes no longer ones, and segments end long before
-    /// they have so many bytes.
+    /// The offset and length of the term in `texts`. tantivy limits term lengths to `u16`, and a segment is finished long before the offset
+    /// could overflow.
     start: u32,
     length: u16,
     first: Occurrence,
     last_doc: DocId,
-    /// How many places it has after the first.
+    /// The number of occurrences after the first.
     further: u32,
 }
 
-/// A term that was added and not looked for yet. Its text lies behind those before.
+/// A buffered term that has not been looked up yet. Its bytes follow those of the previous one in `waiting_texts`.
 #[derive(Clone, Copy, Debug)]
 struct Waiting {
     hash: u32,
@@ -44,26 +43,26 @@ struct Waiting {
     place: Occurrence,
 }
 
-/// A place in the table of terms: where nothing lies before it that is free, a term is at the place of its hash or behind it.
+/// A slot of the term hash table, which uses linear probing.
 #[derive(Clone, Copy, Debug)]
 struct Slot {
     hash: u32,
     number: u32,
 }
 
-/// No term has this number.
+/// An empty slot. No term has this number.
 const FREE: Slot = Slot { hash: 0, number: u32::MAX };
 
 /// The terms of one field.
 #[derive(Debug)]
 pub(super) struct FieldTerms {
-    /// Whether it matters how often and where a document has a term.
+    /// Whether frequencies and positions are recorded.
     with_positions: bool,
-    /// The numbers of the terms, by their texts; a power of two, and at least half of them free.
+    /// The hash table from term bytes to term numbers. Its size is a power of two, and it is at most half full.
     slots: Vec<Slot>,
     terms: Vec<Term>,
     texts: Vec<u8>,
-    /// Each with the number of its term.
+    /// The occurrences after each term's first, with their term numbers.
     further: Vec<Vec<(u32, Occurrence)>>,
     waiting: Vec<Waiting>,
     waiting_texts: Vec<u8>,
@@ -86,7 +85,7 @@ impl FieldTerms {
         }
     }
 
-    /// A document has this term, no longer than the index library takes. Documents come in their order.
+    /// Records an occurrence of a term, which must be within tantivy's length limit. Doc ids must not decrease.
     pub(super) fn add(&mut self, text: &[u8], doc: DocId, position: u32) {
         self.occurrences += 1;
         let mut hasher = self.hasher.build_hasher();
@@ -99,7 +98,7 @@ impl FieldTerms {
         }
     }
 
-    /// Finds the terms that wait, or makes them known.
+    /// Looks up the buffered terms, inserts the new ones, and records the occurrences.
     fn settle(&mut self) {
         while (self.terms.len() + self.waiting.len()) * 2 > self.slots.len() {
             self.grow();
@@ -120,19 +119,18 @@ impl FieldTerms {
         (self.waiting, self.waiting_texts) = (waiting, texts);
     }
 
-    /// Looks at terms and their texts, so that they are at hand when they are needed: no look waits for another of the same
-    /// round.
+    /// Prefetches terms and their bytes into the CPU cache. The loads within each loop are independent, so their misses overlap.
     fn fetch(&self, numbers: [u32; TOGETHER]) {
         let mut starts = [0; TOGETHER];
         for (start, number) in starts.iter_mut().zip(numbers) {
             *start = self.terms.get(number as usize).map_or(0, |term| term.start);
         }
         let seen = starts.iter().filter_map(|start| self.texts.get(*start as usize)).fold(0, |seen, byte| seen ^ byte);
-        // Nobody asks for it, and it must be looked at all the same.
+        // Keep the compiler from removing the loads.
         std::hint::black_box(seen);
     }
 
-    /// The first place in the table for a hash.
+    /// Returns the first slot to probe for a hash.
     fn slot_of(&self, hash: u32) -> usize {
         hash as usize & (self.slots.len() - 1)
     }
@@ -190,12 +188,12 @@ impl FieldTerms {
         }
     }
 
-    /// How often documents have any of the terms.
+    /// Returns the total number of tokens added.
     pub(super) fn occurrences(&self) -> u64 {
         self.occurrences
     }
 
-    /// How many bytes it takes.
+    /// Returns the memory usage in bytes.
     pub(super) fn bytes(&self) -> usize {
         let further: usize = self.further.iter().map(Vec::capacity).sum();
         self.slots.capacity() * size_of::<Slot>()
@@ -204,7 +202,7 @@ impl FieldTerms {
             + further * size_of::<(u32, Occurrence)>()
     }
 
-    /// Hands over the terms in their order, each with its documents.
+    /// Serializes the terms in sorted order, each with its postings.
     pub(super) fn write(mut self, to: &mut FieldSerializer<'_>) -> std::io::Result<()> {
         self.settle();
         let order = self.in_order();
@@ -219,7 +217,7 @@ impl FieldTerms {
             let term = &self.terms[*number as usize];
             let end = ends.get(*number as usize).copied().unwrap_or(0) as usize;
             let places = &further[end - term.further as usize..end];
-            // Only scores ask in how many.
+            // The serializer needs the document frequency only for scoring.
             let documents = if self.with_positions { documents_of(term.first, places) } else { 0 };
             to.new_term(text_of(&self.texts, term), documents, self.with_positions)?;
             if self.with_positions {
@@ -233,10 +231,10 @@ impl FieldTerms {
         Ok(())
     }
 
-    /// The numbers of the terms in the order of their texts, each behind the bytes that decide first.
+    /// Returns the term numbers in term order, each paired with its eight-byte sort prefix.
     fn in_order(&self) -> Vec<(u64, u32)> {
         let text = |number: u32| text_of(&self.texts, &self.terms[number as usize]);
-        // What all begin with decides nothing.
+        // Skip the prefix that all terms share.
         let common = self.terms.iter().skip(1).fold(self.terms.first().map_or(0, |term| usize::from(term.length)), |common, term| {
             text(0).iter().zip(text_of(&self.texts, term)).take(common).take_while(|(one, other)| one == other).count()
         });
@@ -254,7 +252,7 @@ impl FieldTerms {
         order
     }
 
-    /// The further places, those of each term together, and for each term the end of its own.
+    /// Returns the further occurrences grouped by term, and the end offset of each term's group.
     fn further_by_term(&mut self) -> (Vec<Occurrence>, Vec<u32>) {
         let further = std::mem::take(&mut self.further);
         if further.is_empty() {
@@ -280,13 +278,13 @@ fn text_of<'a>(texts: &'a [u8], term: &Term) -> &'a [u8] {
     &texts[term.start as usize..][..usize::from(term.length)]
 }
 
-/// How many documents the places of a term are in.
+/// Returns the document frequency of a term.
 fn documents_of(first: Occurrence, further: &[Occurrence]) -> u32 {
     let before = std::iter::once(&first).chain(further);
     1 + before.zip(further).map(|(before, place)| u32::from(place.doc != before.doc)).sum::<u32>()
 }
 
-/// Writes the documents of a term, each with its positions there.
+/// Writes the postings of a term, with positions.
 fn write_places(to: &mut FieldSerializer<'_>, first: Occurrence, further: &[Occurrence], deltas: &mut Vec<u32>) {
     deltas.clear();
     deltas.push(first.position);
@@ -297,7 +295,7 @@ fn write_places(to: &mut FieldSerializer<'_>, first: Occurrence, further: &[Occu
             deltas.clear();
             last.position = 0;
         }
-        // The words of a graph may go back.
+        // Positions may decrease in a token graph.
         deltas.push(place.position.wrapping_sub(last.position));
         last = *place;
     }

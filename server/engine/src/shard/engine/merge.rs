@@ -1,4 +1,4 @@
-//! When segments are merged.
+//! The merge policy.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,19 +6,19 @@ use tandem_common::env::simulation;
 use tantivy::index::SegmentMeta;
 use tantivy::merge_policy::{LogMergePolicy, MergeCandidate, MergePolicy};
 
-/// Segments of a like size are merged once there are this many: a searcher reopens every segment when it is refreshed.
+/// Segments of similar size are merged once there are this many, because a refresh reopens every segment.
 const SEGMENTS_PER_LEVEL: usize = 8;
 
-/// Below this many documents, segments count as being of a like size.
+/// Segments with fewer documents all belong to the lowest level.
 const LEVEL_FLOOR_DOCS: u32 = 10_000;
 
-/// Segments with more documents are left alone.
+/// Segments with more documents are not merged.
 const MERGED_DOCS_MAX: usize = 5_000_000;
 
 /// A level is merged earlier when a segment in it has more than this share of deleted documents.
 const DELETED_RATIO_MAX: f32 = 0.3;
 
-/// Merges by size, and counts.
+/// A log merge policy that counts the merges it selects.
 #[derive(Debug)]
 pub(super) struct CountingMergePolicy {
     inner: LogMergePolicy,
@@ -37,7 +37,7 @@ impl CountingMergePolicy {
 }
 
 impl CountingMergePolicy {
-    /// What is to be merged now.
+    /// Returns the merges to start now, and counts them.
     pub(super) fn due(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
         let candidates = self.inner.compute_merge_candidates(segments);
         self.started.fetch_add(candidates.len() as u64, Ordering::Relaxed);
@@ -46,8 +46,8 @@ impl CountingMergePolicy {
 }
 
 impl MergePolicy for CountingMergePolicy {
-    /// Nothing in a simulation, where a merge beside everything else would end at a moment that no seed knows: there the
-    /// commit does what is [`Self::due`].
+    /// Returns no merges in a simulation, where a background merge would finish at a nondeterministic time. There, each commit runs the
+    /// merges of [`Self::due`] synchronously.
     fn compute_merge_candidates(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
         if simulation::is_active() { Vec::new() } else { self.due(segments) }
     }

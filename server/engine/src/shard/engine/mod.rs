@@ -1,11 +1,12 @@
-//! The index of a shard: the one cursor on the log that searches see.
+//! The index of a shard: the only cursor on the translog that searches see.
 //!
-//! *What it is*: the index library behind a small, blocking interface. · *Types to know*: [`Engine`], [`CommitPayload`],
-//! [`VersionMap`], [`OpenSegment`] and [`Removal`]. · **Invariants**: operations come in the order of the log and only up to
-//! the global checkpoint; a commit names the operation it ends with; the schema only grows; no call is made from a network
-//! thread. · *How it fails*: any error of the library is final for the shard, unless only space was missing: then it goes back
-//! to its last commit. The log holds everything the index could lose. · *How it is tested*: beside the code, with schemas
-//! built by hand.
+//! - *What it is*: tantivy behind a small, blocking interface.
+//! - *Types to know*: [`Engine`], [`CommitPayload`], [`VersionMap`], [`OpenSegment`] and [`Removal`].
+//! - **Invariants**: operations are applied in translog order, and only up to the global checkpoint. A commit records its last operation.
+//!   The schema only grows. No call is made from a network thread.
+//! - *How it fails*: any tantivy error fails the shard, except a full disk, which rolls the index back to its last commit. The translog
+//!   holds everything that the index could lose.
+//! - *How it is tested*: unit tests with explicitly built schemas.
 
 mod apply;
 mod commit;
@@ -44,10 +45,10 @@ use tantivy::schema::Schema;
 use tantivy::{FutureResult, Index, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, SegmentMeta};
 use tokio::sync::watch;
 
-/// Blocks of stored documents that a searcher keeps unpacked, per segment.
+/// The number of decompressed doc store blocks that a searcher caches per segment.
 const STORED_BLOCKS_CACHED: usize = 8;
 
-/// The smallest memory that the library's own writer can be given. It writes no segments: see [`OpenSegment`].
+/// The minimum memory budget of tantivy's writer, which indexes no documents here: see [`OpenSegment`].
 const WRITER_BYTES: usize = 15_000_000;
 
 /// The index of one shard copy.
@@ -59,28 +60,28 @@ pub(super) struct Engine {
     schema: Arc<ShardSchema>,
     analysis: Arc<AnalyzerRegistry>,
     writer: Option<IndexWriter<IndexDocument>>,
-    /// What was applied since the last commit, and what that removes from the segments before.
+    /// The documents applied since the last commit. `removal` holds the pending deletes for earlier segments.
     open: Option<OpenSegment>,
     removal: Removal,
     /// Which segments are older than which removals.
     ages: Ages,
-    /// Bytes of documents since the memory of the open segment was looked at.
+    /// The document bytes added since the open segment's memory usage was last checked.
     unseen: usize,
     merges: Arc<AtomicU64>,
-    /// What is kept of text fields, for all searchers.
+    /// The fielddata cache of text fields, shared by all searchers.
     field_data: Arc<FieldDataCache>,
-    /// What is kept open of segments, for all searchers.
+    /// The cached per-segment readers, shared by all searchers.
     views: Arc<SegmentViews>,
     applied: SeqNo,
-    /// The highest id of an operation that was applied.
+    /// The highest operation id applied.
     operation_id_max: u64,
-    /// Whether something was applied that no commit holds.
+    /// Whether there are changes since the last commit.
     uncommitted: bool,
-    /// Whether there is something that no searcher shows.
+    /// Whether there are changes since the last refresh.
     unrefreshed: bool,
-    /// Has changed when a merge has ended that no searcher shows.
+    /// Marked as changed when a merge has finished since the last refresh.
     commits: watch::Receiver<()>,
-    /// Whether the present commit is not the durable one.
+    /// Whether the current commit differs from the durable one.
     unflushed: bool,
     /// Whether the writer was kept for a merge since the last refresh.
     merging: bool,
@@ -93,7 +94,7 @@ fn failed(error: impl std::fmt::Display) -> Error {
 }
 
 impl Engine {
-    /// An empty index with a durable commit that says so.
+    /// Creates an empty index with a durable commit.
     pub(super) fn create(
         root: &Path,
         shard: &ShardId,
@@ -103,7 +104,7 @@ impl Engine {
     ) -> Result<Engine> {
         let directory = NrtDirectory::open(root)?;
         let schema = Arc::new(ShardSchema::derive(mapping.clone(), None));
-        // One thread less per shard, and the writer's own thread has the time.
+        // Saves one thread per shard. The indexing thread has time to compress.
         let settings = IndexSettings { docstore_compress_dedicated_thread: false, ..IndexSettings::default() };
         Index::create(directory.clone(), schema.tantivy().clone(), settings).map_err(failed)?;
         set_in_meta(&directory, "payload", payload.to_text()?.into())?;
@@ -162,7 +163,7 @@ impl Engine {
         })
     }
 
-    /// Adds the fields that `mapping` has and the present commit lacks. The handle of the directory is a new one then.
+    /// Adds the fields of `mapping` that the current commit's schema lacks. Returns a new directory handle and the schema.
     fn extend(directory: NrtDirectory, mapping: &Arc<Mapping>) -> Result<(NrtDirectory, Arc<ShardSchema>)> {
         #[derive(serde::Deserialize)]
         struct Meta {
@@ -181,7 +182,7 @@ impl Engine {
         Ok((directory, schema))
     }
 
-    /// Makes the fields of `mapping` known. The index is reopened when there are new ones.
+    /// Updates the schema to `mapping`. Reopens the index if there are new fields.
     pub(super) fn ensure_schema(&mut self, mapping: &Arc<Mapping>, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<()> {
         if mapping.version == self.schema.mapping().version && Arc::ptr_eq(mapping, self.schema.mapping()) {
             return Ok(());
@@ -200,7 +201,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Whether `mapping` is the one that the index knows.
+    /// Whether the schema was derived from this `mapping`.
     pub(super) fn knows(&self, mapping: &Arc<Mapping>) -> bool {
         Arc::ptr_eq(mapping, self.schema.mapping())
     }
@@ -211,21 +212,20 @@ impl Engine {
                 IndexWriterOptions::builder().num_worker_threads(1).num_merge_threads(1).memory_budget_per_thread(WRITER_BYTES).build();
             let writer: IndexWriter<IndexDocument> = self.index.writer_with_options(options).map_err(failed)?;
             writer.set_merge_policy(Box::new(CountingMergePolicy::new(self.merges.clone())));
-            // The stamps of a new writer begin with the stamp of the commit itself. A deletion under that stamp counts as
-            // done for segments whose deletes were written by the commit, and a merge that starts before the next commit
-            // loses it. So that stamp is used up here.
+            // A new writer's first opstamp equals that of the last commit. A delete with this opstamp counts as already applied to segments
+            // whose deletes that commit wrote, so a merge that starts before the next commit would lose it. Consume the opstamp here.
             writer.run(std::iter::empty()).map_err(failed)?;
             self.writer = Some(writer);
         }
         self.writer.as_mut().ok_or_else(|| Error::internal("no index writer"))
     }
 
-    /// Refuses a mapping in which a field has another type than in the index.
+    /// Rejects a mapping in which a field's type differs from its type in the index.
     pub(in crate::shard) fn check_types(&self, mapping: &Arc<Mapping>) -> Result<()> {
         let fresh = ShardSchema::derive(mapping.clone(), None);
         for (field, entry) in fresh.tantivy().fields() {
             if field == fresh.seq_no() {
-                // Older indices also have terms for it, which nobody asks for.
+                // Older indices also have terms for `_seq_no`, which are never queried.
                 continue;
             }
             let present = self.schema.tantivy().get_field(entry.name()).map(|field| self.schema.tantivy().get_field_entry(field));
@@ -236,7 +236,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Makes the index durable as that of another log, which `payload` describes. No merge goes on afterwards.
+    /// Flushes the index as belonging to another translog, which `payload` describes. No merge is running afterwards.
     pub(in crate::shard) fn adopt(&mut self, payload: CommitPayload) -> Result<ShardSearcher> {
         self.applied = payload.checkpoint;
         self.operation_id_max = payload.operation_id_max;
@@ -247,13 +247,13 @@ impl Engine {
         self.reopen_searcher()
     }
 
-    /// Begins what must not be left half-way, and refuses when something was: what is in memory then is no state of the log, and a
-    /// commit would make it durable.
+    /// Starts a change that must run to completion. Fails if an earlier change did not: the in-memory state then matches no point in the
+    /// translog, and a commit would persist it.
     fn begin(&mut self) -> Result<()> {
         if std::mem::replace(&mut self.halfway, true) { Err(Error::internal("the index has failed before")) } else { Ok(()) }
     }
 
-    /// Ends what [`Engine::begin`] began with something new to commit.
+    /// Completes the change started by [`Engine::begin`] and marks the index dirty.
     fn changed(&mut self) {
         self.halfway = false;
         self.uncommitted = true;
@@ -261,7 +261,7 @@ impl Engine {
         self.unflushed = true;
     }
 
-    /// The version of the mapping behind the fields of the index.
+    /// Returns the version of the mapping that the schema was derived from.
     pub(super) fn mapping_version(&self) -> u64 {
         self.schema.mapping().version
     }
@@ -271,7 +271,7 @@ impl Engine {
         self.applied
     }
 
-    /// Whether there is something that no searcher shows.
+    /// Whether there are changes or finished merges since the last refresh.
     pub(super) fn has_unrefreshed(&self) -> bool {
         self.unrefreshed || self.has_merged()
     }
@@ -281,12 +281,12 @@ impl Engine {
         self.unflushed || self.has_unrefreshed()
     }
 
-    /// Whether a merge has ended that no searcher shows.
+    /// Whether a merge has finished since the last refresh.
     pub(super) fn has_merged(&self) -> bool {
         self.commits.has_changed().unwrap_or(false)
     }
 
-    /// The payload with what only the index knows.
+    /// Adds the highest applied operation id to `payload`.
     fn complete(&self, payload: CommitPayload) -> CommitPayload {
         CommitPayload { operation_id_max: self.operation_id_max, ..payload }
     }
@@ -310,11 +310,11 @@ impl Engine {
         if simulation::is_active() { self.merge_in_turn() } else { Ok(()) }
     }
 
-    /// Merges what is due, and waits for it.
+    /// Runs the due merges synchronously.
     fn merge_in_turn(&mut self) -> Result<()> {
         let policy = CountingMergePolicy::new(self.merges.clone());
         let mut segments = self.index.searchable_segment_metas().map_err(failed)?;
-        // The library keeps them in an order of its own.
+        // tantivy's segment order is not deterministic.
         segments.sort_by_key(|segment| (segment.max_doc(), segment.id()));
         for candidate in policy.due(&segments) {
             self.writer()?.merge(&candidate.0).wait().map_err(failed)?;
@@ -344,7 +344,7 @@ impl Engine {
         ShardSearcher::new(shard, self.reader.searcher(), schema, self.applied, kept)
     }
 
-    /// Makes what was refreshed durable, under `payload` even when only that has changed. Returns whether it wrote something.
+    /// Makes the refreshed state durable with `payload`, even if only the payload has changed. Returns whether anything was written.
     pub(super) fn flush(&mut self, payload: CommitPayload) -> Result<bool> {
         let payload = self.complete(payload);
         let meta = self.directory.meta().unwrap_or_default();
@@ -363,7 +363,7 @@ impl Engine {
         Ok(true)
     }
 
-    /// The folder, for work on its files beside that on the index.
+    /// Returns the directory, for file operations that run concurrently with indexing.
     pub(super) fn directory(&self) -> NrtDirectory {
         self.directory.clone()
     }
@@ -374,17 +374,17 @@ impl Engine {
         Ok(segments_of(durable.meta())?.iter().map(SegmentEntry::stem).collect())
     }
 
-    /// Whether the library was refused space since this was last asked.
+    /// Whether tantivy has hit a full disk since the last call.
     pub(super) fn ran_out_of_space(&self) -> bool {
         self.directory.ran_out_of_space()
     }
 
-    /// Throws away what no commit holds, with the writer, which does not survive an error. The log has it all still.
+    /// Rolls back to the last commit and drops the writer, which is unusable after an error. The translog still has the operations.
     pub(super) fn rewind(&mut self) -> Result<()> {
         self.writer = None;
         self.open = None;
         self.removal = Removal::default();
-        // What the old writer was refused until here is told by now.
+        // Clear the old writer's disk-full flag: that error has been reported.
         self.directory.ran_out_of_space();
         let payload = CommitPayload::of_meta(&self.directory.meta().unwrap_or_default())?;
         self.directory = self.directory.next_epoch()?;
@@ -397,19 +397,19 @@ impl Engine {
         Ok(())
     }
 
-    /// Keeps the files of the durable commit.
+    /// Protects the files of the durable commit from deletion while the lease is held.
     pub(super) fn lease(&self) -> Option<FilesLease> {
         self.directory.lease()
     }
 
-    /// Releases the writer with its threads and buffers, which aborts merges. What was applied must have been refreshed.
+    /// Releases the writer with its threads and buffers, which aborts merges. All applied operations must have been refreshed.
     pub(super) fn release_writer(&mut self) {
         if !self.uncommitted {
             self.writer = None;
         }
     }
 
-    /// The same unless it has a merge to do: the segments of one that runs stay in the commit until it ends.
+    /// Releases the writer unless a merge is due. A running merge still counts as due: its segments stay in the commit until it ends.
     pub(super) fn release_idle_writer(&mut self) -> Result<()> {
         if self.writer.is_some() {
             let segments = self.index.searchable_segment_metas().map_err(failed)?;
@@ -425,18 +425,18 @@ impl Engine {
         self.writer.is_some()
     }
 
-    /// Whether [`Self::release_idle_writer`] is worth a try.
+    /// Whether [`Self::release_idle_writer`] might release the writer.
     pub(super) fn may_release_writer(&self) -> bool {
         self.has_writer() && !self.uncommitted && !self.merging
     }
 
-    /// Lets go of everything; the folder may be removed afterwards.
+    /// Drops the writer and closes the directory. The folder may be deleted afterwards.
     pub(super) fn close(&mut self) {
         self.writer = None;
         self.directory.close();
     }
 
-    /// How many merges were begun.
+    /// Returns the counter of started merges.
     pub(super) fn merges(&self) -> Arc<AtomicU64> {
         self.merges.clone()
     }
@@ -455,10 +455,10 @@ impl Engine {
         Ok(if max_segments == 1 { deletes.collect() } else { Vec::new() })
     }
 
-    /// Begins to merge down to `max_segments`, and to drop deleted documents when that is one; `None` when there is nothing
-    /// to merge. What was applied must have been refreshed.
+    /// Starts a force merge down to `max_segments`. If that is 1, also expunges deletes. Returns `None` if there is nothing to merge. All
+    /// applied operations must have been refreshed.
     pub(super) fn begin_force_merge(&mut self, max_segments: usize) -> Result<Option<MergeInProgress>> {
-        // A merge that nobody waited for may have been refused space; this one is another.
+        // Clear a disk-full flag left by a background merge, so that it is not attributed to this merge.
         self.directory.ran_out_of_space();
         let candidates = self.force_merge_candidates(max_segments)?;
         if candidates.is_empty() {
@@ -468,14 +468,14 @@ impl Engine {
         Ok(Some(self.writer()?.merge(&candidates)))
     }
 
-    /// A merge has ended: the present commit is another, with the same documents.
+    /// Records a finished merge, which changes the current commit but not its documents.
     pub(super) fn note_merged(&mut self) -> Result<()> {
         self.unflushed = true;
         self.unrefreshed = true;
         Ok(())
     }
 
-    /// Waits for the merges under way. Blocks.
+    /// Blocks until the running merges finish, and releases the writer. Does nothing if there are uncommitted changes.
     pub(super) fn settle_merges(&mut self) -> Result<()> {
         if self.uncommitted {
             return Ok(());
@@ -487,7 +487,7 @@ impl Engine {
     }
 }
 
-/// A merge that was begun.
+/// A running merge.
 pub(super) type MergeInProgress = FutureResult<Option<SegmentMeta>>;
 
 fn open_index(directory: &NrtDirectory, schema: &ShardSchema, analysis: &AnalyzerRegistry) -> Result<(Index, IndexReader)> {

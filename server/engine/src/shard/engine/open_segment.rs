@@ -1,9 +1,8 @@
 //! The segment that takes documents until the next commit, written on the thread that applies operations.
 //!
-//! The index library has a thread of its own for this, behind a queue, and ends that thread at every commit. For a single
-//! document that costs more than indexing it, and for many the documents are passed between processors. So segments are
-//! built here and given to the library whole. It follows that a deletion the library is told of does not reach into the open
-//! segment, and that documents are taken out of it here: it knows the ids that it holds.
+//! tantivy indexes on its own thread, fed by a queue, and ends that thread at every commit. For a single document this costs more than the
+//! indexing, and in bulk it moves documents between CPUs. So segments are built here and handed to tantivy complete. As a result, tantivy's
+//! deletes do not apply to the open segment, which tracks its ids and deletes documents itself.
 
 use super::segment_writer::SegmentWriter;
 use crate::shard::index_document::IndexDocument;
@@ -14,16 +13,15 @@ use tantivy::fastfield::write_alive_bitset;
 use tantivy::index::{SegmentComponent, SegmentId};
 use tantivy::{BitSet, DocId, Opstamp, Segment, SegmentMeta};
 
-/// A segment with this much in memory is ended. Memory is taken as documents come, and what waits to be refreshed is bounded
-/// elsewhere and lower; so this is only there to never end a segment before its time: small segments have to be merged
-/// again, which costs more than writing them.
+/// A segment is finished when it uses this much memory. Memory is allocated on demand, and the unrefreshed backlog has a lower limit of its
+/// own. This limit is high so that segments are not finished early: merging small segments costs more than writing them.
 const SEGMENT_BYTES_MAX: usize = 512 << 20;
 
 pub(super) struct OpenSegment {
     id: SegmentId,
     writer: SegmentWriter,
     ids: Ids,
-    /// First and last of the documents that are gone again.
+    /// The inclusive doc id ranges of deleted documents.
     removed: Vec<(DocId, DocId)>,
 }
 
@@ -33,7 +31,7 @@ impl OpenSegment {
         Ok(OpenSegment { id: segment.id(), writer: SegmentWriter::begin(segment)?, ids: Ids::default(), removed: Vec::new() })
     }
 
-    /// Puts in the documents that a client knows as one.
+    /// Adds the tantivy documents of one `_id`: the root document and its nested documents.
     pub(super) fn add(&mut self, id: &str, documents: Vec<IndexDocument>) -> tantivy::Result<()> {
         let first = self.writer.max_doc();
         for document in documents {
@@ -43,24 +41,24 @@ impl OpenSegment {
         Ok(())
     }
 
-    /// Takes out what was put in under an id.
+    /// Deletes the documents added under `id`.
     pub(super) fn remove(&mut self, id: &str) {
         if let Some(removed) = self.ids.remove(id) {
             self.removed.push(removed);
         }
     }
 
-    /// The segment's name for the library.
+    /// Returns tantivy's id of the segment.
     pub(super) fn id(&self) -> SegmentId {
         self.id
     }
 
-    /// Whether it should be ended.
+    /// Whether the segment has reached its memory limit.
     pub(super) fn is_full(&self) -> bool {
         self.writer.bytes() >= SEGMENT_BYTES_MAX
     }
 
-    /// Writes the segment. `stamp` is one of the library that no commit has.
+    /// Writes the segment. `stamp` must be a tantivy opstamp that no commit uses.
     pub(super) fn finish(self, stamp: Opstamp) -> tantivy::Result<SegmentMeta> {
         let max_doc = self.writer.max_doc();
         let mut segment = self.writer.finish()?.with_max_doc(max_doc);
@@ -81,13 +79,13 @@ impl OpenSegment {
     }
 }
 
-/// Which documents each id has. An id that comes again was removed before.
+/// Maps each `_id` to its doc id range. An id is always removed before it is inserted again.
 #[derive(Default)]
 struct Ids {
-    /// The texts of the ids, one behind the other.
+    /// The ids, concatenated.
     texts: String,
     entries: Vec<Entry>,
-    /// The last entry with a hash.
+    /// The newest entry for each hash.
     newest: HashMap<u64, usize, foldhash::fast::RandomState>,
     hasher: foldhash::fast::RandomState,
 }
@@ -97,12 +95,12 @@ struct Entry {
     text_end: usize,
     first: DocId,
     last: DocId,
-    /// The entry before with the same hash.
+    /// The previous entry with the same hash.
     before: Option<usize>,
 }
 
 impl Ids {
-    /// Documents from `first` up to but not including `end`.
+    /// Maps `id` to the doc ids `first..end`.
     fn insert(&mut self, id: &str, first: DocId, end: DocId) {
         let Some(last) = end.checked_sub(1).filter(|last| *last >= first) else { return };
         let text_start = self.texts.len();
@@ -111,7 +109,7 @@ impl Ids {
         self.entries.push(Entry { text_start, text_end: self.texts.len(), first, last, before });
     }
 
-    /// The documents of an id, once: the entry stays, and the next look finds it again, which is harmless.
+    /// Returns the newest doc id range of `id`. The entry is kept, because deleting a range twice is harmless.
     fn remove(&mut self, id: &str) -> Option<(DocId, DocId)> {
         let mut at = self.newest.get(&self.hasher.hash_one(id)).copied();
         while let Some(entry) = at.and_then(|at| self.entries.get(at)) {
@@ -170,7 +168,7 @@ mod tests {
         writer.add_segment(open.finish(stamp).unwrap()).unwrap();
         writer.commit().unwrap();
         assert_eq!(counts(&index, word, ["inner", "first", "second", "third"]), [0, 1, 0, 1]);
-        // Deletions of the library add to that, and a merge keeps to both.
+        // tantivy's deletes add to those of the open segment, and a merge honors both.
         writer.delete_term(Term::from_field_text(word, "third"));
         writer.commit().unwrap();
         assert_eq!(counts(&index, word, ["inner", "first", "second", "third"]), [0, 1, 0, 0]);

@@ -1,4 +1,4 @@
-//! The directory and the library together, with schemas built by hand.
+//! Tests of `NrtDirectory` together with tantivy, using explicitly built schemas.
 
 use crate::shard::store::directory::NrtDirectory;
 use std::path::Path;
@@ -95,7 +95,7 @@ fn a_commit_is_durable_only_after_a_flush_and_what_it_names_stays() {
     let now = files(folder.path());
     assert!(durable.iter().all(|file| now.contains(file)), "{durable:?} {now:?}");
     drop(writer);
-    // A crash now: only the durable commit is left, and the files that it does not name are gone.
+    // Simulate a crash: only the durable commit remains, and unreferenced files are deleted.
     let crashed = NrtDirectory::open(folder.path()).unwrap();
     assert_eq!(files(folder.path()), durable);
     assert_eq!(Index::open(crashed).unwrap().reader().unwrap().searcher().num_docs(), 1);
@@ -150,12 +150,12 @@ fn the_first_deletion_of_a_new_writer_survives_a_merge_that_starts_before_the_ne
         let mut engine = super::Engine::create(folder.path(), &shard, &mapping, &analysis, &empty).unwrap();
         apply(&mut engine, "a", source());
         apply(&mut engine, "b", source());
-        // So many that one deletion makes no merge worth while by itself.
+        // Enough documents that one delete does not trigger a merge.
         for filler in 0..30 {
             apply(&mut engine, &format!("filler-{filler}"), source());
         }
         engine.refresh(payload).unwrap();
-        // The last commit writes the deletes of the first segment: they carry its own stamp.
+        // The last commit writes the deletes of the first segment, so they have that commit's opstamp.
         apply(&mut engine, "b", Delete);
         apply(&mut engine, "c", source());
         engine.refresh(payload).unwrap();
@@ -192,7 +192,7 @@ fn merges_leave_the_processors_to_others() {
     writer.merge(&index.searchable_segment_ids().unwrap()).wait().unwrap();
     let threads = fs::list(Path::new("/proc/self/task")).unwrap();
     let status = |thread: &String| fs::read(&Path::new("/proc/self/task").join(thread).join("stat")).unwrap_or_default();
-    // The name in parentheses, then the state, which is the third figure; the nineteenth is the nice level.
+    // In `stat`, the name in parentheses is followed by the state, field 3. Field 19 is the nice level.
     let nice = threads.iter().map(status).filter_map(|status| {
         let status = String::from_utf8(status).ok()?;
         let (name, figures) = status.split_once('(')?.1.split_once(") ")?;
@@ -211,7 +211,7 @@ fn when_nobody_knows_which_commit_is_on_disk_both_stay_whole() {
     directory.flush().unwrap();
     let mut writer = write(&index, &[("title", "second")]);
     directory.sync_ahead().unwrap();
-    // `meta.json` is replaced, and whether its name is durable is not told.
+    // `meta.json` is replaced but the directory sync fails, so the rename may or may not be durable.
     let fault = Fault { failure: Failure::Device, at: disk.calls_of(Kind::SyncFolder), lasting: false, kind: Some(Kind::SyncFolder) };
     disk.set_fault(Some(fault));
     directory.flush().unwrap_err();

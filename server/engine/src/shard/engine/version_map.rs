@@ -1,8 +1,7 @@
-//! The last operation on each document, for everything that a current searcher does not show yet.
+//! The live version map: the last operation on each document whose change is not yet refreshed.
 //!
-//! An entry stays for one refresh longer than it must, so that a look-up in the index that was made just before a refresh is
-//! still good after it. Deletions stay as *tombstones* for a while: a document that is written again soon after continues
-//! its versions.
+//! An entry is kept for one extra refresh, so that an index lookup made just before a refresh is still valid after it. Deletes are kept as
+//! *tombstones* for a while, so that a document that is soon indexed again continues its version numbers.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -10,7 +9,7 @@ use std::time::Duration;
 use tandem_common::env::clock::Instant;
 use tandem_common::{PrimaryTerm, SeqNo};
 
-/// More tombstones than this are not kept, whatever their age.
+/// The maximum number of tombstones, regardless of their age.
 const TOMBSTONES_MAX: usize = 200_000;
 
 /// The last operation on a document.
@@ -19,11 +18,11 @@ pub(in crate::shard) struct Version {
     pub(in crate::shard) seq_no: SeqNo,
     pub(in crate::shard) op_term: PrimaryTerm,
     pub(in crate::shard) version: i64,
-    /// Whether it removed the document.
+    /// Whether the operation is a delete.
     pub(in crate::shard) deleted: bool,
 }
 
-/// See the module. Pure: time comes in as an argument.
+/// Maps document ids to their last operation. Pure: the time is passed in.
 #[derive(Debug, Default)]
 pub(in crate::shard) struct VersionMap {
     recent: HashMap<Arc<str>, Version, foldhash::fast::RandomState>,
@@ -34,12 +33,12 @@ pub(in crate::shard) struct VersionMap {
 }
 
 impl VersionMap {
-    /// The last operation on `id`, if it is recent or a deletion that is not forgotten yet.
+    /// Returns the last operation on `id`, if it is recent or has a tombstone.
     pub(in crate::shard) fn get(&self, id: &str) -> Option<Version> {
         self.recent.get(id).or_else(|| self.tombstones.get(id)).copied()
     }
 
-    /// Notes an operation; they come in the order of the log.
+    /// Records an operation. Operations must arrive in translog order.
     pub(in crate::shard) fn put(&mut self, id: &str, version: Version) {
         let id: Arc<str> = id.into();
         self.tombstones.remove(&id);
@@ -47,7 +46,7 @@ impl VersionMap {
         self.recent.insert(id, version);
     }
 
-    /// Forgets what lies at or below `refreshed`, except deletions, which age from `now` on.
+    /// Removes the entries at or below `refreshed`. Deletes become tombstones that age from `now`.
     pub(in crate::shard) fn prune(&mut self, refreshed: SeqNo, now: Instant) {
         self.pruned = self.pruned.max(Some(refreshed));
         while let Some((seq_no, _)) = self.order.front()
@@ -70,8 +69,8 @@ impl VersionMap {
         }
     }
 
-    /// The log was cut above `last`. Each document that an operation was undone on gets back what was before: the last
-    /// operation that the log still has of it, if there is one.
+    /// Rolls back after the translog was truncated above `last`. `documents` maps each affected id to its last operation still in the
+    /// translog, if any.
     pub(in crate::shard) fn undo(&mut self, last: SeqNo, documents: &HashMap<String, Option<Version>>, now: Instant) {
         while self.order.back().is_some_and(|(seq_no, _)| *seq_no > last) {
             self.order.pop_back();
@@ -80,7 +79,7 @@ impl VersionMap {
             let id: Arc<str> = id.as_str().into();
             self.recent.remove(&id);
             match before {
-                // Its place in the order is still there.
+                // Its entry in `order` still exists.
                 Some(before) if self.pruned.is_none_or(|pruned| before.seq_no > pruned) => {
                     self.recent.insert(id, *before);
                 }
@@ -93,7 +92,7 @@ impl VersionMap {
         }
     }
 
-    /// Forgets the deletions that are older than `age`.
+    /// Removes the tombstones older than `age`, and the oldest ones beyond `TOMBSTONES_MAX`.
     pub(in crate::shard) fn expire(&mut self, now: Instant, age: Duration) {
         while let Some((since, _, _)) = self.tombstone_order.front()
             && (now.saturating_duration_since(*since) > age || self.tombstone_order.len() > TOMBSTONES_MAX)
@@ -109,25 +108,25 @@ impl VersionMap {
         }
     }
 
-    /// Remembers a deletion that another copy remembers. Nothing newer is known of the document.
+    /// Adds a tombstone received from another copy. The map must have no newer operation on the document.
     pub(in crate::shard) fn remember(&mut self, id: &str, version: Version, now: Instant) {
         let id: Arc<str> = id.into();
         self.tombstone_order.push_back((now, version.seq_no, id.clone()));
         self.tombstones.insert(id, version);
     }
 
-    /// The deletions up to `checkpoint` that are remembered, in no order.
+    /// Returns the known deletes up to `checkpoint`, unordered.
     pub(in crate::shard) fn deletions(&self, checkpoint: SeqNo) -> impl Iterator<Item = (&str, Version)> {
         let all = self.recent.iter().chain(&self.tombstones);
         all.filter(move |(_, version)| version.deleted && version.seq_no <= checkpoint).map(|(id, version)| (&**id, *version))
     }
 
-    /// When the newest tombstone is old enough to be forgotten; a moment later than `age`, so that it is.
+    /// Returns when the newest tombstone expires. Adds 1 ms, because a tombstone must be strictly older than `age`.
     pub(in crate::shard) fn expires_at(&self, age: Duration) -> Option<Instant> {
         self.tombstone_order.back().map(|(since, _, _)| *since + age + Duration::from_millis(1))
     }
 
-    /// Whether a look-up in an index that was refreshed up to `checkpoint` still holds for an id that is not in the map.
+    /// Whether a lookup in a searcher at `checkpoint` is still valid for an id that is not in the map.
     pub(in crate::shard) fn lookup_holds(&self, checkpoint: SeqNo) -> bool {
         self.pruned.is_none_or(|pruned| checkpoint >= pruned)
     }

@@ -1,8 +1,8 @@
-//! What lies above the refreshed checkpoint takes memory: the operations, their parsed documents, their entries in the version
-//! map, the buffers of the index. It is counted here, for each shard and for all shards of a node together.
+//! Memory accounting for unrefreshed operations, per shard and per node. Until a refresh, the operations, their parsed documents, their
+//! version map entries and the indexing buffers all use memory.
 //!
-//! As it grows, first the index refreshes without waiting for its time, then writes wait for the index, and in the end they
-//! are refused before they are sequenced.
+//! Backpressure rises with the backlog: first the shard refreshes early, then writes wait for indexing, and finally writes are rejected
+//! before they are sequenced.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -12,19 +12,19 @@ use tandem_common::{Error, Result, SeqNo, ShardId, units};
 use tokio::sync::Notify;
 use tokio::sync::futures::Notified;
 
-/// What one shard may have above its refreshed checkpoint, however much the node has.
+/// The backlog limit of one shard, regardless of the node's limit.
 const SHARD_BYTES_MAX: usize = 256 << 20;
 
-/// So much takes about a tenth of a second to refresh.
+/// A backlog of this size takes about 100 ms to refresh.
 const REFRESH_THRESHOLD_BYTES: usize = 8 << 20;
 
-/// Up to here operations take far less memory while they wait than the buffers of a segment would.
+/// Up to this size, unapplied operations use far less memory than the buffers of an open segment would.
 const SMALL_BYTES: usize = 512 << 10;
 
-/// The least that a node gives to its shards (`indices.memory.min_index_buffer_size` of OpenSearch).
+/// The minimum buffer size if it is set as a percentage (OpenSearch's `indices.memory.min_index_buffer_size`).
 const NODE_BYTES_MIN: usize = 48 << 20;
 
-/// What all shards of a node may have above their refreshed checkpoints. Cheap to clone; clones share it.
+/// The node-wide memory budget for unrefreshed operations. Cheap to clone; clones share the budget.
 #[derive(Clone, Debug)]
 pub struct IndexBuffer {
     shared: Arc<Shared>,
@@ -34,22 +34,22 @@ pub struct IndexBuffer {
 struct Shared {
     bytes_max: usize,
     used: AtomicUsize,
-    /// How many shards have something above their refreshed checkpoint.
+    /// The number of shards with unrefreshed operations.
     shards: AtomicUsize,
-    /// Wakes the indices of all shards when it is time to refresh, and the writes that wait when it is over.
+    /// Wakes all indexing loops when memory pressure requires a refresh, and throttled writes when the pressure ends.
     changed: Notify,
     deferred_refresh: tokio::sync::Mutex<()>,
 }
 
 impl Default for IndexBuffer {
-    /// As much as one shard may have.
+    /// Creates a budget equal to the limit of one shard.
     fn default() -> Self {
         Self::new(SHARD_BYTES_MAX)
     }
 }
 
 impl IndexBuffer {
-    /// No more than `bytes_max` for all shards together.
+    /// Creates a budget of `bytes_max` for all shards together.
     pub fn new(bytes_max: usize) -> Self {
         Self {
             shared: Arc::new(Shared {
@@ -62,10 +62,10 @@ impl IndexBuffer {
         }
     }
 
-    /// By the setting `indices.memory.index_buffer_size`: a size, or a share such as `10%` of `memory` bytes.
+    /// Parses `indices.memory.index_buffer_size`: a size, or a percentage of `memory` bytes such as `10%`.
     ///
     /// # Errors
-    /// A text that is neither.
+    /// The value is neither a size nor a percentage.
     pub fn from_setting(text: &str, memory: u64) -> Result<Self> {
         let key = INDEX_BUFFER_SIZE.key;
         let bytes = match text.trim().strip_suffix('%') {
@@ -89,7 +89,7 @@ impl IndexBuffer {
         self.shared.shards.load(Ordering::Relaxed)
     }
 
-    /// Whether all shards together take more than this many quarters of what they may.
+    /// Whether usage exceeds this many quarters of the budget.
     fn above(&self, quarters: usize) -> bool {
         self.used() > self.shared.bytes_max / 4 * quarters
     }
@@ -110,25 +110,25 @@ impl IndexBuffer {
         }
     }
 
-    /// Shards that were written together are due together. They take turns, so that one's buffers serve the next.
+    /// Runs deferred refreshes one at a time. Shards written together become due together, and this lets them reuse the same memory.
     pub(in crate::shard) async fn deferred_refresh_turn(&self) -> tokio::sync::MutexGuard<'_, ()> {
         self.shared.deferred_refresh.lock().await
     }
 
-    /// Ends when it becomes time to refresh, or when writes need no longer wait. Cancel-safe.
+    /// Completes when memory pressure requires a refresh, or when write throttling ends. Cancel-safe.
     pub(in crate::shard) fn changed(&self) -> Notified<'_> {
         self.shared.changed.notified()
     }
 }
 
-/// What one shard has above its refreshed checkpoint.
+/// The sizes of one shard's unrefreshed operations.
 #[derive(Debug)]
 pub(in crate::shard) struct Backlog {
     buffer: IndexBuffer,
     /// (last operation, bytes) of each batch that is not refreshed.
     batches: VecDeque<(SeqNo, usize)>,
     bytes: usize,
-    /// How many of the batches, from the front on, are applied whole.
+    /// The number of leading batches that are fully applied.
     applied_batches: usize,
     applied_bytes: usize,
 }
@@ -138,12 +138,12 @@ impl Backlog {
         Self { buffer, batches: VecDeque::new(), bytes: 0, applied_batches: 0, applied_bytes: 0 }
     }
 
-    /// What this shard may have.
+    /// Returns this shard's backlog limit.
     fn bytes_max(&self) -> usize {
         SHARD_BYTES_MAX.min(self.buffer.shared.bytes_max)
     }
 
-    /// A batch was sequenced.
+    /// Adds a sequenced batch that ends at `last`.
     pub(in crate::shard) fn add(&mut self, last: SeqNo, bytes: usize) {
         if self.batches.is_empty() {
             self.buffer.shared.shards.fetch_add(1, Ordering::Relaxed);
@@ -153,7 +153,7 @@ impl Backlog {
         self.buffer.add(bytes);
     }
 
-    /// Operations up to `refreshed` no longer count.
+    /// Releases the batches that end at or below `refreshed`.
     pub(in crate::shard) fn release(&mut self, refreshed: SeqNo) {
         let (before, had) = (self.bytes, !self.batches.is_empty());
         while let Some((last, bytes)) = self.batches.front().copied()
@@ -175,7 +175,7 @@ impl Backlog {
         }
     }
 
-    /// The index has reached `applied`.
+    /// Records that the index has applied operations up to `applied`.
     pub(in crate::shard) fn note_applied(&mut self, applied: SeqNo) {
         while let Some((last, bytes)) = self.batches.get(self.applied_batches).copied()
             && last <= applied
@@ -185,35 +185,34 @@ impl Backlog {
         }
     }
 
-    /// The log was cut above `last`. What was counted together stays so until the last of it that is left is refreshed.
+    /// Handles a translog truncation above `last`. Truncated batches keep their full size until `last` is refreshed.
     pub(in crate::shard) fn cut(&mut self, last: SeqNo) {
         for (counted, _) in &mut self.batches {
             *counted = (*counted).min(last);
         }
     }
 
-    /// Whether a refresh should not wait. What is not applied yet would not be freed by it.
+    /// Whether memory pressure requires a refresh now. Only applied operations count, because a refresh frees no others.
     pub(in crate::shard) fn needs_refresh_now(&self) -> bool {
         self.applied_bytes > self.bytes_max() / 4 || (self.applied_bytes > 0 && self.buffer.above(2))
     }
 
-    /// Whether refreshing what is applied takes long enough to be noticed by whoever waits for it.
+    /// Whether refreshing the applied operations would noticeably delay a waiting search.
     pub(in crate::shard) fn exceeds_refresh_threshold(&self) -> bool {
         self.applied_bytes > REFRESH_THRESHOLD_BYTES
     }
 
-    /// Whether there is something, but so little that it may wait unapplied.
+    /// Whether the backlog is non-empty, but small enough to leave unapplied.
     pub(in crate::shard) fn is_small(&self) -> bool {
         (1..=SMALL_BYTES).contains(&self.bytes) && !self.buffer.above(1)
     }
 
-    /// Whether a write should wait for the index, so that a client that sends as fast as it is answered is slowed down long
-    /// before it is refused.
+    /// Whether writes should wait for indexing. This throttles a closed-loop client long before its writes would be rejected.
     pub(in crate::shard) fn slowed(&self) -> bool {
         self.bytes > self.bytes_max() / 2 || self.buffer.above(3)
     }
 
-    /// Refuses writes when there is too much.
+    /// Rejects writes if the shard or the node is over its limit.
     ///
     /// # Errors
     /// [`Error::Rejected`].

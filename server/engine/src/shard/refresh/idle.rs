@@ -1,4 +1,4 @@
-//! What a shard gives back once nobody writes to it: its index writer, its memory and, as soon as nobody needs it, its translog.
+//! Releases the resources of a shard without writes: its index writer, its memory and, once no longer needed, its translog.
 
 use crate::shard::Inner;
 use crate::shard::engine::Engine;
@@ -8,14 +8,14 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Result, SeqNo};
 
-/// How much of the newest log an idle shard keeps in memory.
+/// The size of the translog tail that an idle shard keeps in memory.
 const IDLE_TAIL_BYTES: usize = 16 << 10;
 
-/// How often an idle shard looks whether a merge still needs its writer, or a lease its translog.
+/// How often an idle shard checks whether a merge still needs its writer, or a retention lease its translog.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 impl Inner {
-    /// Sees to it that the translog a copy was opened with is trimmed, even if nothing is ever written to it.
+    /// Ensures that the translog of a newly opened copy is trimmed, even if the copy never receives a write.
     pub(in crate::shard) fn schedule_trim(self: &Arc<Self>) {
         if self.log.oldest_closed_at().is_some() {
             self.wake_index();
@@ -27,7 +27,7 @@ impl Inner {
         if self.work.merging.load(Ordering::Acquire) == 0 { engine.release_idle_writer() } else { Ok(()) }
     }
 
-    /// Releases everything that an idle shard does not need. Returns when there may be more; `None` when nothing is left.
+    /// Releases everything that an idle shard does not need. Returns the time to try again, or `None` if nothing is left to release.
     pub(in crate::shard) async fn retire(self: &Arc<Self>) -> Result<Option<Instant>> {
         if self.engine.lock().await.needs_flush() {
             self.flush_all().await?;

@@ -15,14 +15,14 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result, SeqNo, blocking};
 use tokio::sync::OwnedMutexGuard;
 
-/// Operations are applied in steps of about this size, so that a refresh or a flush does not wait long for its turn.
+/// Operations are applied in batches of about this size, so that a refresh or a flush does not wait long for the engine lock.
 const APPLY_STEP_BYTES: usize = 1 << 20;
 
-/// A deferred refresh waits no longer for its turn: a search may have come meanwhile.
+/// The longest a deferred refresh waits for those of other shards, since a search may have arrived meanwhile.
 const TURN_WAIT: Duration = Duration::from_millis(500);
 
 impl Inner {
-    /// Makes sure that the index follows.
+    /// Wakes the indexing loop, and starts it if it is not running.
     pub(in crate::shard) fn wake_index(self: &Arc<Self>) {
         self.work.index_wake.notify_one();
         if !self.stopped() && !self.work.index_running.swap(true, Ordering::AcqRel) {
@@ -30,19 +30,19 @@ impl Inner {
         }
     }
 
-    /// How far the index may go where the global checkpoint allows `target`: so far.
+    /// Returns `target`, unless a planted bug makes the index run past the global checkpoint.
     fn applicable(&self, target: SeqNo) -> SeqNo {
         if planted::is(Bug::AppliedAboveGlobal, &self.path) { self.log.max_seq_no() } else { target }
     }
 
-    /// Applies up to `target`, which must not lie above the global checkpoint.
+    /// Applies operations up to `target`, which must not exceed the global checkpoint. Stops after about `bytes_max` bytes.
     pub(in crate::shard) fn apply_up_to(&self, engine: &mut Engine, target: SeqNo, bytes_max: usize) -> Result<()> {
         let target = self.applicable(target);
         let mut bytes = 0;
         while engine.applied() < target && bytes < bytes_max {
             let operations = self.log.read(engine.applied().next(), target, APPLY_STEP_BYTES)?;
             let Some(last) = operations.last().map(|operation| operation.seq_no) else { break };
-            // Taken before the mapping is looked at, so that the mapping is never older than what was parsed under it.
+            // Take the parsed documents before loading the mapping, so that it is never older than the one they were parsed with.
             let mut prepared = self.sequencer.lock().take_prepared(last);
             self.refresh_schema(engine)?;
             for operation in &operations {
@@ -86,7 +86,7 @@ impl Inner {
         }
         {
             let mut sequencer = self.sequencer.lock();
-            // One refresh behind, so that look-ups made in the searcher before still hold.
+            // Prune one refresh behind, so that lookups made in the previous searcher remain valid.
             sequencer.versions.prune(before, now);
             sequencer.versions.expire(now, self.settings.load().gc_deletes);
             sequencer.operation_ids.expire(self.global(), now);
@@ -96,7 +96,7 @@ impl Inner {
         Ok(())
     }
 
-    /// Runs blocking work that owns the index meanwhile.
+    /// Runs `work` on the blocking pool while holding the engine lock.
     pub(in crate::shard) async fn with_engine<T: Send + 'static>(
         self: &Arc<Self>,
         work: impl FnOnce(&Inner, &mut Engine) -> Result<T> + Send + 'static,
@@ -107,7 +107,7 @@ impl Inner {
             Err(error) if engine.ran_out_of_space() || matches!(error, Error::DiskFull { .. }) => {
                 owned.note_space(true, &owned.work.index_full);
                 engine.rewind()?;
-                // Whoever was at work, it is the loop that tries again.
+                // The indexing loop does the retry, whichever caller hit the error.
                 owned.wake_index();
                 Err(Error::DiskFull { reason: error.to_string() })
             }
@@ -135,15 +135,15 @@ impl Inner {
                 inner.refresh(engine)
             })
             .await;
-        // The loop may sleep until a refresh that is done now, and has a writer to release.
+        // The loop may be sleeping until this refresh was due. Wake it so that it can release the writer.
         self.work.index_wake.notify_one();
         outcome.inspect_err(|error| self.judge(error))
     }
 
-    /// Whether background work of the shard goes on after this outcome. Waits a moment when something is to be tried again.
+    /// Returns whether background work should continue. Backs off after a retryable error, and fails the shard after any other.
     pub(in crate::shard) async fn goes_on_after(&self, outcome: Result<()>) -> bool {
         match outcome {
-            // The shard is sound, something took too long or found no space.
+            // A timeout or a full disk: the shard itself is healthy.
             Err(error) if error.is_retryable() => {
                 tracing::warn!(shard = %self.shard, %error, "background work of a shard is tried again");
                 clock::sleep(RETRY_PAUSE).await;
@@ -163,19 +163,19 @@ impl Inner {
         let progress = self.progress.borrow().clone();
         let (applied, unrefreshed, has_writer) = match self.engine.try_lock() {
             Ok(engine) => (engine.applied(), engine.has_unrefreshed() || !engine.knows(&self.mapping.load()), engine.may_release_writer()),
-            // Somebody else is at work on it; look again when that is done.
+            // Another task holds the engine. Report it as unrefreshed, so that the loop checks again.
             Err(_) => (progress.refreshed, true, false),
         };
         let durable = SeqNo(self.durable.load(Ordering::Acquire));
         let (needs_refresh_now, exceeds_refresh_threshold, small) = {
             let mut sequencer = self.sequencer.lock();
             sequencer.backlog.note_applied(applied);
-            // After a lack of space a commit shows whether there is some again.
+            // After a disk-full error, a commit tests whether space is available again.
             let full = applied >= progress.global && self.work.index_full.load(Ordering::Acquire);
             (sequencer.backlog.needs_refresh_now() || full, sequencer.backlog.exceeds_refresh_threshold(), sequencer.backlog.is_small())
         };
         let behind = applied < self.applicable(progress.global);
-        // What the log held when this copy became the primary may have been shown before.
+        // Operations from before this copy was promoted may already have been searchable on the old primary.
         let owed = !behind && progress.refreshed < progress.promoted;
         let times = *self.work.times.lock();
         Situation {
@@ -201,7 +201,7 @@ impl Inner {
 async fn run_index(inner: Arc<Inner>) {
     let mut commits = inner.engine.lock().await.directory().commits();
     loop {
-        // Listened to before the look, so that nothing is missed in between.
+        // Subscribe before reading the state, so that no notification is missed.
         let others = inner.buffer.changed();
         tokio::pin!(others);
         others.as_mut().enable();
@@ -261,14 +261,14 @@ impl IndexShard {
     /// Makes everything acknowledged so far searchable; on a replica, everything that it knows to be acknowledged.
     ///
     /// # Errors
-    /// The error of a failed shard; [`Error::ShardNotReady`] on a new primary whose copies are not heard of.
+    /// The error of a failed shard; [`Error::ShardNotReady`] if a new primary has not heard from its in-sync copies.
     #[tandem_common::boxed]
     pub async fn refresh(&self) -> Result<()> {
         let inner = &self.inner;
         inner.check()?;
         inner.wait_promoted(clock::now() + PROMOTED_WAIT).await?;
         if inner.settings.load().asynchronous {
-            // Acknowledged means written to the file here; nothing is shown before it is durable.
+            // Under `async` durability acknowledged operations may be unsynced, and only durable ones become searchable.
             inner.sync_log(clock::now() + FLUSH_WAIT).await?;
         }
         inner.catch_up(inner.global()).await
@@ -277,8 +277,8 @@ impl IndexShard {
     /// Waits until the operation at `seq_no` is searchable.
     ///
     /// # Errors
-    /// [`tandem_common::Error::Timeout`] at the deadline; [`Error::ShardNotReady`] on a new primary whose copies are not heard
-    /// of until then.
+    /// [`tandem_common::Error::Timeout`] at the deadline; [`Error::ShardNotReady`] if a new primary has not heard from its in-sync copies
+    /// by then.
     #[tandem_common::boxed]
     pub async fn wait_refreshed(&self, seq_no: SeqNo, deadline: Instant) -> Result<()> {
         self.inner.check()?;

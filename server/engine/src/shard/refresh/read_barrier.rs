@@ -1,8 +1,7 @@
 //! Read barriers: a read that must see every acknowledged write waits for the global checkpoint.
 //!
-//! A new primary keeps its whole log, but does not know how much of it was acknowledged by the one before. Once its global
-//! checkpoint has reached the end that the log had at the promotion, everything acknowledged is below it. Until then a read
-//! that promises to show what was acknowledged has to wait.
+//! A new primary keeps its whole translog, but does not know how much of it the old primary acknowledged. Once the global checkpoint
+//! reaches the max sequence number at promotion, it covers every acknowledged write. Until then, such reads must wait.
 
 use crate::shard::stats::Progress;
 use crate::shard::{IndexShard, Inner};
@@ -12,12 +11,12 @@ use std::time::Duration;
 use tandem_common::env::clock::Instant;
 use tandem_common::{Error, Result, SeqNo};
 
-/// How long a refresh without a deadline waits for the copies of a new primary: longer than it takes to fail one.
+/// How long a refresh without a deadline waits for the replicas of a new primary. Longer than it takes to fail a replica.
 pub(in crate::shard) const PROMOTED_WAIT: Duration = Duration::from_secs(30);
 
 impl Inner {
-    /// Waits until everything that was acknowledged before this copy became the primary is committed. At once on any other
-    /// copy.
+    /// Waits until the global checkpoint covers every write acknowledged before this copy was promoted. Returns immediately on a copy that
+    /// was not promoted.
     ///
     /// # Errors
     /// [`Error::ShardNotReady`] at the deadline.
@@ -34,7 +33,7 @@ impl Inner {
         }
     }
 
-    /// Waits for the global checkpoint, and for the sync that it may take.
+    /// Waits until the global checkpoint satisfies `reached`, requesting a translog sync if needed.
     ///
     /// # Errors
     /// [`Error::Timeout`] at the deadline; the error of a failed shard.
@@ -56,26 +55,26 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Makes everything searchable that was acknowledged before. A replica has that in its log, but it may not have heard yet that
-    /// it was acknowledged.
+    /// Makes all previously acknowledged writes searchable. A replica has them in its translog, but may first have to wait for the global
+    /// checkpoint.
     ///
     /// # Errors
-    /// [`Error::Timeout`] when a replica does not hear of it until the deadline; those of [`Self::refresh`].
+    /// [`Error::Timeout`] if a replica's global checkpoint does not catch up by the deadline; the errors of [`Self::refresh`].
     #[tandem_common::boxed]
     pub async fn refresh_acknowledged(&self, deadline: Instant) -> Result<()> {
         let inner = &self.inner;
         if inner.is_replica() {
             let (cuts, end) = (inner.log.cuts(), inner.log.max_seq_no());
-            // What is cut off meanwhile never was acknowledged.
+            // Operations that are truncated meanwhile were never acknowledged.
             inner.wait_global(deadline, |progress| progress.cuts > cuts || progress.global >= end).await?;
         }
         self.refresh().await
     }
 
-    /// Makes everything up to `at_least` searchable, once it is committed as far as this copy knows.
+    /// Waits until this copy's global checkpoint reaches `at_least`, then refreshes.
     ///
     /// # Errors
-    /// [`Error::Timeout`] when it is not committed at the deadline; the error of a failed shard.
+    /// [`Error::Timeout`] at the deadline; the error of a failed shard.
     #[tandem_common::boxed]
     pub async fn refresh_at(&self, at_least: SeqNo, deadline: Instant) -> Result<()> {
         let inner = &self.inner;

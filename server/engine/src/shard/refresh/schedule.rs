@@ -8,31 +8,31 @@ use tandem_common::env::clock::Instant;
 
 /// The adaptive refresh interval while the shard is searched. It can be short: most of the cost of a refresh is per document.
 const SEARCHED_PAUSE: RangeInclusive<Duration> = Duration::from_millis(20)..=Duration::from_millis(100);
-/// Its lower bound while the shard is search-idle. Each refresh makes a segment to merge, and the first search refreshes anyway.
+/// The minimum interval while the shard is search-idle. Each refresh makes a segment to merge, and the first search refreshes anyway.
 const SEARCH_IDLE_PAUSE: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(5);
 
 /// Below the refresh threshold, a search-idle shard refreshes when it has had no write for this long.
 const SEARCH_IDLE_QUIET: Duration = Duration::from_secs(5);
-/// It refreshes at the latest this long after the last refresh.
+/// The maximum refresh interval of a search-idle shard.
 const SEARCH_IDLE_PAUSE_MAX: Duration = Duration::from_secs(10);
 
 /// Refreshing may take a tenth of the time, for all shards of a node together.
 const REFRESH_COST_FACTOR: u32 = 10;
 
-/// This long after a refresh the writer is released unless it has work: it has three threads, and a new one takes a millisecond.
+/// An unused writer is released this long after a refresh. It holds three threads, and creating a new one takes a millisecond.
 const WRITER_IDLE_AFTER: Duration = Duration::from_millis(20);
-/// The same while somebody searches, and the next refresh may be near.
+/// The same delay for a shard that is being searched, whose next refresh may come soon.
 const SEARCHED_WRITER_IDLE_AFTER: Duration = Duration::from_millis(250);
 
 /// After this long without a write the index is flushed.
 const IDLE_AFTER: Duration = Duration::from_secs(30);
 
-/// What the index loop does next.
+/// The next step of the indexing loop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     Apply,
     Refresh,
-    /// Both at once, for operations that were left unapplied.
+    /// Apply the deferred operations, then refresh.
     RefreshDeferred,
     Flush,
     WaitUntil(Instant),
@@ -41,13 +41,13 @@ pub(super) enum Step {
     Stop,
 }
 
-/// What the decision rests on.
+/// The inputs of `next_step`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Situation {
     pub(super) stopped: bool,
     pub(super) behind: bool,
     pub(super) unrefreshed: bool,
-    /// Refreshing must not wait: memory is needed, or searches would miss what they had found.
+    /// The refresh is urgent: memory is needed, or searches on a promoted copy would miss documents that were visible before.
     pub(super) needs_refresh_now: bool,
     /// With a larger backlog the first search would wait too long for its refresh.
     pub(super) exceeds_refresh_threshold: bool,
@@ -56,7 +56,7 @@ pub(super) struct Situation {
     /// There is a writer, and no merge is known to need it.
     pub(super) has_writer: bool,
     pub(super) flush_due: bool,
-    /// A forced merge runs, which would end with the writer.
+    /// A force merge is running. Releasing the writer would abort it.
     pub(super) merging: bool,
     pub(super) interval: RefreshInterval,
     /// The shard is not search-idle.
@@ -66,7 +66,7 @@ pub(super) struct Situation {
     pub(super) times: Times,
 }
 
-/// Pure.
+/// Decides the next step of the indexing loop.
 pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
     let Situation {
         stopped,

@@ -1,4 +1,4 @@
-//! Operations that another shard has sequenced: they keep its sequence numbers and its terms.
+//! Appends operations that another shard has sequenced. They keep their sequence numbers and op terms.
 
 use crate::shard::engine::Version;
 use crate::shard::operation::LoggedOperation;
@@ -87,12 +87,12 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Appends operations that the leader has sequenced: contiguous from the end of the log on; what is already held is
-    /// skipped where the op terms are equal. Answers with the global checkpoint, which covers them.
+    /// Appends operations that the leader has sequenced. They must continue the translog without a gap. Operations already present with the
+    /// same op term are skipped. Waits until the global checkpoint covers them all, and returns it.
     ///
     /// # Errors
-    /// [`Error::HistoryMismatch`] when this copy holds something else, [`Error::IllegalState`] for a gap,
-    /// [`Error::Rejected`] when too much waits to be refreshed; nothing was appended then.
+    /// [`Error::HistoryMismatch`] for a conflicting op term, [`Error::IllegalState`] for a gap, [`Error::Rejected`] if the unrefreshed
+    /// backlog is too large. Nothing is appended in these cases.
     #[tandem_common::boxed]
     pub async fn append_replicated(&self, operations: Vec<LoggedOperation>, deadline: Instant) -> Result<SeqNo> {
         let inner = &self.inner;

@@ -1,10 +1,9 @@
-//! A log that is copied from another store, for a copy that is made of files: all the history that leases keep, stored and
-//! not applied, so that this copy can replace the primary and owe its followers nothing.
+//! A translog copied from another store during file-based peer recovery. It holds all history under retention leases, stored but not
+//! applied, so that this copy can serve the followers if it is promoted.
 //!
-//! It is written beside the place of the copy's own log, as a log of its own. Only when it is complete it says so in a file,
-//! and only then a store is made with it: its files get their second names in the place of the copy's log, the checkpoint that
-//! makes them a log last. A crash anywhere in between leaves either no store or all of it, and what is left over is removed by
-//! whoever comes next.
+//! It is written as a separate translog in a staging folder. A marker file records that it is complete, and only then can a store adopt it.
+//! Its files are hard-linked into the store's translog folder, ending with the checkpoint file that makes them a valid translog. A crash
+//! leaves either no store or a complete one. The next attempt or open removes any leftovers.
 
 use crate::shard::operation::LoggedOperation;
 use crate::shard::seqno::{Lineage, RetentionLease};
@@ -18,7 +17,7 @@ use tandem_common::checked_file;
 use tandem_common::env::fs;
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
 
-/// The log begins a new file at this size, as the default of an index says.
+/// The size at which the translog rolls to a new file. Equal to the default of the index setting.
 const FILE_BYTES: u64 = 64 << 20;
 
 fn staging(path: &Path) -> PathBuf {
@@ -29,7 +28,7 @@ fn finished_file(path: &Path) -> PathBuf {
     staging(path).join("finished.json")
 }
 
-/// A log that is being copied. Every call blocks. Dropped before it is finished, it is as if it had never been.
+/// A translog that is being copied. Every call blocks. If it is dropped before `finish`, it is never used.
 pub struct CopiedLog {
     path: PathBuf,
     log: Translog,
@@ -37,7 +36,7 @@ pub struct CopiedLog {
     leases: Vec<RetentionLease>,
 }
 
-/// What a complete copy says about itself.
+/// The contents of the marker file of a completely copied translog.
 #[derive(Serialize, Deserialize)]
 pub(in crate::shard) struct Finished {
     first: SeqNo,
@@ -47,8 +46,8 @@ pub(in crate::shard) struct Finished {
 }
 
 impl CopiedLog {
-    /// Begins a log in the folder of a copy that has no store yet; `from` is its first operation. `lineage` is that of the
-    /// source, whatever it has beyond. `leases` are held from the moment that the store is made.
+    /// Starts a translog at sequence number `from`, in the folder of a copy that has no store yet. `lineage` is the source's, and may
+    /// extend past `from`. `leases` take effect when the store is created.
     ///
     /// # Errors
     /// [`Error::IllegalState`] when there is a store in the folder, or for a `from` below 0.
@@ -59,7 +58,7 @@ impl CopiedLog {
         Self::beside(path, lineage, from, leases)
     }
 
-    /// See [`CopiedLog::create`]: for the next generation of the store that is in the folder, which a delta makes.
+    /// As [`CopiedLog::create`], but beside an existing store, for the generation that a delta resync builds.
     ///
     /// # Errors
     /// [`Error::IllegalState`] for a `from` below 0.
@@ -69,7 +68,7 @@ impl CopiedLog {
         }
         discard(path)?;
         let mut lineage = lineage.clone();
-        // The terms above come with the operations.
+        // Later op terms are recorded as the operations are appended.
         lineage.truncate(SeqNo(from.0 - 1));
         let log = Translog::create(&staging(path), from, lineage, PrimaryTerm(0))?;
         Ok(CopiedLog { path: path.to_owned(), log, first: from, leases })
@@ -78,8 +77,8 @@ impl CopiedLog {
     /// Appends operations that follow the last one.
     ///
     /// # Errors
-    /// [`Error::IllegalState`] for a gap, [`Error::HistoryMismatch`] for a term that falls: nothing was appended.
-    /// [`Error::DiskFull`] leaves them to be written by the next call. Any other error is final.
+    /// [`Error::IllegalState`] for a gap and [`Error::HistoryMismatch`] for a decreasing op term; nothing is appended then. After
+    /// [`Error::DiskFull`], the next call writes the operations. Any other error is fatal.
     pub fn append(&mut self, operations: Vec<LoggedOperation>) -> Result<()> {
         let mut last = self.log.max_seq_no();
         let mut op_term = self.log.lineage().last_op_term();
@@ -108,15 +107,15 @@ impl CopiedLog {
         Ok(())
     }
 
-    /// The last operation so far.
+    /// Returns the sequence number of the last appended operation.
     pub fn max_seq_no(&self) -> SeqNo {
         self.log.max_seq_no()
     }
 
-    /// Makes the log durable and complete: [`crate::shard::IndexShard::create_from_files`] will use it.
+    /// Syncs the translog and marks it complete, for use by [`crate::shard::IndexShard::create_from_files`].
     ///
     /// # Errors
-    /// A disk that fails or is full: the log is not complete then.
+    /// An I/O error or a full disk. The translog is not complete then.
     pub fn finish(self) -> Result<()> {
         self.commit(true)?;
         self.log.finish()?;
@@ -125,35 +124,35 @@ impl CopiedLog {
     }
 }
 
-/// What a complete copied log in the folder of a copy says, if there is one. Blocking.
+/// Reads the marker file of the copied translog under `path`, if there is one. Blocking.
 pub(in crate::shard) fn finished(path: &Path) -> Result<Option<Finished>> {
     checked_file::read(&finished_file(path))
 }
 
-/// Makes the copied log in the folder of a copy the log of a new store, whose index goes up to `checkpoint`. Durable. Blocking.
+/// Durably moves the copied translog under `path` into `store`, whose index ends at `checkpoint`. Blocking.
 pub(in crate::shard) fn adopt(path: &Path, store: &Path, checkpoint: SeqNo, lineage: &Lineage) -> Result<()> {
     let copied = finished(path)?;
     let copied = copied.ok_or_else(|| Error::IllegalState { reason: format!("no whole log was copied to [{}]", path.display()) })?;
     copied.adopt(path, store, checkpoint, lineage)?;
-    // Files with a second name would take their place on the disk for as long as this copy is open.
+    // The staging hard links would otherwise hold disk space for as long as this copy is open.
     discard(path)
 }
 
-/// Removes a copied log, complete or not. Blocking.
+/// Removes a copied translog, complete or not. Blocking.
 pub(in crate::shard) fn discard(path: &Path) -> Result<()> {
     let folder = staging(path);
     if !fs::exists(&folder) {
         return Ok(());
     }
-    // It stops being complete before anything else of it goes.
+    // Remove the marker first, so that a partly deleted translog never looks complete.
     fs::remove_file_if_exists(&finished_file(path))?;
     fs::sync_folder(&folder)?;
     Ok(fs::remove_folder(&folder)?)
 }
 
 impl Finished {
-    /// Makes the log that was copied to the folder of a copy the log of a store, whose index is of another one and goes up to
-    /// `checkpoint`. Durable. Blocking.
+    /// Durably installs the copied translog under `path` in `store`, whose index was copied from another store and ends at `checkpoint`.
+    /// Blocking.
     pub(in crate::shard) fn adopt(&self, path: &Path, store: &Path, checkpoint: SeqNo, lineage: &Lineage) -> Result<()> {
         let Finished { first, last, .. } = self;
         if *first > checkpoint.next() || *last < checkpoint {
