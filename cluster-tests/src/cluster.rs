@@ -1,4 +1,4 @@
-//! Several nodes as processes that are one cluster.
+//! A test cluster with one process per node.
 
 use crate::disk::SmallDisk;
 use crate::link::{Link, Shape};
@@ -8,37 +8,37 @@ use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;
 
-/// How long a cluster may take until every copy serves.
+/// How long a cluster may take to turn green.
 pub const GREEN_LIMIT: Duration = Duration::from_secs(60);
-/// Node names of a cluster end in these.
+/// The suffixes of node names.
 const LETTERS: &str = "abcdefg";
 /// The size of a small disk, megabytes.
 const SMALL_DISK: u32 = 512;
-/// How often nodes look at small disks: as often as they can.
+/// The shortest allowed disk check interval, for clusters with small disks.
 const DISK_WATCH: &str = "cluster.info.update.interval=10s";
 
 /// A cluster of several processes on this machine.
 pub struct TestCluster {
-    /// Its nodes; one that was killed stays in its place.
+    /// The nodes. A killed node keeps its position.
     pub nodes: Vec<TestNode>,
-    /// The network between them, if it is one of their own. Behind the nodes, so that it goes after them.
+    /// The cluster's private network, if any. Declared after `nodes` so that it is dropped after them.
     pub network: Option<Network>,
-    /// The link to each node, if they were planned.
+    /// The link to each node, if the plan asks for links.
     pub links: Vec<Link>,
 }
 
-/// How a cluster of several processes is to be.
+/// The configuration of a test cluster.
 #[derive(Clone, Debug, Default)]
 pub struct Plan<'a> {
     /// More settings for each node, each as `key=value`.
     pub settings: &'a [&'a str],
     /// Variables in the environment of each node.
     pub variables: &'a [(&'a str, &'a str)],
-    /// Whether each node is to have a network namespace of its own, so that the network between them can be cut.
+    /// Whether each node gets its own network namespace, which allows partitions.
     pub own_network: bool,
-    /// So many of the nodes, the last ones, have a small disk of their own, which can be filled.
+    /// How many nodes, counted from the last, get a small disk that a test can fill.
     pub small_disks: usize,
-    /// What the links between the nodes are like, where they are not to be direct.
+    /// The traffic shaping of the links between nodes; `None` for direct connections.
     pub links: Option<Shape>,
 }
 
@@ -46,23 +46,23 @@ impl TestCluster {
     /// Starts `count` nodes that form the cluster `name` together, and waits until all are members.
     ///
     /// # Panics
-    /// When it does not come up.
+    /// When the cluster does not form.
     pub fn start(program: &str, name: &str, count: usize) -> Self {
         Self::start_with(program, name, count, &[])
     }
 
-    /// The same with more settings for each node, each as `key=value`.
+    /// Like `start`, with extra `key=value` settings for each node.
     ///
     /// # Panics
-    /// When it does not come up.
+    /// When the cluster does not form.
     pub fn start_with(program: &str, name: &str, count: usize, settings: &[&str]) -> Self {
         Self::start_as(program, name, count, &Plan { settings, ..Plan::default() })
     }
 
-    /// The same as planned.
+    /// Like `start`, configured by `plan`.
     ///
     /// # Panics
-    /// When it does not come up, or this machine cannot have network namespaces and they are asked for.
+    /// When the cluster does not form, or the plan needs network namespaces and this machine cannot create them.
     pub fn start_as(program: &str, name: &str, count: usize, plan: &Plan<'_>) -> Self {
         let network =
             plan.own_network.then(|| Network::create(count).unwrap_or_else(|error| panic!("network faults cannot be made here: {error}")));
@@ -70,10 +70,10 @@ impl TestCluster {
         Self { network, ..Self::start_at(program, name, count, plan, &places) }
     }
 
-    /// The same with a place for each node, in a network that somebody else has. Without places they run here.
+    /// Like `start_as`, but places the nodes in a network that the caller owns. With no `places`, they run on the loopback address.
     ///
     /// # Panics
-    /// When it does not come up.
+    /// When the cluster does not form.
     pub fn start_at(program: &str, name: &str, count: usize, plan: &Plan<'_>, places: &[Placement]) -> Self {
         let names: Vec<String> = LETTERS.chars().take(count).map(|letter| format!("{name}-{letter}")).collect();
         let own = || plan.settings.iter().map(|setting| (*setting).to_owned()).collect();
@@ -107,20 +107,20 @@ impl TestCluster {
         cluster
     }
 
-    /// The nodes that run.
+    /// Returns the running nodes.
     pub fn running(&self) -> impl Iterator<Item = &TestNode> {
         self.nodes.iter().filter(|node| node.process_id().is_some())
     }
 
-    /// The small disks of its nodes.
+    /// Returns the nodes' small disks.
     pub fn disks(&self) -> impl Iterator<Item = &SmallDisk> {
         self.nodes.iter().filter_map(TestNode::disk)
     }
 
-    /// A node that runs.
+    /// Returns a running node.
     ///
     /// # Panics
-    /// When none does.
+    /// When no node is running.
     pub fn any(&self) -> &TestNode {
         self.running().next().expect("a node runs")
     }
@@ -136,7 +136,7 @@ impl TestCluster {
         });
     }
 
-    /// Waits until every copy of every index serves.
+    /// Waits until the cluster is green.
     ///
     /// # Panics
     /// When that takes longer than [`GREEN_LIMIT`].
@@ -147,32 +147,32 @@ impl TestCluster {
         });
     }
 
-    /// The place of a node by its name.
+    /// Returns the position in `nodes` of the node called `name`.
     ///
     /// # Panics
-    /// When there is none of that name.
+    /// When no node has that name.
     pub fn place_of(&self, name: &str) -> usize {
         self.nodes.iter().position(|node| node.name() == name).expect("a node of this cluster")
     }
 
-    /// The place of the node that has the primary of a shard.
+    /// Returns the position in `nodes` of the node that holds a shard's primary.
     ///
     /// # Panics
-    /// When the cluster does not tell, or there is no primary.
+    /// When the request fails, or the shard has no assigned primary.
     pub fn primary_of(&self, index: &str, shard: u32) -> usize {
         let rows = self.any().must(200, "GET", &format!("/_cat/shards/{index}?format=json"), None);
         let number = shard.to_string();
         let is_it = |row: &&Value| row["shard"] == number.as_str() && row["prirep"] == "p";
         let row = rows.as_array().into_iter().flatten().find(is_it).expect("the shard has a primary");
-        // One that moves is shown with where it goes to.
+        // A relocating copy is listed as `source -> target`.
         let node = row["node"].as_str().expect("it is on a node");
         self.place_of(node.split_once(" -> ").map_or(node, |(from, _)| from))
     }
 
-    /// The place of the node that manages the cluster.
+    /// Returns the position in `nodes` of the cluster manager.
     ///
     /// # Panics
-    /// When none is known.
+    /// When no cluster manager is known.
     pub fn manager(&self) -> usize {
         let rows = self.any().must(200, "GET", "/_cat/nodes?format=json&h=name,cluster_manager", None);
         let row = rows.as_array().into_iter().flatten().find(|row| row["cluster_manager"] == "*").expect("a node manages the cluster");

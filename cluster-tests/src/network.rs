@@ -1,8 +1,8 @@
-//! A network of its own for each node of a cluster, that can be cut anywhere and in one direction.
+//! A private network for a test cluster, in which any link can be cut, in one direction or both.
 //!
-//! Each node has a network namespace with one address; all hang on a bridge, which is in a namespace too, and so does this
-//! process, which therefore always reaches every node. A cut is a rule in the namespace of whoever is to hear nothing.
-//! Everything goes with the value that made it.
+//! Each node has a network namespace with one address. All are attached to a bridge, which has its own namespace. The test process is
+//! attached too, so it always reaches every node. A cut is an iptables rule in the receiver's namespace. Dropping the `Network` removes
+//! everything.
 
 use crate::delay::{self, Delay};
 use crate::process::Placement;
@@ -11,39 +11,39 @@ use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-/// The networks of one process are numbered from here on; so are the last parts of the addresses of nodes.
+/// The number of the next network that this process creates.
 static NEXT: AtomicU32 = AtomicU32::new(0);
 
 /// A network with one namespace for each node.
 #[derive(Debug)]
 pub struct Network {
-    /// What the names of its parts begin with.
+    /// The prefix of its namespace and interface names.
     name: String,
-    /// The first three parts of every address.
+    /// The first three octets of every address.
     prefix: String,
     count: usize,
 }
 
-/// How a cut shows.
+/// How a cut affects traffic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cut {
-    /// Whoever sends hears nothing.
+    /// Packets are dropped silently.
     Silent,
-    /// Connections are closed at once.
+    /// Connections are reset at once.
     Refused,
-    /// A third of what is sent is lost, so that everything takes long.
+    /// A third of the packets are dropped, which slows all traffic.
     Slow,
 }
 
 impl Network {
-    /// Makes a network for so many nodes.
+    /// Creates a network for `count` nodes.
     ///
     /// # Errors
-    /// This process may not, or the kernel cannot.
+    /// The process lacks the privileges, or the kernel lacks support.
     pub fn create(count: usize) -> io::Result<Self> {
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
         let process = std::process::id();
-        // Processes that run at the same time take different addresses, and names, which are at most 15 letters.
+        // The process id keeps the addresses and names of concurrent tests apart. Interface names have at most 15 characters.
         let name = format!("t{:x}{number:x}", process % 0x10_0000);
         let prefix = format!("10.{}.{}", 64 + process % 128, (process / 128 + number) % 256);
         let network = Self { name, prefix, count };
@@ -66,30 +66,29 @@ impl Network {
         network.plug_in("here")?;
         ip(&["addr", "add", &format!("{}.254/24", network.prefix), "dev", &here])?;
         ip(&["link", "set", &here, "up"])?;
-        // A kernel without this would make every cut a calm round.
+        // Fail early if the kernel cannot filter packets; otherwise cuts would have no effect.
         network.cut(0, 1 % count.max(1), Cut::Silent, None)?;
         network.heal()?;
         Ok(network)
     }
 
-    /// Where a node of this network runs.
+    /// Returns the namespace and address of a node.
     pub fn place(&self, node: usize) -> Placement {
         Placement::Namespace { name: self.namespace(node), address: self.address(node) }
     }
 
-    /// From now on `to` hears nothing of `from`; what `to` sends arrives. With a port, only what goes to that port of `to`, or
-    /// comes from that port of `from`, is meant.
+    /// Cuts traffic from `from` to `to`, but not the reverse. With a `port`, cuts only packets with that source or destination port.
     ///
     /// # Errors
-    /// The rule cannot be made.
+    /// The rule cannot be added.
     pub fn cut(&self, from: usize, to: usize, cut: Cut, port: Option<u16>) -> io::Result<()> {
         self.cut_from(&[from], to, cut, port)
     }
 
-    /// The same for several that are not heard.
+    /// Like `cut`, for several senders.
     ///
     /// # Errors
-    /// The rules cannot be made.
+    /// The rules cannot be added.
     pub fn cut_from(&self, from: &[usize], to: usize, cut: Cut, port: Option<u16>) -> io::Result<()> {
         let source = self.addresses(from);
         let ports: Vec<Vec<String>> = match port {
@@ -120,31 +119,31 @@ impl Network {
         Ok(())
     }
 
-    /// Runs something while a node hears all the others later by so much.
+    /// Runs `meanwhile` while packets from the other nodes to `node` are delayed.
     ///
     /// # Errors
-    /// The kernel hands no packets over, or the rules cannot be made or removed.
+    /// The kernel lacks NFQUEUE, or the rules cannot be added or removed.
     pub fn delayed<T>(&self, node: usize, by: Duration, meanwhile: impl FnOnce() -> T) -> io::Result<T> {
         let held = Delay::begin(&self.namespace(node), by)?;
         let others: Vec<usize> = (0..self.count).filter(|other| *other != node).collect();
         let queue = delay::QUEUE.to_string();
         self.tables(node, &["-I", "INPUT", "-s", &self.addresses(&others), "-j", "NFQUEUE", "--queue-num", &queue])?;
         let outcome = meanwhile();
-        // Nothing may be sent to a queue that nobody reads.
+        // Remove the rule first, so that no packet goes to a queue without a reader.
         self.heal()?;
         drop(held);
         Ok(outcome)
     }
 
-    /// Runs something while everything that a node and the others send each other arrives twice. Says how many packets did.
+    /// Runs `meanwhile` while all packets between `node` and the other nodes are duplicated. Also returns the number of duplicates.
     ///
     /// # Errors
-    /// The kernel copies no packets, or the rules cannot be made or removed.
+    /// The kernel lacks the TEE target, or the rules cannot be added or removed.
     pub fn doubled<T>(&self, node: usize, meanwhile: impl FnOnce() -> T) -> io::Result<(T, u64)> {
         let others = (0..self.count).filter(|other| *other != node);
         let ways: Vec<(usize, usize)> = others.flat_map(|other| [(node, other), (other, node)]).collect();
         for (from, to) in &ways {
-            // The copy takes the way of the packet, and is not copied itself.
+            // The duplicate takes the same route as the original and is not duplicated again.
             let to = self.address(*to);
             self.tables(*from, &["-t", "mangle", "-A", "POSTROUTING", "-d", &to, "-j", "TEE", "--gateway", &to])?;
         }
@@ -159,7 +158,7 @@ impl Network {
         Ok((outcome, copied))
     }
 
-    /// Everybody hears everybody again.
+    /// Removes all cuts.
     ///
     /// # Errors
     /// The rules cannot be removed.
@@ -167,7 +166,7 @@ impl Network {
         (0..self.count).try_for_each(|node| self.tables(node, &["-F"]).map(drop))
     }
 
-    /// What `iptables` has to say in the namespace of a node.
+    /// Runs `iptables` in a node's namespace and returns its output.
     fn tables(&self, node: usize, rule: &[&str]) -> io::Result<String> {
         let namespace = self.namespace(node);
         let mut arguments = vec!["netns", "exec", &*namespace, "iptables", "-w", "5"];
@@ -189,7 +188,7 @@ impl Network {
         format!("{}n{node}", self.name)
     }
 
-    /// As a rule names several.
+    /// Returns the nodes' addresses as a list for an iptables rule.
     fn addresses(&self, nodes: &[usize]) -> String {
         nodes.iter().map(|node| self.address(*node)).collect::<Vec<_>>().join(",")
     }
@@ -201,7 +200,7 @@ impl Network {
 
 impl Drop for Network {
     fn drop(&mut self) {
-        // A link goes with either of its ends. What was never made cannot be removed, which is as good.
+        // Deleting either end removes a veth pair. Errors are ignored: some parts may never have been created.
         let _ = ip(&["link", "del", &self.name]);
         for node in 0..self.count {
             let _ = ip(&["netns", "del", &self.namespace(node)]);
@@ -210,7 +209,7 @@ impl Drop for Network {
     }
 }
 
-/// Runs the command, and gives what it said.
+/// Runs `ip` and returns its output.
 fn ip(arguments: &[&str]) -> io::Result<String> {
     let output = Command::new("ip").args(arguments).output()?;
     if output.status.success() {
@@ -226,7 +225,7 @@ mod tests {
 
     fn hears(network: &Network, from: usize, to: usize) -> bool {
         let (namespace, address) = (network.namespace(from), network.address(to));
-        // A connection to a port where nobody listens is refused by whoever hears of it.
+        // Nothing listens on this port, so "refused" proves that the node is reachable.
         let connect = format!("timeout 1 bash -c '</dev/tcp/{address}/9' 2>&1");
         let output = Command::new("ip").args(["netns", "exec", &namespace, "sh", "-c", &connect]).output().unwrap();
         String::from_utf8_lossy(&output.stdout).contains("refused")

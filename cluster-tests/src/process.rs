@@ -1,4 +1,4 @@
-//! Nodes as real processes: started, killed, started again on the same data.
+//! Runs nodes as real processes that tests can start, kill and restart on the same data.
 
 use crate::client::{Client, Request};
 use crate::disk::SmallDisk;
@@ -10,12 +10,12 @@ use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
-/// How long a node may take until it answers.
+/// How long a node may take to start.
 const START_LIMIT: Duration = Duration::from_secs(30);
-/// The pause between two looks at something that is awaited.
+/// The polling interval of `eventually`.
 const POLL_PAUSE: Duration = Duration::from_millis(10);
 
-/// A node with its data in a temporary folder; a cluster of one, or one of several.
+/// A node with its data in a temporary folder. It runs alone or as part of a cluster.
 pub struct TestNode {
     program: PathBuf,
     cluster: String,
@@ -23,7 +23,7 @@ pub struct TestNode {
     settings: Vec<String>,
     http: u16,
     transport: u16,
-    /// For its data, if it has one of its own. Ahead of the folder that it lies in, so that it goes before it.
+    /// The node's own data disk, if any. Declared before `folder`, which contains it, so that it is dropped first.
     disk: Option<SmallDisk>,
     folder: tempfile::TempDir,
     child: Option<Child>,
@@ -58,15 +58,15 @@ impl TestNode {
     /// Starts `program` as the cluster `name` on free ports and waits until it answers.
     ///
     /// # Panics
-    /// When it does not come up.
+    /// When the node does not start.
     pub fn start(program: impl Into<PathBuf>, name: &str) -> Self {
         Self::start_with(program, name, &[])
     }
 
-    /// The same with more settings, each as `key=value`.
+    /// Like `start`, with extra `key=value` settings.
     ///
     /// # Panics
-    /// When it does not come up.
+    /// When the node does not start.
     pub fn start_with(program: impl Into<PathBuf>, name: &str, settings: &[&str]) -> Self {
         let settings = settings.iter().map(|setting| (*setting).to_owned()).collect();
         let mut node = Self::new(program, name, &format!("{name}-1"), settings);
@@ -74,10 +74,10 @@ impl TestNode {
         node
     }
 
-    /// A node that is not started yet.
+    /// Creates a node without starting it.
     ///
     /// # Panics
-    /// Without a temporary folder, or a free port.
+    /// When no temporary folder or free port is available.
     pub fn new(program: impl Into<PathBuf>, cluster: &str, name: &str, settings: Vec<String>) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let (http, transport) = (free_port(), free_port());
@@ -97,7 +97,7 @@ impl TestNode {
         }
     }
 
-    /// Its name.
+    /// Returns the node name.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -107,58 +107,58 @@ impl TestNode {
         self.settings.extend(settings);
     }
 
-    /// Has it run another program from the next start on.
+    /// Sets the executable for the next start.
     pub fn set_program(&mut self, program: impl Into<PathBuf>) {
         self.program = program.into();
     }
 
-    /// Has it run elsewhere from the next start on.
+    /// Sets the placement for the next start.
     pub fn put(&mut self, place: Placement) {
         self.place = place;
     }
 
-    /// Where it runs.
+    /// Returns where the node runs.
     pub fn place(&self) -> &Placement {
         &self.place
     }
 
-    /// Gives its data a small disk of its own, of so many megabytes, from the first start on.
+    /// Puts the node's data on its own small disk. Call this before the first start.
     ///
     /// # Panics
-    /// When it has one, or this process may not make any.
+    /// When the node already has a disk, or this process may not create one.
     pub fn give_disk(&mut self, megabytes: u32) {
         assert!(self.disk.is_none(), "the node has a disk");
         self.disk = Some(SmallDisk::create(self.folder.path().join("disk"), megabytes).expect("a small disk"));
     }
 
-    /// The disk of its own, if it was given one.
+    /// Returns the node's small disk, if any.
     pub fn disk(&self) -> Option<&SmallDisk> {
         self.disk.as_ref()
     }
 
-    /// Gives it other ports from the next start on.
+    /// Picks new ports for the next start.
     ///
     /// # Panics
-    /// Without free ports.
+    /// When no port is free.
     pub fn change_ports(&mut self) {
         (self.http, self.transport) = (free_port(), free_port());
     }
 
-    /// Adds a variable to its environment from the next start on.
+    /// Sets an environment variable for the next start.
     pub fn set_variable(&mut self, name: &str, value: &str) {
         self.environment.retain(|(before, _)| before != name);
         self.environment.push((name.to_owned(), value.to_owned()));
     }
 
-    /// The port for other nodes.
+    /// Returns the transport port.
     pub fn transport_port(&self) -> u16 {
         self.transport
     }
 
-    /// Starts it again on its data.
+    /// Starts the node on its existing data and waits until no shard is initializing.
     ///
     /// # Panics
-    /// When it runs, or does not come up.
+    /// When the node is already running, or does not start.
     pub fn restart(&mut self) {
         self.spawn();
         eventually(START_LIMIT, &format!("the node {} answers", self.name), || {
@@ -168,17 +168,17 @@ impl TestNode {
         });
     }
 
-    /// Starts it without waiting for anything.
+    /// Spawns the process without waiting for it to be ready.
     ///
     /// # Panics
-    /// When it runs, or cannot be started.
+    /// When the node is already running, or cannot be spawned.
     pub fn spawn(&mut self) {
         assert!(self.child.is_none(), "the node runs");
         let log = File::options().create(true).append(true).open(self.folder.path().join("log")).expect("a log file");
         let mut command = match &self.place {
             Placement::Here => Command::new(&self.program),
             Placement::Namespace { name, .. } => {
-                // This program becomes the node: the process is the same.
+                // `ip` execs the node, so the process id stays the same.
                 let mut command = Command::new("ip");
                 command.args(["netns", "exec", name]).arg(&self.program).env("TANDEM_INSECURE", "true");
                 command
@@ -202,18 +202,18 @@ impl TestNode {
         self.child = Some(command.stdin(Stdio::null()).stdout(log).stderr(errors).spawn().expect("the node starts"));
     }
 
-    /// Stops it without ending it, as a machine that hangs: it keeps its connections and answers nothing.
+    /// Suspends the process with SIGSTOP. Like a hung machine, it keeps its connections open and does not respond.
     ///
     /// # Panics
-    /// When it does not run.
+    /// When the node is not running.
     pub fn pause(&self) {
         self.signal("STOP");
     }
 
-    /// Lets it go on.
+    /// Resumes the process with SIGCONT.
     ///
     /// # Panics
-    /// When it does not run.
+    /// When the node is not running.
     pub fn resume(&self) {
         self.signal("CONT");
     }
@@ -224,10 +224,10 @@ impl TestNode {
         assert!(sent.success(), "a signal can be sent");
     }
 
-    /// Throws its disk away.
+    /// Deletes the node's data folder.
     ///
     /// # Panics
-    /// When it runs, or its folder cannot be removed.
+    /// When the node is running, or the folder cannot be removed.
     pub fn wipe(&self) {
         assert!(self.child.is_none(), "the node runs");
         if self.data().exists() {
@@ -235,7 +235,7 @@ impl TestNode {
         }
     }
 
-    /// Ends it at once, as a power cut of the process would.
+    /// Kills the process with SIGKILL.
     pub fn kill(&mut self) {
         if let Some(mut child) = self.child.take() {
             child.kill().expect("a signal can be sent");
@@ -243,15 +243,15 @@ impl TestNode {
         }
     }
 
-    /// Asks it to end and waits; its exit code and how long it took.
+    /// Sends SIGTERM and waits for the exit. Returns the exit code and the time taken.
     ///
     /// # Panics
-    /// When it does not run or has not ended after ten seconds.
+    /// When the node is not running or has not exited after ten seconds.
     pub fn terminate(&mut self) -> (Option<i32>, Duration) {
         let began = Instant::now();
         self.signal("TERM");
         let mut code = None;
-        // It stays this node's process until it has ended, so that it never outlives the test.
+        // Keep `child` set until the exit, so that `drop` kills the process after a timeout.
         eventually(Duration::from_secs(10), "the node ends", || {
             code = self.child.as_mut().and_then(|child| child.try_wait().expect("the process can be asked"));
             code.is_some()
@@ -260,32 +260,32 @@ impl TestNode {
         (code.and_then(|status| status.code()), began.elapsed())
     }
 
-    /// The process, while it runs.
+    /// Returns the process id, if the node is running.
     pub fn process_id(&self) -> Option<u32> {
         self.child.as_ref().map(Child::id)
     }
 
-    /// Where its data is.
+    /// Returns the data folder.
     pub fn data(&self) -> PathBuf {
         self.disk.as_ref().map_or(self.folder.path(), SmallDisk::folder).join("data")
     }
 
-    /// What it printed.
+    /// Returns the node's stdout and stderr.
     pub fn log(&self) -> String {
         std::fs::read_to_string(self.folder.path().join("log")).unwrap_or_default()
     }
 
-    /// A client of its REST door.
+    /// Returns a REST client for the node.
     pub fn client(&self) -> Client {
         Client::new(&self.url()).expect("a URL of our own")
     }
 
-    /// The address of its REST door.
+    /// Returns the URL of the REST listener.
     pub fn url(&self) -> String {
         format!("http://{}:{}", self.place.address(), self.http)
     }
 
-    /// The address of its gRPC door.
+    /// Returns the address of the gRPC listener.
     pub fn seed(&self) -> String {
         format!("{}:{}", self.place.address(), self.transport)
     }
@@ -293,7 +293,7 @@ impl TestNode {
     /// Sends a request that must be answered with `status`.
     ///
     /// # Panics
-    /// When it is not.
+    /// When the request fails or the status differs.
     pub fn must(&self, status: u16, method: &str, target: &str, body: Option<&Value>) -> Value {
         let (found, answer) =
             self.client().json(method, target, body).unwrap_or_else(|error| panic!("{method} {target}: {error}\n{}", self.log()));
@@ -301,10 +301,10 @@ impl TestNode {
         answer
     }
 
-    /// Sends NDJSON; the answer's items, or an error when the node is gone.
+    /// Sends NDJSON to `_bulk` and returns the items of the response.
     ///
     /// # Errors
-    /// No answer, or one that is none.
+    /// No response, a status other than 200, or invalid JSON.
     pub fn bulk(&self, index: &str, lines: &str) -> std::io::Result<Vec<Value>> {
         let response = self.client().send(&Request {
             method: "POST".into(),
@@ -320,7 +320,7 @@ impl TestNode {
         Ok(answer["items"].as_array_mut().map(std::mem::take).unwrap_or_default())
     }
 
-    /// Every document of an index as (id, hit), by id; the index needs a keyword field `id` equal to `_id`.
+    /// Returns every document of an index as (id, hit), sorted by id. The index needs a keyword field `id` equal to `_id`.
     ///
     /// # Panics
     /// When a search fails.
@@ -352,8 +352,7 @@ impl Drop for TestNode {
     }
 }
 
-/// A port that nobody uses, and that no outgoing connection is given while a node that listened on it is down: it lies below
-/// the range from which the system takes those.
+/// Returns an unused port below the ephemeral range, so that no outgoing connection takes it while its node is down.
 ///
 /// # Panics
 /// When no port is free.
@@ -369,10 +368,10 @@ pub fn free_port() -> u16 {
     panic!("no port is free");
 }
 
-/// Copies a folder with all in it to a place where nothing is yet.
+/// Copies a folder recursively to a new path.
 ///
 /// # Panics
-/// When that fails.
+/// When `to` exists or the copy fails.
 pub fn copy_folder(from: &Path, to: &Path) {
     assert!(!to.exists(), "[{}] is there already", to.display());
     let copied = Command::new("cp").arg("-a").args([from, to]).status().expect("cp runs");
@@ -394,7 +393,7 @@ pub fn eventually(limit: Duration, what: &str, mut condition: impl FnMut() -> bo
 /// Connects `follower` to `leader` under the alias `leader` and starts following.
 ///
 /// # Panics
-/// When it is refused.
+/// When a request fails.
 pub fn follow(leader: &TestNode, follower: &TestNode, leader_index: &str, follower_index: &str) {
     let seeds = serde_json::json!({"persistent": {"cluster.remote.leader.seeds": [leader.seed()]}});
     follower.must(200, "PUT", "/_cluster/settings", Some(&seeds));
@@ -402,18 +401,18 @@ pub fn follow(leader: &TestNode, follower: &TestNode, leader_index: &str, follow
     follower.must(200, "PUT", &format!("/_plugins/_replication/{follower_index}/_start"), Some(&start));
 }
 
-/// The status of a follower index.
+/// Returns the replication status of a follower index.
 ///
 /// # Panics
-/// When it cannot be told.
+/// When the request fails.
 pub fn replication_status(follower: &TestNode, index: &str) -> Value {
     follower.must(200, "GET", &format!("/_plugins/_replication/{index}/_status"), None)
 }
 
-/// Waits until the follower has everything that the leader has acknowledged; nobody may write meanwhile.
+/// Waits until the follower has caught up with the leader at `max_seq_no`. There must be no concurrent writes.
 ///
 /// # Panics
-/// When it does not get there within a minute.
+/// When the follower does not catch up within a minute.
 pub fn level(follower: &TestNode, index: &str, max_seq_no: i64) {
     let mut last = Value::Null;
     eventually(Duration::from_secs(60), "the follower is level with its leader", || {
@@ -424,7 +423,7 @@ pub fn level(follower: &TestNode, index: &str, max_seq_no: i64) {
     assert_eq!(last["status"], "SYNCING", "{last}");
 }
 
-/// Holds two sets of documents against each other and names the first difference.
+/// Asserts that two lists of documents are equal, and reports the first difference.
 ///
 /// # Panics
 /// When they differ.

@@ -1,10 +1,11 @@
-//! Chaos: a cluster of three processes under load, to which one fault after the other happens.
+//! Chaos tests: injects one fault after another into a cluster of three processes under load.
 //!
-//! *What it is*: rounds of calm, fault, heal and check. · *Types to know*: [`Options`], [`Report`], [`nemesis::Fault`]. ·
-//! **Invariants**: everything random follows from the seed of the run; after each round the cluster is whole and nothing is
-//! under way while it is checked; a run that did not do what it is for is no success ([`Report::shortcomings`]). · *How it
-//! fails*: what was found is in the report; a node that cannot be started panics. · *How it is tested*: planted bugs, each of
-//! which a run must find.
+//! - *What it is*: rounds of calm, fault, heal and check.
+//! - *Types to know*: [`Options`], [`Report`], [`nemesis::Fault`].
+//! - **Invariants**: every random choice derives from the run's seed. The checks after a round run on a green cluster with no request in
+//!   flight. A run that did not exercise what it should does not pass ([`Report::shortcomings`]).
+//! - *How it fails*: violations go into the report; a node that cannot be started causes a panic.
+//! - *How it is tested*: planted bugs, each of which a run must find.
 
 pub mod nemesis;
 pub mod replication;
@@ -25,55 +26,55 @@ use std::io;
 use std::sync::PoisonError;
 use std::time::{Duration, Instant};
 
-/// How long a cluster may take until every copy serves, once nothing stands in the way any more.
+/// How long the cluster may take to turn green after a fault is healed.
 const GREEN_LIMIT: Duration = Duration::from_secs(30);
-/// How long copies may take to become equal after that.
+/// How long the copies may take to converge once the cluster is green.
 const REST_LIMIT: Duration = Duration::from_secs(20);
-/// A primary that was cut off may answer reads for as long as its lease runs, and a little for the answer to arrive.
+/// The maximum staleness of a read: an isolated primary may serve reads until its node lease expires, plus time for the response.
 pub const STALENESS_MAX: Duration = Duration::from_secs(12);
-/// The indices are used for so many rounds, or until the set has so many documents: each is looked at, on every copy, after
-/// each round.
+/// The indices are replaced after this many rounds, or when the set reaches the document limit below, because each round checks every
+/// document on every copy.
 const ROUNDS_OF_AN_INDEX: usize = 4;
 const DOCUMENTS_OF_AN_INDEX: usize = 5_000;
 
-/// A run.
+/// The options of a run.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// What the cluster is called.
+    /// The cluster name.
     pub name: String,
-    /// Everything random follows from it.
+    /// The seed of all random choices.
     pub seed: u64,
     /// The faults to choose from; each happens once before any happens again.
     pub faults: Vec<Fault>,
-    /// When it ends.
+    /// When the run ends.
     pub until: Until,
-    /// What clients do.
+    /// The client workload.
     pub load: Load,
-    /// How long each round is left alone.
+    /// The fault-free period at the start of each round.
     pub calm: Duration,
-    /// How long a fault lasts: from, to.
+    /// The minimum and maximum duration of a fault.
     pub fault: (Duration, Duration),
     /// Replicas of each shard.
     pub replicas: u32,
     /// Variables in the environment of the nodes.
     pub variables: Vec<(String, String)>,
-    /// Whether the first violation that is sought ends the run.
+    /// Whether the run ends at the first violation of a `sought` kind.
     pub stop_when_found: bool,
-    /// The kinds that are sought; empty for all. A bug has several symptoms, and timing decides which shows first.
+    /// The violation kinds to look for; empty for all. A bug has several symptoms, and timing decides which shows first.
     pub sought: Vec<Kind>,
 }
 
 /// When a run ends.
 #[derive(Clone, Copy, Debug)]
 pub enum Until {
-    /// After so many rounds.
+    /// After this many rounds.
     Rounds(usize),
     /// After this long.
     Elapsed(Duration),
 }
 
 impl Options {
-    /// A run with every fault and a load that two processors can bear.
+    /// Returns options with every fault and a load that two CPUs can handle.
     pub fn new(name: &str, seed: u64, until: Until) -> Self {
         let load = Load { set: 2, bulk: 160, registers: 4, sessions: 1, metadata: 1, pause: Duration::from_millis(12) };
         Self {
@@ -92,14 +93,14 @@ impl Options {
     }
 }
 
-/// Runs it.
+/// Starts a cluster, runs the chaos rounds and returns the report.
 ///
 /// # Panics
-/// When the cluster does not come up, a node cannot be started, or the network cannot be cut here.
+/// When the cluster does not form, a node cannot be started, or this machine does not support network faults.
 pub fn run(program: &str, options: &Options) -> Report {
     let variables: Vec<(&str, &str)> = options.variables.iter().map(|(name, value)| (&**name, &**value)).collect();
     let own_network = options.faults.iter().any(Fault::needs_network);
-    // One is enough: who is primary or cluster manager changes all the time.
+    // One small disk is enough: the primaries and the cluster manager keep moving between nodes.
     let small_disks = usize::from(options.faults.iter().any(Fault::needs_disk));
     let plan = Plan { settings: &[], variables: &variables, own_network, small_disks, links: None };
     let mut cluster = TestCluster::start_as(program, &options.name, 3, &plan);
@@ -154,7 +155,7 @@ fn round(cluster: &mut TestCluster, workloads: &Workloads, options: &Options, fa
     let mut violations = Vec::new();
     let mut checked = Instant::now();
     {
-        // Nothing is under way from here on, until the gate opens again.
+        // No request is in flight while the gate is locked.
         let _closed = shared.gate.write().unwrap_or_else(PoisonError::into_inner);
         report.drained = report.drained.max(checked.elapsed());
         checked = Instant::now();
@@ -166,7 +167,7 @@ fn round(cluster: &mut TestCluster, workloads: &Workloads, options: &Options, fa
         if (full || (report.rounds + 1).is_multiple_of(ROUNDS_OF_AN_INDEX)) && violations.is_empty() && green {
             let mut records = shared.records();
             for index in [records.set_index(), records.register_index(), records.session_index()] {
-                // An index that stays is only in the way.
+                // Best effort: a leftover index only wastes resources.
                 let _ = cluster.any().client().json("DELETE", &format!("/{index}"), None);
             }
             records.next_generation();
@@ -180,10 +181,10 @@ fn nodes_of(cluster: &TestCluster) -> Vec<(String, Client)> {
     cluster.nodes.iter().map(|node| (node.name().to_owned(), node.client())).collect()
 }
 
-/// Creates everything that clients use first.
+/// Creates the initial indices of the workloads.
 ///
 /// # Errors
-/// Any other answer than that it was done.
+/// A request fails or its status is not 200.
 pub fn create_indices(client: &Client, replicas: u32) -> io::Result<()> {
     create(client, metadata::INDEX, 1, replicas)?;
     create_generation(client, 0, replicas)
@@ -209,12 +210,12 @@ fn create(client: &Client, index: &str, shards: u32, replicas: u32) -> io::Resul
     }
 }
 
-/// How old a read may be.
+/// Returns how stale a read may be under the faults of the run.
 fn staleness(options: &Options) -> Duration {
     if options.faults.iter().any(Fault::leaves_a_primary_behind) { STALENESS_MAX } else { Duration::ZERO }
 }
 
-/// Holds everything that was written down against what is there, while nothing is under way. Reads may be so old.
+/// Checks the recorded operations against the cluster's data, allowing reads up to `staleness` old. No request may be in flight.
 pub fn check(nodes: &survey::Nodes, shared: &Shared, staleness: Duration) -> Vec<Violation> {
     let mut records = shared.records();
     let indices = [records.set_index(), records.register_index(), records.session_index()];

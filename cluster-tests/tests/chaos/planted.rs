@@ -1,22 +1,22 @@
-//! Mistakes are planted in every node of a cluster, and chaos has to find each by the promise that it breaks.
+//! Each test plants a bug in every node of a cluster. A chaos run must find it through the guarantee that it breaks.
 //!
 //! | bug | what finds it | under which faults |
 //! |---|---|---|
 //! | `AcknowledgedBeforeCopies` | set, registers: lost | the primary cut off, killed |
-//! | `CopyLetGoUnasked` | set, registers: lost, two operations in one place | the primary cut off |
-//! | `InSyncUnasked` | set, registers: lost, two operations in one place | the primary cut off, killed |
-//! | `StaleCopyPromoted` | set, registers: lost, two operations in one place | replica and primary killed in turn |
-//! | `GoneCopyForgotten` | set, registers: lost, two operations in one place | two or all nodes killed |
-//! | `AppliedAboveGlobal` | registers: what a search has shown is undone; convergence, sessions | the primary cut off |
+//! | `CopyLetGoUnasked` | set, registers: lost, two operations with one sequence number | the primary cut off |
+//! | `InSyncUnasked` | set, registers: lost, two operations with one sequence number | the primary cut off, killed |
+//! | `StaleCopyPromoted` | set, registers: lost, two operations with one sequence number | replica and primary killed in turn |
+//! | `GoneCopyForgotten` | set, registers: lost, two operations with one sequence number | two or all nodes killed |
+//! | `AppliedAboveGlobal` | registers: dirty read in a search; convergence, sessions | the primary cut off |
 //! | `CutSkipped` | convergence, set, registers | the primary cut off |
-//! | `DeletionLost` | set, registers: deleted and there | any |
-//! | `OperationIdsIgnored` | set: applied twice, or in conflict with nobody | the primary stopped, cut off |
-//! | `InFlightShown` | registers: what was read is undone, or older than what was read before | the primary cut off |
-//! | `RealtimeIgnored` | registers: a read is older than a write before it | any |
-//! | `ConditionIgnored` | registers: a condition held of something else | any |
-//! | `ExternalVersionIgnored` | registers: versions fall | any |
+//! | `DeletionLost` | set, registers: a deleted document exists | any |
+//! | `OperationIdsIgnored` | set: applied twice, or a false conflict | the primary paused, cut off |
+//! | `InFlightShown` | registers: dirty or non-monotonic read | the primary cut off |
+//! | `RealtimeIgnored` | registers: stale read | any |
+//! | `ConditionIgnored` | registers: a write succeeds although its condition is false | any |
+//! | `ExternalVersionIgnored` | registers: versions decrease | any |
 //! | `UnknownTakenForAgreed` | metadata: lost | the cluster manager cut off |
-//! | `LeaseIgnored` | a write to an index that is gone is acknowledged | the only primary cut off |
+//! | `LeaseIgnored` | a write to a deleted index is acknowledged | the only primary cut off |
 
 use crate::NODE;
 use serde_json::json;
@@ -27,11 +27,11 @@ use tandem_cluster_tests::checkers::Kind;
 use tandem_cluster_tests::cluster::{Plan, TestCluster};
 use tandem_cluster_tests::network::Cut;
 
-/// After so many rounds a bug counts as not found.
+/// After this many rounds a bug counts as not found.
 const ROUNDS_MAX: usize = 16;
-/// A lease runs for ten seconds.
+/// Longer than a node lease, which lasts ten seconds.
 const LEASE_OVER: Duration = Duration::from_secs(12);
-/// What shows that an acknowledged write was forgotten: it is not there, or its place in the log went to another.
+/// The symptoms of a lost acknowledged write: it is missing, or its sequence number was reused.
 const FORGOTTEN: [Kind; 2] = [Kind::Lost, Kind::OrderForked];
 
 fn hunt(bug: &str, faults: &[Fault], sought: &[Kind], adjust: impl FnOnce(&mut Options)) -> Report {
@@ -58,7 +58,7 @@ fn finds_with(bug: &str, faults: &[Fault], expected: &[Kind], adjust: impl FnOnc
     eprintln!("[{bug}] found after {} rounds: {}", report.rounds, found.map(|(.., violation)| violation.to_string()).unwrap_or_default());
 }
 
-/// Many clients of few documents: each that writes at a node that is cut off waits, and others read there.
+/// Puts many clients on few documents, so that some still read from an isolated node while writers are blocked on it.
 fn crowd(options: &mut Options) {
     options.load.registers = 14;
     options.load.set = 1;

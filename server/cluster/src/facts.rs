@@ -1,5 +1,4 @@
-//! What applying a command may use beside the state and the command: made once by whoever proposes a batch, the same on
-//! every node.
+//! The time and randomness that a command may use. The proposer of a batch fixes them, so they are the same on every node.
 
 use tandem_common::{AllocationId, HistoryId};
 
@@ -7,27 +6,27 @@ use tandem_common::{AllocationId, HistoryId};
 #[derive(Clone, Debug)]
 pub struct Facts {
     seed: u64,
-    /// The wall clock of the proposer, milliseconds since 1970. For people and for delays; nothing rests on it.
+    /// The proposer's wall clock, in epoch milliseconds. Used only for display and for delays.
     pub at_millis: i64,
 }
 
 impl Facts {
-    /// Those of one batch.
+    /// Creates the facts of one batch.
     pub fn new(seed: u64, at_millis: i64) -> Self {
         Self { seed, at_millis }
     }
 
-    /// A name for the data of a new copy.
+    /// Returns a new allocation id.
     pub fn allocation_id(&mut self) -> AllocationId {
         AllocationId::from_random_bytes((u128::from(self.next()) << 64 | u128::from(self.next())).to_le_bytes())
     }
 
-    /// A name for a history that forks from another, or begins.
+    /// Returns an id for a new or forked history.
     pub fn history_id(&mut self) -> HistoryId {
         HistoryId(self.allocation_id().0)
     }
 
-    /// A random number.
+    /// Returns a pseudorandom number.
     pub fn number(&mut self) -> u64 {
         self.next()
     }

@@ -1,4 +1,4 @@
-//! What the nodes of a cluster agree on, how it changes, where shards go; and the wires between nodes and clusters.
+//! The cluster state, its commands and consensus, shard allocation, and the transport between nodes and clusters.
 //!
 //! Knows openraft and gRPC clients. Knows nothing of documents, of the engine, or of HTTP.
 #![warn(missing_docs)]

@@ -1,4 +1,4 @@
-//! The cluster as the rooms above see it: one value to read, one place to submit changes.
+//! The interface that higher layers use to read the cluster state and submit changes.
 
 mod changes;
 mod limits;
@@ -34,7 +34,7 @@ const LEASE_WAIT: Duration = Duration::from_secs(3);
 /// The pause before the cluster manager is asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
-/// What a node brings along.
+/// A node's configuration for the cluster service.
 #[derive(Clone, Debug)]
 pub struct ClusterConfig {
     /// The cluster's name.
@@ -43,10 +43,10 @@ pub struct ClusterConfig {
     pub node: DiscoveryNode,
     /// Where log, vote and snapshot are kept.
     pub folder: PathBuf,
-    /// How it finds the others.
+    /// The discovery configuration.
     pub discovery: DiscoveryConfig,
-    /// The whole configuration of this node. While it manages the cluster, what this says of the cluster's settings holds where the
-    /// cluster says nothing.
+    /// The node's full configuration. While the node is the cluster manager, the cluster settings in it apply unless a persistent or
+    /// transient setting overrides them.
     pub settings: Settings,
 }
 
@@ -59,25 +59,25 @@ pub struct ClusterService {
     pub(crate) peers: Peers,
     pub(crate) lease: Arc<Lease>,
     pub(crate) contacts: Arc<Contacts>,
-    /// What this node's configuration says of the settings that a cluster manager decides on.
+    /// The settings from this node's configuration that apply cluster-wide while it is the cluster manager.
     pub(crate) configured: Arc<Settings>,
     queue: mpsc::Sender<Waiting>,
     pending: Arc<PendingChanges>,
-    /// Held while the members of Raft change, so that a node that is being let in is not taken for a stranger.
+    /// Held during Raft membership changes, so that a joining node is not mistaken for a non-member.
     pub(crate) membership_turn: Arc<tokio::sync::Mutex<()>>,
 }
 
-/// Who votes on what the cluster agrees on.
+/// The Raft term and the voting configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Coordination {
-    /// How often the cluster manager was elected.
+    /// The current Raft term.
     pub raft_term: u64,
-    /// The voters by node id; of one that has left only its number is known.
+    /// The voters' node ids. A voter that has left is listed by its Raft id.
     pub voters: Vec<String>,
 }
 
 impl ClusterService {
-    /// Opens the metadata, answers other nodes from then on, and begins to look for the cluster.
+    /// Opens the Raft log and snapshot, and starts discovery and the other background tasks.
     ///
     /// # Errors
     /// A damaged log or snapshot; a configured setting that the cluster would refuse.
@@ -113,14 +113,14 @@ impl ClusterService {
     /// Waits until this process is a member.
     ///
     /// # Errors
-    /// None became it before the context's deadline.
+    /// The node has not joined by the context's deadline.
     #[tandem_common::boxed]
     pub async fn joined(&self, context: &Context) -> Result<()> {
         let member = self.wait_for(context, |state| discovery::is_member(state, &self.node).then_some(())).await;
         member.ok_or_else(|| self.contacts.not_discovered())
     }
 
-    /// The same, but without waiting where none of the hosts that this node knows of answers.
+    /// Like `joined`, but fails early if no known host responds.
     ///
     /// # Errors
     /// [`Error::ClusterManagerNotDiscovered`], with each host and its error.
@@ -149,12 +149,12 @@ impl ClusterService {
         Ok(service)
     }
 
-    /// The state as this node has applied it.
+    /// Returns the locally applied cluster state.
     pub fn state(&self) -> Arc<ClusterState> {
         self.agreement.state().borrow().clone()
     }
 
-    /// Wakes with each new state.
+    /// Returns a watch channel of the cluster state.
     pub fn watch(&self) -> watch::Receiver<Arc<ClusterState>> {
         self.agreement.state().clone()
     }
@@ -169,12 +169,12 @@ impl ClusterService {
         &self.peers
     }
 
-    /// Whether this process is a member, as far as it knows. Until it is, its cluster state is what an earlier process left.
+    /// Whether this process is a member according to its local state. Before it joins, that state is left over from an earlier process.
     pub fn is_member(&self) -> bool {
         discovery::is_member(&self.state(), &self.node)
     }
 
-    /// Whether this node manages the cluster.
+    /// Whether this node is the cluster manager.
     pub fn is_manager(&self) -> bool {
         self.agreement.is_manager()
     }
@@ -184,18 +184,18 @@ impl ClusterService {
         self.agreement.leader().is_some_and(|leader| !leader.is_me || self.is_manager())
     }
 
-    /// The node that manages the cluster, if one is known.
+    /// Returns the cluster manager, if one is known.
     pub fn manager(&self) -> Option<DiscoveryNode> {
         let leader = self.agreement.leader()?;
         self.state().nodes.values().find(|node| node.id.raft_id() == leader.id).cloned()
     }
 
-    /// The changes of the cluster state that wait at this node, or are being agreed on, in their order.
+    /// Returns the cluster state changes that are queued or being committed on this node, in order.
     pub fn pending_changes(&self) -> Vec<PendingChange> {
         self.pending.list()
     }
 
-    /// Who votes, as far as this node knows.
+    /// Returns this node's view of the Raft term and the voters.
     pub fn coordination(&self) -> Coordination {
         let state = self.state();
         let named: BTreeMap<u64, &str> = state.nodes.keys().map(|id| (id.raft_id(), id.as_str())).collect();
@@ -204,10 +204,10 @@ impl ClusterService {
         Coordination { raft_term: self.agreement.raft_term(), voters: voters.into_iter().map(name).collect() }
     }
 
-    /// Waits until none of `nodes` votes.
+    /// Waits until none of `nodes` is a voter.
     ///
     /// # Errors
-    /// [`Error::Timeout`] when one still does at the context's deadline.
+    /// [`Error::Timeout`] if one is still a voter at the context's deadline.
     #[tandem_common::boxed]
     pub async fn without_votes(&self, context: &Context, nodes: &[NodeId]) -> Result<()> {
         let mut changes = self.agreement.changes();
@@ -224,7 +224,7 @@ impl ClusterService {
         waited.ok_or_else(|| Error::Timeout { reason: "timed out waiting for voting config exclusions to take effect".into() })
     }
 
-    /// Whether this node may answer reads: without a cluster manager it may not under `cluster.no_cluster_manager_block: all`.
+    /// Checks that this node may serve reads. Under `cluster.no_cluster_manager_block: all`, reads need a valid node lease.
     ///
     /// # Errors
     /// The no-cluster-manager block.
@@ -232,7 +232,7 @@ impl ClusterService {
         if NO_CLUSTER_MANAGER_BLOCK.text(&self.state()) == "all" { self.check_lease() } else { Ok(()) }
     }
 
-    /// Whether this node may take writes: no other cluster manager can have decided without it.
+    /// Checks that this node has a valid node lease, and so may accept writes.
     ///
     /// # Errors
     /// The no-cluster-manager block.
@@ -240,8 +240,7 @@ impl ClusterService {
         if self.lease.runs() || planted::is(Bug::LeaseIgnored) { Ok(()) } else { Err(no_manager_block()) }
     }
 
-    /// The same, after waiting a moment for it: a node that has just started, or has just found another cluster manager, is given
-    /// its lease soon.
+    /// Like `check_lease`, but waits briefly: a node that has just started or found a new cluster manager gets its lease soon.
     ///
     /// # Errors
     /// The no-cluster-manager block.
@@ -253,19 +252,19 @@ impl ClusterService {
         }
     }
 
-    /// Waits until a cluster manager has confirmed this node, at most this long: what it knows of the cluster is recent then.
+    /// Waits up to `limit` for a valid node lease, which implies that the local cluster state is recent.
     ///
     /// # Errors
-    /// [`Error::ClusterManagerNotDiscovered`] when none did.
+    /// [`Error::ClusterManagerNotDiscovered`] on timeout.
     #[tandem_common::boxed]
     pub async fn wait_for_manager(&self, limit: Duration) -> Result<()> {
         if self.lease.wait(limit).await { Ok(()) } else { Err(not_discovered()) }
     }
 
-    /// Where the cluster manager is; `None` when that is this node.
+    /// Returns the cluster manager's address, or `None` if this node is the cluster manager.
     ///
     /// # Errors
-    /// None is known.
+    /// No cluster manager is known.
     pub(crate) fn manager_address(&self) -> Result<Option<String>> {
         let leader = self.agreement.leader().ok_or_else(not_discovered)?;
         if leader.is_me {
@@ -274,7 +273,7 @@ impl ClusterService {
         self.address_of(leader.id).map(Some).ok_or_else(not_discovered)
     }
 
-    /// Where a node is: as it said itself, else as the members know it.
+    /// Returns the address that a node announced, or else its address in the Raft membership.
     pub(crate) fn address_of(&self, raft_id: u64) -> Option<String> {
         self.peers.address_of(raft_id).or_else(|| self.agreement.members().1.remove(&raft_id))
     }
@@ -287,7 +286,7 @@ impl ClusterService {
         })
     }
 
-    /// Waits until `done` finds what it looks for in a state, at most until the context's deadline; `None` when it did not.
+    /// Waits until `done` returns `Some` for a cluster state. Returns `None` at the context's deadline.
     pub async fn wait_for<T>(&self, context: &Context, mut done: impl FnMut(&ClusterState) -> Option<T>) -> Option<T> {
         let mut states = self.watch();
         let search = async {
@@ -303,20 +302,20 @@ impl ClusterService {
         clock::timeout(context.remaining(), search).await.flatten()
     }
 
-    /// A call to another node, given up when that node is no longer a member: a process that hangs answers nothing.
+    /// Runs a call to another node, and cancels it if that node leaves the cluster, since a hung process never responds.
     ///
     /// # Errors
-    /// The call's own; `connect_transport_exception` when the node has left.
+    /// The call's error; `connect_transport_exception` if the node has left.
     pub async fn while_member<T>(&self, address: &str, call: impl Future<Output = Result<T>>) -> Result<T> {
         let member = |state: &ClusterState| state.nodes.values().any(|node| node.transport_address == address);
         let left = || Error::unreachable(format!("[{address}] the node has left"));
         self.while_holds(call, member, left).await
     }
 
-    /// A call that makes sense as long as something `holds` of the cluster state, given up when it does not.
+    /// Runs `call`, and cancels it as soon as `holds` is false for the cluster state.
     ///
     /// # Errors
-    /// The call's own; `otherwise` when it is given up.
+    /// The call's error; the error from `otherwise` if the call is cancelled.
     pub async fn while_holds<T>(
         &self,
         call: impl Future<Output = Result<T>>,
@@ -331,11 +330,11 @@ impl ClusterService {
         }
     }
 
-    /// The state once a quorum has confirmed, after this call began, who manages the cluster: nothing was decided before the
-    /// call that is not in it.
+    /// Reads the cluster state linearizably. A quorum confirms the cluster manager after this call begins, so the result includes every
+    /// change committed before the call.
     ///
     /// # Errors
-    /// No cluster manager confirms it before the deadline.
+    /// No cluster manager is confirmed before the deadline.
     #[tandem_common::boxed]
     pub async fn read_index(&self, context: &Context) -> Result<Arc<ClusterState>> {
         let asked = async {
@@ -347,26 +346,26 @@ impl ClusterService {
         clock::timeout(context.remaining(), asked).await.ok_or_else(timed_out)
     }
 
-    /// Resolves when the metadata can no longer be kept: the process must end, because a node that does not know what it
-    /// promised must not vote.
+    /// Waits until the metadata can no longer be persisted. The process must then exit, because a node whose durable Raft state is unknown
+    /// must not vote.
     #[tandem_common::boxed]
     pub async fn failed(&self) -> Error {
         self.agreement.failed().await
     }
 
-    /// Leaves the agreement.
+    /// Shuts Raft down.
     #[tandem_common::boxed]
     pub async fn stop(&self) {
         self.agreement.stop().await;
     }
 }
 
-/// What other nodes ask.
+/// Handlers for requests from other nodes.
 impl ClusterService {
-    /// Who this node is, and whom it takes for the cluster manager.
+    /// Handles a discovery request: returns this node's identity and the cluster manager that it knows.
     ///
     /// # Errors
-    /// A caller that cannot be read.
+    /// The caller's node description cannot be parsed.
     #[tandem_common::boxed]
     pub async fn answer_discover(&self, _context: &Context, request: wire::DiscoverRequest) -> Result<wire::DiscoverResponse> {
         let caller = read_node(&request.node)?;
@@ -388,16 +387,16 @@ impl ClusterService {
         })
     }
 
-    /// Lets a process of another node in, when this node is the cluster manager.
+    /// Handles another node's join request.
     ///
     /// # Errors
-    /// This node does not manage the cluster; the caller belongs to another one.
+    /// This node is not the cluster manager; the caller belongs to another cluster.
     #[tandem_common::boxed]
     pub async fn answer_join(&self, _context: &Context, request: wire::JoinRequest) -> Result<()> {
         self.let_in(request, false).await
     }
 
-    /// The same, also for this node itself; `full_restart`: no process is left that was a member before.
+    /// Admits a node, which may be this one. `full_restart` means that no process of an earlier member is still running.
     pub(crate) async fn let_in(&self, request: wire::JoinRequest, full_restart: bool) -> Result<()> {
         let node = read_node(&request.node)?;
         if !self.is_manager() {
@@ -422,10 +421,10 @@ impl ClusterService {
         self.submit(&context, Command::NodeJoined(joined)).await.map(|_| ())
     }
 
-    /// A message of Raft.
+    /// Handles a Raft message.
     ///
     /// # Errors
-    /// It was meant for another node, or comes from another cluster.
+    /// The message is for another node, or comes from another cluster.
     #[tandem_common::boxed]
     pub async fn answer_raft(&self, _context: &Context, request: wire::RaftRequest) -> Result<wire::RaftResponse> {
         let mine = self.peers.cluster_uuid();
@@ -437,16 +436,16 @@ impl ClusterService {
         Ok(wire::RaftResponse { message: message.into() })
     }
 
-    /// A member asks for its lease.
+    /// Handles a member's request for a node lease.
     ///
     /// # Errors
-    /// This node does not manage the cluster, or the caller is no member of it.
+    /// This node is not the cluster manager, or the caller is not a member.
     #[tandem_common::boxed]
     pub async fn answer_lease(&self, _context: &Context, request: &wire::LeaseRequest) -> Result<wire::LeaseResponse> {
         Ok(wire::LeaseResponse { version: lease::grant(self, request).await? })
     }
 
-    /// How often a process that is watched beats.
+    /// The interval of fault detection heartbeats.
     pub const HEARTBEAT_INTERVAL: Duration = fault_detection::HEARTBEAT_INTERVAL;
 }
 
@@ -458,7 +457,7 @@ fn timed_out() -> Error {
     Error::ClusterManagerNotDiscovered { reason: "the cluster manager did not answer in time".into() }
 }
 
-/// What a node answers that has no cluster manager.
+/// Returns the block error of a node without a cluster manager.
 fn no_manager_block() -> Error {
     let block =
         tandem_common::error::BlockReason { id: 2, description: "no cluster-manager".into(), status_name: "SERVICE_UNAVAILABLE".into() };

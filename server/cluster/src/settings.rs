@@ -18,8 +18,8 @@ fn unknown(key: &str) -> String {
     }
 }
 
-/// The part of a node's configuration that holds for the whole cluster while that node is the cluster manager. Every other setting
-/// is read by each node from its own configuration.
+/// Returns the part of a node's configuration that applies cluster-wide while that node is the cluster manager. Each node reads all other
+/// settings from its own configuration.
 pub(crate) fn decided_by_manager(configuration: &Settings) -> Settings {
     const FAMILIES: [&str; 7] = [
         "cluster.routing.",
@@ -69,10 +69,10 @@ pub fn check_create(settings: &Settings) -> Result<()> {
     refused(data_path_violation(settings).into_iter().chain(private).collect())
 }
 
-/// Checks that an index does not ask for its data to be in a place of its own.
+/// Checks that an index has no custom data path.
 ///
 /// # Errors
-/// It does.
+/// `index.data_path` is set.
 pub fn check_data_path(settings: &Settings) -> Result<()> {
     refused(data_path_violation(settings).into_iter().collect())
 }
@@ -85,8 +85,8 @@ fn refused(reasons: Vec<String>) -> Result<()> {
     if reasons.is_empty() { Ok(()) } else { Err(Error::Validation { reasons }) }
 }
 
-/// Checks settings that are to override a leader's: they must be known and their values allowed. Those that cannot change are
-/// accepted, as OpenSearch does, and have no effect.
+/// Checks the settings with which a follower overrides its leader's. As in OpenSearch, settings that cannot change are accepted and have no
+/// effect.
 ///
 /// # Errors
 /// Unknown settings, bad values.
@@ -94,7 +94,7 @@ pub fn check_overrides(settings: &Settings) -> Result<()> {
     Error::all(settings.iter().filter_map(|(key, value)| checked(key, value).err()))
 }
 
-/// Checks changes of an open index's settings (flat keys with `index.`).
+/// Checks changes to an existing index's settings (flat keys with `index.`).
 ///
 /// # Errors
 /// Unknown, private, final and static settings, bad values.

@@ -1,7 +1,7 @@
-//! Copies move: off nodes where they may not stay, and from full nodes to empty ones. A move is one more copy, which takes the
-//! place of the old one once it serves.
+//! Relocates copies: off nodes where they may not remain, and from heavier to lighter nodes. A relocation adds a target copy, which
+//! replaces the source once it has started.
 //!
-//! A move for the sake of balance makes the sum of the squares of what nodes hold smaller, so that it comes to an end.
+//! Rebalancing terminates because each move lowers the sum of the squares of the nodes' copy counts.
 
 use super::deciders::{Verdict, cluster_may_rebalance, may_allocate, may_mind, may_rebalance, may_remain};
 use super::landscape::{Landscape, NodeView, Subject};
@@ -11,19 +11,19 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::NodeId;
 
-/// How much a copy more on a node weighs, and a copy more of the same index: OpenSearch's balance factors, in hundredths.
+/// The weight of each copy on a node, and of each copy of the same index: OpenSearch's balance factors, in hundredths.
 const WEIGHT_COPY: i64 = 45;
 const WEIGHT_INDEX: i64 = 55;
-/// Two nodes are in balance up to this difference (`cluster.routing.allocation.balance.threshold`): one copy makes as much.
+/// The largest weight difference between balanced nodes (`cluster.routing.allocation.balance.threshold`). Equals the weight of one copy.
 const THRESHOLD: i64 = 100;
 
-/// What a node weighs as the place for a copy of an index.
+/// Returns a node's weight for an index, given the index's copy counts per node.
 pub(crate) fn weight(view: &NodeView, of_index: &BTreeMap<NodeId, usize>) -> i64 {
     let count = |count: usize| i64::try_from(count).unwrap_or(i64::MAX / 1_000);
     WEIGHT_COPY * count(view.copies) + WEIGHT_INDEX * count(of_index.get(&view.node.id).copied().unwrap_or(0))
 }
 
-/// Begins a move of one copy.
+/// Starts relocating one copy.
 pub(crate) fn relocate(
     landscape: &mut Landscape,
     facts: &mut Facts,
@@ -59,7 +59,7 @@ pub(super) fn move_away(state: &mut ClusterState, landscape: &mut Landscape, fac
     });
 }
 
-/// Where a copy is to go that may not stay where it is.
+/// Returns the target node for a copy that may not remain on its current node.
 fn refuge(
     landscape: &Landscape,
     index: &IndexMetadata,
@@ -84,7 +84,7 @@ fn refuge(
     to.map(|view| view.node.id.clone())
 }
 
-/// Moves copies from full nodes to empty ones, as many as may be on the move at once.
+/// Moves copies from heavier to lighter nodes, up to the limit of concurrent rebalances.
 pub(super) fn rebalance(state: &mut ClusterState, landscape: &mut Landscape, facts: &mut Facts) {
     let may_move = landscape.rules.concurrent_rebalance.is_none_or(|limit| landscape.relocating < limit);
     if landscape.nodes.len() < 2 || !may_move || !cluster_may_rebalance(landscape) {
@@ -98,7 +98,7 @@ pub(super) fn rebalance(state: &mut ClusterState, landscape: &mut Landscape, fac
     });
 }
 
-/// Whether two nodes can weigh so differently for an index that a copy would move: a node holds one copy of a shard at most.
+/// Whether two nodes' weights for `index` can differ by more than the threshold, given that a node holds at most one copy per shard.
 fn may_gain(landscape: &Landscape, index: &IndexMetadata) -> bool {
     let copies = || landscape.nodes.values().map(|view| view.copies);
     let between = copies().max().unwrap_or(0) - copies().min().unwrap_or(0);
@@ -106,7 +106,7 @@ fn may_gain(landscape: &Landscape, index: &IndexMetadata) -> bool {
     WEIGHT_COPY * number(between) + WEIGHT_INDEX * number(index.shards.len()) > THRESHOLD
 }
 
-/// The next copy of an index to move, and where to: from the heaviest node that may give to the lightest that may take.
+/// Returns the next move for an index as (shard, position, target), from the heaviest to the lightest node that the deciders allow.
 fn next_move(
     landscape: &Landscape,
     index: &IndexMetadata,
@@ -119,7 +119,7 @@ fn next_move(
         for (light, to) in nodes.iter().take_while(|(light, _)| heavy - light > THRESHOLD) {
             debug_assert!(heavy > light, "a move goes downhill");
             let movable = |(shard, copies): (usize, &Vec<ShardRouting>)| {
-                // A replica moves without a change of the primary.
+                // Prefer replicas: moving one does not change the primary.
                 let mut order: Vec<usize> = (0..copies.len()).collect();
                 order.sort_by_key(|position| copies[*position].primary);
                 let position = order.into_iter().find(|position| {
@@ -139,8 +139,7 @@ fn next_move(
     None
 }
 
-/// Goes to each index of which a copy may have to move. There may be thousands, so the others are passed over without a
-/// look at where their copies are.
+/// Calls `each` for every index that passes `may_move`. There may be thousands of indices, so the routing of the others is not read.
 fn for_each_index(
     state: &mut ClusterState,
     landscape: &mut Landscape,

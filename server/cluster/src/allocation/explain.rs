@@ -1,4 +1,4 @@
-//! Why a copy is where it is, or nowhere: what the rules say of each node (`_cluster/allocation/explain`). Pure.
+//! Explains a copy's allocation with the deciders' decisions for each node (`_cluster/allocation/explain`). Pure.
 
 use super::balance::weight;
 use super::deciders::{Decision, Verdict, attempts_max, explain_allocate, explain_rebalance, explain_remain};
@@ -8,102 +8,102 @@ use crate::state::{ClusterState, CopyState, DiscoveryNode, IndexMetadata, ShardR
 use std::sync::Arc;
 use tandem_common::{Error, NodeId, Result};
 
-/// A copy and what the rules say about it.
+/// The allocation explanation of one copy.
 #[derive(Clone, Debug)]
 pub struct Explanation {
-    /// Its index.
+    /// The index name.
     pub index: String,
-    /// Its shard.
+    /// The shard number.
     pub shard: u32,
-    /// Whether it is the primary.
+    /// Whether the copy is the primary.
     pub primary: bool,
-    /// What it is doing.
+    /// The routing state, such as `started`.
     pub state: &'static str,
-    /// Why it has no node.
+    /// Why the copy became unassigned.
     pub unassigned: Option<Unassigned>,
-    /// Where it is, and the rank of that node among all by weight; 0 when it is not told.
+    /// The current node and its rank by weight; 0 if the rank is not reported.
     pub current: Option<(DiscoveryNode, usize)>,
-    /// What follows.
+    /// What the allocator can do with the copy.
     pub outlook: Outlook,
 }
 
-/// What may become of a copy.
+/// What the allocator can do with a copy.
 #[derive(Clone, Debug)]
 pub enum Outlook {
-    /// It has no node.
+    /// The copy is unassigned.
     Unassigned {
-        /// Whether it may get one: OpenSearch's word.
+        /// OpenSearch's `can_allocate` value.
         can_allocate: &'static str,
-        /// In a sentence.
+        /// The human-readable explanation.
         sentence: String,
-        /// Where its node is waited for: the delay and what is left of it, milliseconds.
+        /// For delayed allocation: the configured and the remaining delay, in milliseconds.
         delay: Option<(i64, i64)>,
-        /// What the rules say of each node.
+        /// The decision for each node.
         nodes: Vec<NodeDecision>,
     },
-    /// It is coming up, or on the move.
+    /// The copy is initializing or relocating.
     Settling {
-        /// In a sentence.
+        /// The human-readable explanation.
         sentence: String,
     },
-    /// It serves and may stay.
+    /// The copy is started and may remain on its node.
     Remains {
-        /// Whether copies may be moved for the sake of balance.
+        /// Whether rebalancing is allowed.
         can_rebalance_cluster: Verdict,
-        /// Why not.
+        /// The decisions behind `can_rebalance_cluster`.
         cluster_decisions: Vec<Decision>,
-        /// Whether it will be.
+        /// Whether this copy can be rebalanced to another node.
         can_rebalance: &'static str,
-        /// In a sentence.
+        /// The human-readable explanation.
         sentence: &'static str,
-        /// What the rules say of each other node.
+        /// The decision for every other node.
         nodes: Vec<NodeDecision>,
     },
-    /// It serves where it may not stay.
+    /// The copy is started but may not remain on its node.
     HasToMove {
-        /// Why it may not stay.
+        /// Why the copy may not remain.
         remain_decisions: Vec<Decision>,
-        /// Whether it can go.
+        /// Whether the copy can move to another node.
         can_move: &'static str,
-        /// In a sentence.
+        /// The human-readable explanation.
         sentence: &'static str,
-        /// What the rules say of each other node.
+        /// The decision for every other node.
         nodes: Vec<NodeDecision>,
     },
 }
 
-/// What the rules say of one node.
+/// The allocation decision for one node.
 #[derive(Clone, Debug)]
 pub struct NodeDecision {
     /// The node.
     pub node: DiscoveryNode,
-    /// In OpenSearch's word.
+    /// OpenSearch's `node_decision` value.
     pub decision: &'static str,
-    /// Its rank by weight, from 1; nodes of equal weight share one.
+    /// The node's rank by weight, from 1. Nodes of equal weight share a rank.
     pub rank: usize,
-    /// Whether the data of the copy is there, for a primary that has been before.
+    /// Whether the node holds an in-sync copy. Set only for an unassigned primary that has been started before.
     pub has_data: Option<bool>,
-    /// One for each rule.
+    /// The decisions of the individual deciders.
     pub deciders: Vec<Decision>,
 }
 
-/// Which copy is meant.
+/// Selects the copy to explain.
 #[derive(Clone, Debug)]
 pub struct Meant {
-    /// Its index.
+    /// The index name.
     pub index: String,
-    /// Its shard.
+    /// The shard number.
     pub shard: u32,
-    /// Whether the primary.
+    /// Whether to explain the primary rather than a replica.
     pub primary: bool,
     /// Only the copy on this node, by id or name.
     pub current_node: Option<String>,
 }
 
-/// Explains one copy; without one that is meant, one that has no node.
+/// Explains the copy that `meant` selects, or an unassigned copy if it is `None`.
 ///
 /// # Errors
-/// `index_not_found_exception`; no such shard or copy; no copy without a node.
+/// `index_not_found_exception`; no such shard or copy; no unassigned copy.
 pub fn explain(state: &ClusterState, meant: Option<&Meant>, include_yes: bool, now_millis: i64) -> Result<Explanation> {
     let (index, shard, position) = match meant {
         Some(meant) => find(state, meant)?,
@@ -185,7 +185,7 @@ fn find(state: &ClusterState, meant: &Meant) -> Result<CopyPosition> {
         let there = meant.current_node.as_ref().is_none_or(|text| copy.node.as_ref().is_some_and(|node| on(node, text)));
         copy.primary == meant.primary && !copy.is_target() && there
     };
-    // A replica that lacks something is more worth explaining than one that serves.
+    // Prefer an unassigned or initializing replica to a started one.
     let mut fitting: Vec<usize> = (0..copies.len()).filter(|position| fits(&copies[*position])).collect();
     fitting.sort_by_key(|position| copies[*position].state as u8);
     match (fitting.first(), &meant.current_node) {
@@ -197,7 +197,7 @@ fn find(state: &ClusterState, meant: &Meant) -> Result<CopyPosition> {
     }
 }
 
-/// A copy without a node: a primary before a replica.
+/// Returns an unassigned copy, preferring a primary.
 fn first_unassigned(state: &ClusterState) -> Option<CopyPosition> {
     let mut found: Option<(bool, CopyPosition)> = None;
     for index in state.indices.values() {
@@ -236,7 +236,7 @@ impl Explainer<'_> {
         decisions.into_iter().filter(|decision| self.include_yes || decision.verdict != Verdict::Yes).collect()
     }
 
-    /// What the rules say of a node, and the most severe of it.
+    /// Returns the most restrictive verdict for a node, and the decisions behind it.
     fn of_node(&self, view: &NodeView) -> (Verdict, NodeDecision) {
         let decisions = explain_allocate(self.landscape, &self.subject, view);
         let worst = decisions.iter().map(|decision| decision.verdict).max().unwrap_or(Verdict::Yes);
@@ -249,7 +249,7 @@ impl Explainer<'_> {
         (worst, NodeDecision { node, decision, rank, has_data: None, deciders: self.shown(decisions) })
     }
 
-    /// The other nodes, those that may have the copy first.
+    /// Returns the decisions for all nodes but the copy's own, accepting nodes first.
     fn others(&self) -> Vec<(Verdict, NodeDecision)> {
         let elsewhere = |view: &&NodeView| self.subject.copy.node.as_ref() != Some(&view.node.id);
         let mut nodes: Vec<(Verdict, NodeDecision)> =

@@ -9,7 +9,7 @@ use tandem_common::settings::catalogue::{
 };
 use tandem_common::{Setting, Settings, pattern};
 
-/// What the allocation settings of an index begin with.
+/// The prefix of index-level allocation settings.
 pub(super) const OF_INDEX: &str = "index.routing.allocation";
 
 /// Values by attribute.
@@ -20,13 +20,13 @@ type Values = BTreeMap<String, Vec<String>>;
 pub(crate) struct Filters {
     /// A node must match each attribute.
     pub(crate) require: Filter,
-    /// A node must match one.
+    /// A node must match at least one attribute.
     pub(crate) include: Filter,
-    /// A node must match none.
+    /// A node must match no attribute.
     pub(crate) exclude: Filter,
 }
 
-/// One kind of filter; empty, it says nothing.
+/// One kind of filter. An empty filter has no effect.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Filter {
     values: Values,
@@ -62,7 +62,7 @@ impl Filters {
         Self { require: filter(require, true), include: filter(include, false), exclude: filter(exclude, false) }
     }
 
-    /// Whether none is set.
+    /// Whether no filter is set.
     pub(crate) fn are_empty(&self) -> bool {
         self.require.is_empty() && self.include.is_empty() && self.exclude.is_empty()
     }

@@ -26,12 +26,12 @@ use std::sync::Arc;
 use tandem_common::planted::{self, Bug};
 use tandem_common::{AllocationId, IndexUuid, NodeId, PrimaryTerm};
 
-/// A replica that fails where it was before is tried there so often, in all, before others have a turn.
+/// After this many failures, a replica's previous node is no longer preferred.
 const HOME_ATTEMPTS: u32 = 3;
-/// A copy that failed too often is tried again after so long, milliseconds.
+/// The delay before a copy that exhausted its retries is tried again, in milliseconds.
 const GIVEN_UP_MILLIS: i64 = 15_000;
 
-/// What is looked at: a change of one shard does not move others, but for those that wait for a node to have less to do.
+/// The shards whose unassigned copies are considered. Shards with throttled copies are considered in every scope.
 #[derive(Clone, Copy, Debug)]
 pub enum Scope<'a> {
     /// Every shard.
@@ -52,17 +52,17 @@ impl Scope<'_> {
     }
 }
 
-/// Gives each shard in `scope` a primary, if a copy may be it, and nodes to its replicas once the primary has started. Then
-/// copies move off nodes where they may not stay, and from full nodes to empty ones.
+/// Assigns a primary to each shard in `scope` that has an eligible copy, and assigns replicas once their primary has started. Then moves
+/// copies off nodes where they may not remain, and rebalances.
 ///
-/// Every command comes by here, on every node: what has not to do with it is passed over by a look.
+/// Every node runs this as it applies commands, so unaffected shards must be cheap to skip.
 pub fn allocate(state: &mut ClusterState, facts: &mut Facts, scope: Scope<'_>) {
     let mut landscape = Landscape::of(state);
     if landscape.relocating > 0 && drop_lost_targets(state) {
         landscape = Landscape::of(state);
     }
     let waiting = if landscape.unassigned.copies > 0 { waiting(state, scope) } else { Vec::new() };
-    // What stands still afterwards says whether copies may move.
+    // Relocation decisions need the counts from after the assignments below.
     let mut afterwards = landscape.clone();
     for (uuid, numbers) in &waiting {
         let Some(index) = state.index_by_uuid(uuid).cloned() else { continue };
@@ -89,7 +89,7 @@ pub fn allocate(state: &mut ClusterState, facts: &mut Facts, scope: Scope<'_>) {
     balance::rebalance(state, &mut landscape, facts);
 }
 
-/// The shards with copies that may get a node now, by the names of their indices.
+/// Returns the shards with unassigned copies to consider, sorted by index name.
 fn waiting(state: &ClusterState, scope: Scope<'_>) -> Vec<(IndexUuid, Vec<u32>)> {
     let mut found: Vec<(&Arc<IndexMetadata>, Vec<u32>)> = Vec::new();
     for (uuid, routing) in &state.routing {
@@ -110,8 +110,8 @@ fn is_throttled(copy: &ShardRouting) -> bool {
     copy.unassigned.as_ref().is_some_and(|why| !copy.is_assigned() && why.last_attempt == AllocationAttempt::Throttled)
 }
 
-/// A copy that is to replace another is given up when that one no longer serves: it may have to be made of another primary.
-/// Returns whether there was one.
+/// Removes relocation targets whose source is no longer started, since they may have to recover from a different primary. Returns whether
+/// any was removed.
 fn drop_lost_targets(state: &mut ClusterState) -> bool {
     let mut found = false;
     let is_lost = |copy: &ShardRouting, copies: &[ShardRouting]| copy.is_target() && copy.source_in(copies).is_none();
@@ -127,7 +127,7 @@ fn drop_lost_targets(state: &mut ClusterState) -> bool {
     found
 }
 
-/// The copies of one shard get their places.
+/// Assigns the copies of one shard to nodes.
 struct Allocation<'a> {
     index: &'a IndexMetadata,
     number: u32,
@@ -138,7 +138,7 @@ struct Allocation<'a> {
 }
 
 impl Allocation<'_> {
-    /// Returns the new primary term, when a copy that serves became the primary.
+    /// Returns the new primary term if a started replica was promoted.
     fn run(&mut self) -> Option<PrimaryTerm> {
         let mut promoted = None;
         if !self.copies.iter().any(|copy| copy.primary && copy.is_assigned()) {
@@ -155,7 +155,7 @@ impl Allocation<'_> {
         promoted
     }
 
-    /// Without a primary there is nothing that a copy could be made of; its node is free for the one that somebody chooses by hand.
+    /// Unassigns initializing replicas, which cannot recover without a primary. This frees their nodes for a manually allocated primary.
     fn give_up_what_comes_up(&mut self) {
         for copy in self.copies.iter_mut().filter(|copy| copy.state == CopyState::Initializing) {
             let why = Unassigned::new(UnassignedReason::PrimaryFailed, self.facts.at_millis);
@@ -171,7 +171,7 @@ impl Allocation<'_> {
 
     fn choose_primary(&mut self) -> Option<PrimaryTerm> {
         let shard = self.index.shards.get(self.number as usize)?;
-        // Every copy in sync holds whatever was acknowledged; one that serves already is ready at once.
+        // Every in-sync copy holds all acknowledged writes. Prefer a started one, which can serve at once.
         if let Some(position) = self.copies.iter().position(|copy| copy.is_started() && self.is_in_sync(copy)) {
             self.make_primary(position);
             return Some(PrimaryTerm(shard.primary_term.0 + 1));
@@ -185,10 +185,10 @@ impl Allocation<'_> {
             .filter(|position| self.is_in_sync(&self.copies[*position]))
             .filter_map(|position| Some((position, self.home_of(&self.copies[position])?)))
             .collect();
-        // The copy that was the primary comes first.
+        // Prefer the previous primary.
         if let Some((position, home)) = homes.into_iter().max_by_key(|(position, _)| self.copies[*position].primary) {
             self.make_primary(position);
-            // Its data is nowhere else: only failing too often and a busy node keep it from going there.
+            // The data is only on that node, so only the retry limit and throttling can block the assignment.
             match self.verdict(position, &home) {
                 Verdict::Throttle => self.note(position, AllocationAttempt::Throttled),
                 _ => {
@@ -214,7 +214,7 @@ impl Allocation<'_> {
         None
     }
 
-    /// The node that a copy without a node was on, if it is here and holds no other copy.
+    /// Returns an unassigned copy's previous node, if the copy has retries left and the node is a member with no other copy of the shard.
     fn home_of(&self, copy: &ShardRouting) -> Option<NodeId> {
         let max = deciders::attempts_max(self.index);
         let why = copy.unassigned.as_ref().filter(|why| !copy.is_assigned() && why.failed_attempts < max)?;
@@ -231,7 +231,7 @@ impl Allocation<'_> {
         Subject { index: self.index, shard: self.number, copies: self.copies, copy, of_index: self.of_index, by_hand: false }
     }
 
-    /// The lightest node that may take a copy, now or later.
+    /// Returns the lightest node that accepts or only throttles the copy. The node where the copy last failed is tried last.
     fn lightest(&self, position: usize) -> (Verdict, Option<NodeId>) {
         let Some(copy) = self.copies.get(position) else { return (Verdict::No, None) };
         let subject = self.subject(copy);
@@ -254,9 +254,9 @@ impl Allocation<'_> {
             return;
         }
         let tried = copy.unassigned.as_ref().map_or(0, |why| why.failed_attempts);
-        // What it has there is worth some attempts, not all: the disk may be full, or broken.
+        // The data on the previous node is worth a few attempts, but not all of them: the disk may be full or broken.
         let home = self.home_of(copy).filter(|_| tried < HOME_ATTEMPTS);
-        // A node that is back is not waited for, even if it has another copy by now.
+        // The delay ends when the node rejoins, even if it now holds another copy.
         let away = |why: &&Unassigned| why.last_node.as_ref().is_none_or(|node| !self.landscape.nodes.contains_key(node));
         let delayed = copy.unassigned.as_ref().filter(away).and_then(|why| why.delayed_until);
         if delayed.is_some_and(|until| until > self.facts.at_millis) && home.is_none() {
@@ -265,7 +265,7 @@ impl Allocation<'_> {
         if let Some(home) = home {
             match self.verdict(position, &home) {
                 Verdict::Yes => {
-                    // Data that is in sync keeps its name: what is missing is only what came after.
+                    // An in-sync copy keeps its allocation id: it lacks only later operations.
                     let copy = &self.copies[position];
                     let kept = copy.allocation_id.clone().filter(|_| self.is_in_sync(copy));
                     let id = kept.unwrap_or_else(|| self.facts.allocation_id());
@@ -299,16 +299,16 @@ impl Allocation<'_> {
     }
 }
 
-/// When copies without a node are to be looked at again although nothing has changed, milliseconds since 1970.
+/// When to retry unassigned copies even if the state has not changed, in epoch milliseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NextLook {
-    /// The first of them is no longer kept for the node that it was on.
+    /// When the earliest allocation delay expires.
     pub delayed_until: Option<i64>,
-    /// The first of those that failed too often gets another chance: what was in the way may be gone, and nobody there to say so.
+    /// The earliest retry of a copy that exhausted its attempts. The cause may be gone, with no operator there to ask for a retry.
     pub given_up_until: Option<i64>,
 }
 
-/// Finds out. Pure.
+/// Returns when allocation must next be retried. Pure.
 pub fn next_look(state: &ClusterState) -> NextLook {
     let mut next = NextLook::default();
     let sooner = |known: Option<i64>, at: i64| Some(known.map_or(at, |known| known.min(at)));

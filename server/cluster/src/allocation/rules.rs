@@ -9,7 +9,7 @@ use tandem_common::settings::catalogue::{
     TOTAL_SHARDS_PER_NODE,
 };
 
-/// Which copies may be given a node (`cluster.routing.allocation.enable`).
+/// Which copies may be allocated (`cluster.routing.allocation.enable`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Enable {
     All,
@@ -18,7 +18,7 @@ pub(crate) enum Enable {
     None,
 }
 
-/// Which copies may be moved for the sake of balance (`cluster.routing.rebalance.enable`).
+/// Which copies may be rebalanced (`cluster.routing.rebalance.enable`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Rebalance {
     All,
@@ -27,7 +27,7 @@ pub(crate) enum Rebalance {
     None,
 }
 
-/// When copies may be moved for the sake of balance (`cluster.routing.allocation.allow_rebalance`).
+/// When rebalancing is allowed (`cluster.routing.allocation.allow_rebalance`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AllowRebalance {
     Always,
@@ -93,27 +93,27 @@ impl AllowRebalance {
     }
 }
 
-/// What the cluster settings say. A value that cannot be read was refused when it was set; its default stands in.
+/// The parsed settings. Values are validated when they are set, so an invalid one simply falls back to its default here.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Rules {
     pub(crate) enable: Enable,
     pub(crate) rebalance: Rebalance,
     pub(crate) allow_rebalance: AllowRebalance,
-    /// How many copies may be on the move at once; `None` for no bound.
+    /// The limit of concurrent rebalances; `None` for no limit.
     pub(crate) concurrent_rebalance: Option<usize>,
     pub(crate) incoming: usize,
     pub(crate) outgoing: usize,
     pub(crate) initial_primaries: usize,
-    /// For the replicas of a new index, both ways.
+    /// The limit of both incoming and outgoing recoveries for the replicas of a new index.
     pub(crate) initial_replicas: usize,
     pub(crate) awareness: Vec<String>,
     /// Values of awareness attributes that count although no node has them.
     pub(crate) forced_values: BTreeMap<String, BTreeSet<String>>,
     pub(crate) filters: Filters,
-    /// How many copies a node takes; 0 or less for any number.
+    /// The maximum number of copies per node; 0 or less for no limit.
     pub(crate) shards_per_node: i64,
     pub(crate) disk: bool,
-    /// The watermarks as they were set, for people.
+    /// The watermarks as configured, for messages.
     pub(crate) disk_low: String,
     pub(crate) disk_high: String,
 }

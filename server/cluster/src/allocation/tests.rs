@@ -1,4 +1,4 @@
-//! Copies move, by themselves and by hand: state in, state out.
+//! Tests of automatic and manual allocation: apply commands, then check the state.
 
 use crate::command::{
     Command, CreateIndex, DeleteIndex, Facts, NodeJoined, NodeLeft, PrimaryClaim, Reroute, RerouteCommand, ShardFailed, ShardStarted,
@@ -51,7 +51,7 @@ fn create(state: &mut ClusterState, name: &str, shards: usize, replicas: usize) 
     apply(state, Command::CreateIndex(command)).unwrap();
 }
 
-/// Reports one copy that comes up, if there is one.
+/// Reports one initializing copy as started. Returns whether there was one.
 fn start_one(state: &mut ClusterState) -> bool {
     let mut found = None;
     for (uuid, routing) in &state.routing {
@@ -84,7 +84,7 @@ fn settle(state: &mut ClusterState) {
     panic!("it never comes to rest");
 }
 
-/// What always holds.
+/// Asserts the routing invariants.
 fn check(state: &ClusterState) {
     for (uuid, routing) in &state.routing {
         let index = state.index_by_uuid(uuid).unwrap();
@@ -210,7 +210,7 @@ fn a_replica_whose_primary_is_gone_comes_up_no_further_and_a_stale_copy_may_take
     settle(&mut state);
     let primary = node_of(&copies(&state, "i")[0]);
     let other = if primary == "a" { "b" } else { "a" };
-    // The other node comes back with old data, and its copy is on the way when the primary's node leaves.
+    // The other node rejoins with stale data, and its copy is still recovering when the primary's node leaves.
     leave(&mut state, other);
     let by = PrimaryClaim {
         allocation_id: copies(&state, "i").iter().find(|copy| copy.primary).unwrap().allocation_id.clone().unwrap(),
@@ -268,7 +268,7 @@ fn a_replica_that_keeps_failing_where_it_was_is_tried_elsewhere_and_after_a_whil
             ShardFailed { uuid: IndexUuid("i".into()), shard: 0, allocation_id, by: None, reason: "no space".into(), in_favour_of: None };
         apply(&mut state, Command::ShardFailed(failed)).unwrap();
     }
-    // The first is the one that served; of the others the last two are spent on both nodes.
+    // The first failure is that of the started replica. The last two attempts alternate between the nodes.
     assert_eq!(tried, [true, true, true, false, true]);
     assert_eq!(super::next_look(&state).given_up_until, Some(1_000 + super::GIVEN_UP_MILLIS));
     apply(&mut state, Command::Reroute(Reroute { retry_failed: true, ..Reroute::default() })).unwrap();
@@ -317,7 +317,7 @@ fn a_shard_begins_again_by_hand_in_another_history_and_far_from_the_old_terms() 
         assert_eq!(shard.in_sync.len(), usize::from(stale), "data that is there is opened, not made anew");
         settle(&mut state);
         assert!(copies(&state, "i")[0].is_started());
-        // The old node returns: what it has does not count any more.
+        // The old node rejoins, but its copy is no longer in sync.
         join(&mut state, &gone);
         settle(&mut state);
         check(&state);

@@ -1,4 +1,4 @@
-//! How full the disks of nodes are, as far as something follows from it.
+//! Records which nodes are above a disk watermark.
 
 use super::Facts;
 use crate::allocation::{Scope, allocate};
@@ -9,11 +9,11 @@ use std::sync::Arc;
 use tandem_common::settings::catalogue::BLOCKS_READ_ONLY_ALLOW_DELETE;
 use tandem_common::{NodeId, Result};
 
-/// The disks that are full to a watermark; the others are not listed. An index with a copy on a disk that is full to the flood
-/// stage takes no writes until none of its disks is full to the high watermark.
+/// Lists the disks that are above a watermark. An index with a copy on a flood-stage disk is write-blocked until all its disks are below
+/// the high watermark.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UpdateDisks {
-    /// By node.
+    /// The disk pressure by node.
     pub disks: BTreeMap<NodeId, DiskPressure>,
 }
 
@@ -34,7 +34,7 @@ impl UpdateDisks {
             let copies = routing.get(&index.uuid).into_iter().flat_map(|routing| routing.shards.iter().flatten());
             let nodes: BTreeSet<NodeId> = copies.filter_map(|copy| copy.node.clone()).collect();
             let blocked = BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings);
-            // What an operator has set by hand stays until the disk says otherwise.
+            // A block is released only after some disk was at flood stage, so a manually set block otherwise stays.
             let change = match blocked {
                 false => !nodes.is_disjoint(&flooded),
                 true => !was_flooded.is_empty() && nodes.is_disjoint(&full),

@@ -1,4 +1,4 @@
-//! Indices are closed and opened.
+//! Opens and closes indices.
 
 use super::Facts;
 use crate::allocation::{Scope, allocate};
@@ -13,7 +13,7 @@ use tandem_common::{IndexUuid, Result};
 pub struct SetIndexState {
     /// The indices.
     pub uuids: Vec<IndexUuid>,
-    /// What they become.
+    /// The new state.
     pub state: IndexState,
 }
 
@@ -27,7 +27,7 @@ impl SetIndexState {
         for index in state.indices.values_mut().filter(|index| self.uuids.contains(&index.uuid) && index.state != self.state) {
             let index = Arc::make_mut(index);
             index.state = self.state;
-            // What is on its way to another node is given up.
+            // Cancel relocations.
             for copies in state.routing.get_mut(&index.uuid).into_iter().flat_map(|routing| &mut Arc::make_mut(routing).shards) {
                 copies.retain(|copy| !copy.is_target());
             }
@@ -38,14 +38,14 @@ impl SetIndexState {
                 continue;
             }
             settings.remove(VERIFIED_BEFORE_CLOSE.key);
-            // A store that is opened again serves under a new session and a new term.
+            // A reopened store needs a new session and a new primary term.
             let routing = state.routing.get_mut(&index.uuid).map(Arc::make_mut).into_iter();
             for copy in routing.flat_map(|routing| routing.shards.iter_mut().flatten()).filter(|copy| copy.is_assigned()) {
                 copy.unassign(Unassigned::new(UnassignedReason::IndexReopened, facts.at_millis));
             }
             opened.push(index.uuid.clone());
         }
-        // A closed index begins anew the moves that were given up above.
+        // A replicated closed index restarts the relocations that were cancelled above.
         let changed = if state.replicates_closed_indices() { &self.uuids } else { &opened };
         changed.iter().for_each(|uuid| allocate(state, facts, Scope::Index(uuid)));
         Ok(())

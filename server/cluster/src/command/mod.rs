@@ -52,80 +52,80 @@ use tandem_common::{Error, Result};
 /// A change of the cluster state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
-    /// A new index.
+    /// Creates an index.
     CreateIndex(CreateIndex),
-    /// Indices go.
+    /// Deletes indices.
     DeleteIndex(DeleteIndex),
-    /// A process of a node is here.
+    /// Adds a node, or replaces its previous process.
     NodeJoined(NodeJoined),
-    /// A process of a node is gone.
+    /// Removes a node.
     NodeLeft(NodeLeft),
-    /// Copies without a node are looked at again.
+    /// Runs manual allocation commands and retries allocation.
     Reroute(Reroute),
-    /// More fields.
+    /// Adds fields to a mapping.
     PutMapping(PutMapping),
-    /// The leader's mapping, whole, for a follower index.
+    /// Replaces a follower index's mapping with the leader's.
     ReplaceMapping(ReplaceMapping),
-    /// A copy serves.
+    /// Marks a copy as started.
     ShardStarted(ShardStarted),
-    /// A copy does not.
+    /// Marks a copy as failed.
     ShardFailed(ShardFailed),
-    /// Cluster settings change.
+    /// Updates cluster settings.
     UpdateClusterSettings(UpdateClusterSettings),
-    /// Another node's configuration holds.
+    /// Adopts the cluster settings from a new cluster manager's node configuration.
     Configure(Configure),
-    /// Index settings change.
+    /// Updates index settings.
     UpdateIndexSettings(UpdateIndexSettings),
-    /// Aliases change.
+    /// Updates aliases.
     UpdateAliases(UpdateAliases),
-    /// Who is to have no vote.
+    /// Changes the voting configuration exclusions.
     ChangeVotingExclusions(ChangeVotingExclusions),
-    /// A template is stored.
+    /// Stores a template.
     PutTemplate(PutTemplate),
-    /// Disks are fuller, or emptier.
+    /// Records which nodes are above a disk watermark.
     UpdateDisks(UpdateDisks),
-    /// Templates go.
+    /// Deletes templates.
     DeleteTemplates(DeleteTemplates),
-    /// Indices open or close.
+    /// Opens or closes indices.
     SetIndexState(SetIndexState),
-    /// An index is to follow another cluster's.
+    /// Creates a follower of an index in another cluster.
     StartReplication(Box<StartReplication>),
-    /// It holds still.
+    /// Pauses a follower index.
     PauseReplication(PauseReplication),
-    /// It goes on.
+    /// Resumes a follower index.
     ResumeReplication(ResumeReplication),
-    /// It becomes an ordinary index.
+    /// Promotes a follower to a regular index.
     StopReplication(StopReplication),
-    /// An index that is there is to follow one whose history it shares.
+    /// Makes an existing index follow a leader whose history it shares.
     FollowAgain(Box<FollowAgain>),
-    /// One of its shards has come to the leader's state.
+    /// Records that a follower shard has finished its delta resync.
     FinishDelta(FinishDelta),
-    /// Its leader has gone over to another history, and it follows there.
+    /// Moves a follower onto its leader's forked history.
     FollowFork(Box<FollowFork>),
-    /// It takes over the leader's settings and aliases.
+    /// Applies the leader's settings and aliases to a follower.
     SyncFollower(SyncFollower),
-    /// Other settings override the leader's.
+    /// Changes the follower settings that override the leader's.
     ChangeOverrides(ChangeOverrides),
-    /// It goes, because its leader is gone.
+    /// Deletes a follower whose leader index is gone.
     AbandonReplication(AbandonReplication),
-    /// New indices of another cluster are to be followed.
+    /// Adds an auto-follow rule.
     PutFollowRule(PutFollowRule),
-    /// For now they are not, or they are again.
+    /// Pauses or resumes an auto-follow rule.
     PauseFollowRule(PauseFollowRule),
-    /// New ones no longer are.
+    /// Deletes an auto-follow rule.
     DeleteFollowRule(DeleteFollowRule),
     /// A part of another command, which is too large for one log entry.
     Chunk(Chunk),
 }
 
 impl Command {
-    /// Reads a command's JSON.
+    /// Parses a command from JSON.
     pub(crate) fn decode(json: &[u8]) -> Result<Self> {
         serde_json::from_slice(json)
             .map_err(|error| Error::illegal_argument(format!("a change of the cluster state cannot be read: {error}")))
     }
 
-    /// How urgent it is, and what it is, in OpenSearch's words: for people.
+    /// Returns the priority and source of the command as OpenSearch words them. For display only.
     pub fn source(&self) -> (&'static str, String) {
         match self {
             Command::CreateIndex(command) => ("URGENT", format!("create-index [{}], cause [api]", command.name)),
@@ -161,7 +161,7 @@ impl Command {
         }
     }
 
-    /// Changes the state, or says why not and leaves it as it was.
+    /// Applies the command. On error, the state is unchanged.
     pub fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         match self {
             Command::CreateIndex(command) => command.apply(state, facts),

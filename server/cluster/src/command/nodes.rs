@@ -1,4 +1,4 @@
-//! Processes of nodes come and go: a new process of a node counts as the loss of the old one.
+//! Nodes join and leave. When a restarted node joins, its previous process is treated as lost.
 
 use super::{Facts, replicas};
 use crate::allocation::{Scope, allocate};
@@ -12,25 +12,25 @@ use tandem_common::{NodeId, Result, SessionId, Settings};
 /// A node has joined.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NodeJoined {
-    /// The node as it is now.
+    /// The joining node.
     pub node: DiscoveryNode,
     /// The cluster's name.
     pub cluster_name: String,
-    /// The identity that the cluster gets when this is its first node ever.
+    /// The UUID to give the cluster if it has none yet.
     pub cluster_uuid_if_new: String,
-    /// Whether no process is left that was a member before this one: it manages the cluster and has just started.
+    /// Whether this is a full cluster restart: the node has just started, is the cluster manager, and found no surviving member.
     #[serde(default)]
     pub full_restart: bool,
 }
 
-/// A process of a node cannot be reached any more.
+/// A node's process has become unreachable.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NodeLeft {
     /// The node.
     pub node: NodeId,
-    /// The process that is gone: a newer one is not meant.
+    /// The session of the lost process. The command is ignored if the node has rejoined with another session.
     pub session: SessionId,
-    /// What was seen, for people.
+    /// The human-readable reason.
     pub reason: String,
 }
 
@@ -50,7 +50,7 @@ impl NodeJoined {
         if self.full_restart {
             state.transient = Settings::new();
         }
-        // Its data is back: a copy that failed there gets another chance.
+        // The node's data is back, so retry the copies that failed on it.
         for copy in state.copies_mut() {
             copy.failed_moves = 0;
             if let Some(why) = copy.unassigned.as_mut().filter(|why| why.last_node.as_ref() == Some(&self.node.id)) {
@@ -77,7 +77,7 @@ impl NodeLeft {
     }
 }
 
-/// Takes the copies of a node out of the routing. Which copies are in sync does not change by that.
+/// Unassigns all copies on a node. The in-sync sets do not change.
 fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: UnassignedReason, details: &str, facts: &Facts) {
     let ClusterState { routing, indices, .. } = state;
     if planted::is(Bug::GoneCopyForgotten) {
@@ -93,7 +93,7 @@ fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: UnassignedReaso
         let Some(routing) = routing.get_mut(&index.uuid).map(Arc::make_mut) else { continue };
         let delay = delay_millis(&index.settings);
         for copies in &mut routing.shards {
-            // A copy on its way to another node is given up when either end goes; what it was to replace stays.
+            // Drop the relocation targets on this node; their sources stay. `allocate` drops the targets whose source was on this node.
             copies.retain(|copy| copy.relocates.is_none() || copy.node.as_ref() != Some(node));
             for copy in copies.iter_mut().filter(|copy| copy.node.as_ref() == Some(node)) {
                 let delayed_until = Some(facts.at_millis + delay);
@@ -103,7 +103,7 @@ fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: UnassignedReaso
     }
 }
 
-/// How long the replicas of a lost node stay unassigned. Every release takes -1 for the default.
+/// Returns how long the replicas of a lost node stay unassigned. Every release treats -1 as the default.
 fn delay_millis(settings: &Settings) -> i64 {
     let delays = [NODE_LEFT_DELAY.get(settings), NODE_LEFT_DELAY.default_value()];
     delays.into_iter().find_map(|delay| i64::try_from(delay?.as_millis()).ok()).unwrap_or_default()

@@ -1,4 +1,4 @@
-//! How many replicas an index has: as it says, or as the number of data nodes says (`index.auto_expand_replicas`).
+//! Adjusts an index's replicas to its setting, or to the number of data nodes (`index.auto_expand_replicas`).
 
 use super::Facts;
 use crate::state::{ClusterState, IndexMetadata, IndexRouting, ShardRouting, Unassigned, UnassignedReason};
@@ -6,22 +6,22 @@ use std::sync::Arc;
 use tandem_common::settings;
 use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, NUMBER_OF_REPLICAS};
 
-/// How many replicas an index is to have with so many data nodes; `None` when these have no say, are too few for what it asks, or
-/// it has as many. Pure.
+/// Returns the auto-expanded replica count. `None` if auto-expansion is off, there are too few data nodes for its minimum, or the count is
+/// already right. Pure.
 fn by_nodes(index: &IndexMetadata, data_nodes: u32) -> Option<u32> {
     let (min, max) = settings::replicas(AUTO_EXPAND_REPLICAS.key, AUTO_EXPAND_REPLICAS.text(&index.settings)).ok()??;
     let most = data_nodes.checked_sub(1)?;
     (min <= most).then_some(most.min(max)).filter(|wanted| *wanted != index.number_of_replicas())
 }
 
-/// Gives an index the number of replicas that the data nodes make.
+/// Auto-expands the replica count of an index.
 pub(super) fn expand(index: &mut IndexMetadata, data_nodes: u32) {
     if let Some(wanted) = by_nodes(index, data_nodes) {
         Arc::make_mut(&mut index.settings).set(NUMBER_OF_REPLICAS.key, wanted.to_string());
     }
 }
 
-/// The same for every index, when nodes have come or gone.
+/// Auto-expands every index and updates its routing, after a node has joined or left.
 pub(super) fn expand_all(state: &mut ClusterState, facts: &Facts) {
     let data_nodes = state.data_nodes();
     for index in state.indices.values_mut().filter(|index| by_nodes(index, data_nodes).is_some()) {
@@ -34,7 +34,7 @@ pub(super) fn expand_all(state: &mut ClusterState, facts: &Facts) {
     }
 }
 
-/// Adds copies that an index lacks, and removes those that it has too many.
+/// Adds or removes replicas in the routing to match `number_of_replicas`.
 pub(super) fn fit(index: &IndexMetadata, routing: &mut IndexRouting, facts: &Facts) {
     let wanted = index.number_of_replicas() as usize;
     for copies in &mut routing.shards {
@@ -45,8 +45,7 @@ pub(super) fn fit(index: &IndexMetadata, routing: &mut IndexRouting, facts: &Fac
     }
 }
 
-/// Keeps the primary and at most `wanted` replicas: those that serve before those that do not. What moves to another node goes
-/// on if what it is to replace stays.
+/// Keeps the primary and at most `wanted` replicas, preferring started ones. A relocation continues if its source is kept.
 fn remove_replicas(copies: &mut Vec<ShardRouting>, wanted: usize) {
     let (targets, mut kept): (Vec<_>, Vec<_>) = std::mem::take(copies).into_iter().partition(ShardRouting::is_target);
     kept.sort_by_key(|copy| (!copy.primary, !copy.is_started(), !copy.is_assigned()));

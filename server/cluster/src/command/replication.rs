@@ -9,68 +9,68 @@ use std::sync::Arc;
 use tandem_common::settings::catalogue::LEADER_INDEX;
 use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
 
-/// An index is to follow another cluster's.
+/// Creates a follower of an index in another cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct StartReplication {
     /// The follower index's name.
     pub follower_index: String,
-    /// The connection.
+    /// The remote cluster alias.
     pub leader_alias: String,
     /// The leader index.
     pub leader_index: String,
-    /// The leader index's identity.
+    /// The leader index's UUID.
     pub leader_uuid: IndexUuid,
-    /// The identity of the leader's cluster.
+    /// The leader cluster's UUID.
     #[serde(default)]
     pub leader_cluster: String,
-    /// The versions of the leader's metadata that the new index is made of.
+    /// The versions of the leader metadata that the follower is created from.
     #[serde(default)]
     pub taken_over: LeaderVersions,
     /// Settings that override the leader's.
     pub overrides: Settings,
-    /// The follower index itself: it and the entry come into being together, so that neither is ever alone.
+    /// The follower index. It is created atomically with the replication entry, so neither is created without the other.
     pub index: CreateIndex,
-    /// The paused follower index that goes in the same step: what it lacks can no longer be had, so the copy is made anew.
+    /// A paused follower to delete and recreate in the same step, because the operations that it lacks are no longer available.
     #[serde(default)]
     pub replaces: Option<IndexUuid>,
-    /// The key of the rule that asks for it: once that rule has gone, nothing is begun in its name.
+    /// The key of the auto-follow rule behind this command. The command fails if the rule has been deleted.
     #[serde(default)]
     pub rule: Option<String>,
 }
 
-/// A follower index holds still, or has failed to begin.
+/// Pauses a follower index, or marks its start as failed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PauseReplication {
     /// The follower index's name.
     pub follower_index: String,
     /// Paused, or failed.
     pub state: ReplicationState,
-    /// Why.
+    /// The human-readable reason.
     pub reason: String,
-    /// The entry as the submitter knew it; `None` for a person's wish.
+    /// The entry's epoch as the submitter saw it; `None` for a user request.
     pub epoch: Option<u64>,
 }
 
-/// A follower index goes on.
+/// Resumes a follower index.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ResumeReplication {
     /// The follower index's name.
     pub follower_index: String,
-    /// The shards that can no longer go on by operations, and come to the leader's state by what differs.
+    /// The shards that cannot catch up by replaying operations and need a delta resync.
     #[serde(default)]
     pub deltas: WantedDeltas,
 }
 
-/// A follower index becomes an ordinary one: the entry goes, and each shard is to enter a new history.
+/// Promotes a follower to a regular index: removes the replication entry and gives each shard a new history.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct StopReplication {
     /// The follower index's name.
     pub follower_index: String,
     /// A new history for each shard.
     pub histories: Vec<HistoryId>,
-    /// The highest op term in the logs of the follower, which may be far above its own primary term.
+    /// The highest op term in the follower's translogs, which may be far above its own primary term.
     pub highest_op_term: PrimaryTerm,
-    /// A random number: with it the new terms lie apart from those that the leader's side takes later.
+    /// A random offset that keeps the new primary terms distinct from the leader's future terms.
     pub term_offset: u64,
 }
 
@@ -87,7 +87,7 @@ impl StartReplication {
             return self.replace(old, state, facts);
         }
         let epoch = match state.replications.get(&self.follower_index) {
-            // A failed beginning that left no index does not stand in the way of a new one.
+            // A failed start that left no index does not block a new start.
             Some(entry) if entry.state == ReplicationState::Failed && !state.indices.contains_key(&self.follower_index) => entry.epoch + 1,
             Some(_) => return Err(in_use(&self.follower_index)),
             None => 1,
@@ -100,7 +100,7 @@ impl StartReplication {
         Ok(())
     }
 
-    /// The old index goes, the new one comes, under one name.
+    /// Atomically replaces the old follower index with a new one of the same name.
     fn replace(&self, old: &IndexUuid, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let entry = entry_of(state, &self.follower_index)?;
         if entry.follower_uuid != *old || entry.state == ReplicationState::Running {
@@ -160,7 +160,7 @@ impl PauseReplication {
         entry.epoch += 1;
         let uuid = entry.follower_uuid.clone();
         if self.state == ReplicationState::Failed && state.index_by_uuid(&uuid).is_some_and(|index| !index.was_whole()) {
-            // Nobody can use half a copy, and it would be in the way of the next beginning.
+            // A partly bootstrapped index is unusable and would block the next start.
             return DeleteIndex { uuids: vec![uuid] }.apply(state);
         }
         Ok(())
@@ -189,7 +189,7 @@ impl StopReplication {
         let Some(index) = state.indices.get_mut(&self.follower_index).filter(|index| entry.follows(index)) else {
             return Ok(());
         };
-        // A copy that was never complete is no index that anybody could use.
+        // An index that never finished bootstrapping is unusable.
         if !index.was_whole() {
             let uuid = index.uuid.clone();
             return DeleteIndex { uuids: vec![uuid] }.apply(state);

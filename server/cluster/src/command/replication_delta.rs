@@ -1,4 +1,4 @@
-//! Deltas: an index that is there already follows again, and a shard has come to its leader's state by what differs.
+//! The commands that start and finish delta resyncs of follower shards.
 
 use super::replication::{entry_of, in_use, stale};
 use super::shards::{copies_of, metadata_of};
@@ -14,47 +14,47 @@ use tandem_common::mapping::Mapping;
 use tandem_common::settings::catalogue::LEADER_INDEX;
 use tandem_common::{IndexUuid, Result, Settings};
 
-/// An index that is there becomes the follower of one whose history it shares. From here on it takes no writes; what it has
-/// above the shared history goes, shard by shard, when the delta of that shard is complete.
+/// Makes an existing index follow a leader whose history it shares. The index rejects client writes from now on. Each shard discards its
+/// changes after the shared history when its delta resync completes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FollowAgain {
-    /// The index.
+    /// The follower index's name.
     pub follower_index: String,
-    /// Its identity.
+    /// The follower index's UUID.
     pub follower_uuid: IndexUuid,
-    /// The connection.
+    /// The remote cluster alias.
     pub leader_alias: String,
     /// The leader index.
     pub leader_index: String,
-    /// The leader index's identity.
+    /// The leader index's UUID.
     pub leader_uuid: IndexUuid,
-    /// The identity of the leader's cluster.
+    /// The leader cluster's UUID.
     pub leader_cluster: String,
     /// Settings that override the leader's.
     pub overrides: Settings,
-    /// The leader's mapping, whole: what the two sides added by themselves under equal versions is not the same.
+    /// The leader's full mapping. The two sides may have added different fields under the same mapping version.
     pub mapping: Mapping,
     /// The leader's settings and aliases.
     pub metadata: SyncFollower,
-    /// Names the deltas of the shards.
+    /// The id of the shards' delta resyncs.
     pub delta_id: u64,
 }
 
-/// A shard of a follower has come to a state of its leader's by what differs: its primary holds that state, and no other copy
-/// does. They do not count any more and are made anew from the primary.
+/// Records that a follower shard has finished its delta resync. Only the primary holds the new state, so the other copies leave the in-sync
+/// set and recover from the primary.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FinishDelta {
     /// The follower index's name.
     pub follower_index: String,
-    /// Its identity.
+    /// The follower index's UUID.
     pub uuid: IndexUuid,
     /// The shard.
     pub shard: u32,
-    /// The delta.
+    /// The id of the delta resync.
     pub delta_id: u64,
     /// The primary that has the new state.
     pub by: PrimaryClaim,
-    /// What it did.
+    /// The result of the delta resync.
     pub outcome: DeltaOutcome,
 }
 
@@ -73,7 +73,7 @@ impl FollowAgain {
         index.mapping = Arc::new(self.mapping.clone());
         index.origin =
             IndexOrigin::Leader { alias: self.leader_alias.clone(), index: self.leader_index.clone(), uuid: self.leader_uuid.clone() };
-        // Each primary changes its part under a new term: what was sequenced under the old one is fenced.
+        // Each primary becomes a follower under a new term, which fences operations sequenced under the old term.
         index.shards.iter_mut().for_each(|shard| shard.primary_term.0 += 1);
         let shards = u32::try_from(index.shards.len()).unwrap_or(u32::MAX);
         let entry = ReplicationEntry {
@@ -107,7 +107,7 @@ impl FinishDelta {
         self.by.check(state, &self.uuid, self.shard)?;
         let shard = metadata_of(state, &self.uuid, self.shard)?;
         shard.in_sync = [self.by.allocation_id.clone()].into();
-        // The store was opened anew: it serves under a term that comes after that.
+        // The store was reopened, so it needs a term committed after the reopening.
         shard.primary_term.0 += 1;
         let copies = copies_of(state, &self.uuid, self.shard)?;
         copies.retain(|copy| !copy.is_target());
@@ -126,26 +126,26 @@ impl FinishDelta {
     }
 }
 
-/// Shards of a follower that cannot go on by operations.
+/// The follower shards that cannot catch up by replaying operations and need a delta resync.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct WantedDeltas {
-    /// Names them.
+    /// The id of the delta resyncs.
     pub id: u64,
     /// The shards.
     pub shards: Vec<u32>,
-    /// The leader's mapping, whole, as in [`FollowAgain`]; `None` when no shard is named.
+    /// The leader's full mapping, as in [`FollowAgain`]; `None` if `shards` is empty.
     #[serde(default)]
     pub mapping: Option<Mapping>,
 }
 
-/// The leader of a running follower has taken over a history that forks from the one followed: shards come to it by what differs.
+/// Requests delta resyncs for a running follower whose leader has switched to a fork of the followed history.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FollowFork {
     /// The follower index's name.
     pub follower_index: String,
-    /// The entry as the submitter knew it.
+    /// The entry's epoch as the submitter saw it.
     pub epoch: u64,
-    /// The shards.
+    /// The shards to resync.
     pub deltas: WantedDeltas,
 }
 

@@ -1,4 +1,4 @@
-//! Copies are looked at again, because time has passed or somebody asked; and what operators do with single copies by hand.
+//! Reroute: reruns allocation, on a timer or on request, and executes manual allocation commands.
 
 use super::Facts;
 use super::shards::{copies_of, metadata_of, term_apart};
@@ -16,92 +16,92 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{Error, Result};
 
-/// When a node that was taken out of the state has surely lost its lease, also by a clock that runs slower.
+/// After this long, the lease of a removed node has expired, even if its clock runs slow.
 const FENCED_AFTER: Duration = NODE_LEASE.saturating_add(Duration::from_millis(500));
 
-/// Copies without a node are looked at again.
+/// Runs manual allocation commands, then retries allocation.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Reroute {
-    /// Also those that failed too often.
+    /// Whether to retry copies that have exhausted their attempts.
     pub retry_failed: bool,
-    /// What is done first, in order.
+    /// The manual commands to run first, in order.
     #[serde(default)]
     pub commands: Vec<RerouteCommand>,
-    /// Commands that are refused are left out instead of refusing everything.
+    /// Whether to skip rejected commands instead of failing the whole reroute.
     #[serde(default)]
     pub pass_over_refused: bool,
 }
 
-/// What an operator does with one copy. Nodes are named by id, name or address.
+/// A manual allocation command for one copy. Nodes are given by id, name or address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RerouteCommand {
-    /// A copy that serves goes to another node.
+    /// Relocates a started copy.
     Move {
         /// The index.
         index: String,
         /// The shard.
         shard: u32,
-        /// Where it is.
+        /// The source node.
         from_node: String,
-        /// Where it goes.
+        /// The target node.
         to_node: String,
     },
-    /// A copy loses its node, or does not come up there.
+    /// Unassigns a copy, or cancels its recovery.
     Cancel {
         /// The index.
         index: String,
         /// The shard.
         shard: u32,
-        /// Where it is.
+        /// The node that holds the copy.
         node: String,
-        /// Whether it may be the primary.
+        /// Whether a primary may be cancelled.
         allow_primary: bool,
     },
-    /// A replica without a node gets one.
+    /// Assigns an unassigned replica.
     AllocateReplica {
         /// The index.
         index: String,
         /// The shard.
         shard: u32,
-        /// Where it goes.
+        /// The target node.
         node: String,
     },
-    /// The data on a node becomes the primary although writes may be missing in it.
+    /// Makes a stale copy the primary, although it may lack writes.
     AllocateStalePrimary {
         /// The index.
         index: String,
         /// The shard.
         shard: u32,
-        /// Where the data is.
+        /// The node that holds the stale copy.
         node: String,
         /// Must be true.
         accept_data_loss: bool,
     },
-    /// The shard begins again, empty.
+    /// Allocates an empty primary.
     AllocateEmptyPrimary {
         /// The index.
         index: String,
         /// The shard.
         shard: u32,
-        /// Where it begins.
+        /// The target node.
         node: String,
-        /// Must be true if it ever held anything.
+        /// Must be true if the shard has ever been started.
         accept_data_loss: bool,
     },
 }
 
-/// What came of a command, and why.
+/// The explanation of one manual command.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RerouteExplanation {
-    /// Its name.
+    /// The command name.
     pub command: &'static str,
-    /// What it was asked with.
+    /// The command's parameters.
     pub parameters: Value,
-    /// What the rules say.
+    /// The deciders' decisions.
     pub decisions: Vec<Decision>,
 }
 
-/// A refusal: the sentence, and by whom it is said in an explanation.
+/// A rejected command: the decider name and text for an explanation, and the error to return otherwise.
 struct Refusal {
     decider: &'static str,
     explanation: String,
@@ -115,10 +115,10 @@ impl Reroute {
         self.run(state, facts).map(|_| ())
     }
 
-    /// Changes the state, or says why not and leaves it as it was; one explanation for each command.
+    /// Applies the reroute and returns one explanation per command. On error, the state is unchanged.
     ///
     /// # Errors
-    /// A command that is refused, unless those are passed over.
+    /// A command is rejected and not skipped under `pass_over_refused`.
     pub fn run(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<Vec<RerouteExplanation>> {
         let mut changed = state.clone();
         for copy in changed.copies_mut() {
@@ -140,7 +140,7 @@ impl Reroute {
                 }
                 Err(refusal) => return Err(*refusal.error),
             };
-            // What the rules refuse is refused, and all that they say belongs to the explanation.
+            // A single NO rejects the command, but the explanation lists every decision.
             let refused = decisions.iter().any(|decision| decision.verdict == Verdict::No);
             if refused && !self.pass_over_refused {
                 return Err(command.not_allowed(&changed, &decisions));
@@ -154,7 +154,7 @@ impl Reroute {
 }
 
 impl RerouteCommand {
-    /// OpenSearch's name.
+    /// Returns the command's name in OpenSearch.
     pub fn name(&self) -> &'static str {
         match self {
             RerouteCommand::Move { .. } => "move",
@@ -165,8 +165,8 @@ impl RerouteCommand {
         }
     }
 
-    /// For how long the node that had the primary may still serve it, for a command that makes another one whatever that means:
-    /// only afterwards can two of them not answer clients at once. `now` in milliseconds since 1970.
+    /// Returns how long a forced primary allocation must wait for the old primary's node lease to expire, so that two primaries never serve
+    /// at once. Zero for other commands. `now` is in epoch milliseconds.
     pub fn fenced_in(&self, state: &ClusterState, now: i64) -> Duration {
         let (RerouteCommand::AllocateStalePrimary { index, shard, .. } | RerouteCommand::AllocateEmptyPrimary { index, shard, .. }) = self
         else {
@@ -175,7 +175,7 @@ impl RerouteCommand {
         let Some(index) = state.indices.get(index) else { return Duration::ZERO };
         let served = index.shards.get(*shard as usize).is_some_and(|shard| !shard.in_sync.is_empty());
         let lost = state.primary(&index.uuid, *shard).and_then(|copy| copy.unassigned.as_ref()).filter(|_| served);
-        // A clock that was set back says nothing about how long it has been.
+        // If the clock was set back, assume that no time has passed.
         let since = |at: i64| Duration::from_millis(u64::try_from(now - at).unwrap_or(0));
         lost.map_or(Duration::ZERO, |why| FENCED_AFTER.saturating_sub(since(why.at_millis)))
     }
@@ -196,7 +196,7 @@ impl RerouteCommand {
         }
     }
 
-    /// How it signs what it says itself.
+    /// Returns the decider name for the command's own decisions.
     fn decider(&self) -> &'static str {
         match self {
             RerouteCommand::Move { .. } => "move_allocation_command",
@@ -211,7 +211,7 @@ impl RerouteCommand {
         Refusal { decider: self.decider(), explanation: explanation.into(), error: Box::new(Error::illegal_argument(error.into())) }
     }
 
-    /// A refusal of one of the commands that allocate.
+    /// Builds the refusal for an `allocate_*` command.
     fn reject(&self, sentence: String) -> Refusal {
         let error = format!("[{}] {sentence}", self.name());
         self.refuse(sentence, error)
@@ -259,7 +259,7 @@ impl RerouteCommand {
         Ok(decisions)
     }
 
-    /// The error when the rules refuse.
+    /// Builds the error for a command that the deciders reject.
     fn not_allowed(&self, state: &ClusterState, decisions: &[Decision]) -> Error {
         let said = |decision: &Decision| format!("[{}({})]", decision.verdict.as_str(), decision.explanation);
         let reasons: String = decisions.iter().map(said).collect();
@@ -285,7 +285,7 @@ impl RerouteCommand {
         };
         let copies = copies_of(state, &index.uuid, shard).map_err(always)?;
         let copy = &copies[position];
-        // What a primary is moving to is not the primary yet.
+        // The relocation target of a primary is not a primary yet.
         if copy.primary && !allow_primary {
             let doing = if copy.target_in(copies).is_some() { "relocating".to_owned() } else { copy.state.as_str().to_lowercase() };
             let sentence = format!("can't cancel {shard} on node {node}, shard is primary and {doing}");
@@ -300,7 +300,7 @@ impl RerouteCommand {
         Ok(vec![Decision { decider: self.decider(), verdict: Verdict::Yes, explanation }])
     }
 
-    /// The index, if it has the shard, and the node.
+    /// Resolves the index and the node, and checks that the shard exists.
     fn shard_and_node(
         &self,
         state: &ClusterState,
@@ -386,7 +386,7 @@ impl RerouteCommand {
         }
         copy.assign(node.id, id.clone());
         let metadata = metadata_of(state, &index.uuid, shard).map_err(always)?;
-        // Only this copy counts from here on, in a history of its own: whoever holds the old one is made anew.
+        // Only this copy is valid from now on. It starts a new history, so copies of the old history are rebuilt.
         metadata.in_sync = if from_stale_data { BTreeSet::from([id]) } else { BTreeSet::new() };
         metadata.history = facts.history_id();
         if !never {
@@ -396,12 +396,12 @@ impl RerouteCommand {
     }
 }
 
-/// A refusal that is one in an explanation too.
+/// Builds a refusal that fails the reroute even under `pass_over_refused`.
 fn always(error: Error) -> Refusal {
     Refusal { decider: "", explanation: String::new(), error: Box::new(error) }
 }
 
-/// What the rules say; a node without data takes nothing.
+/// Returns the deciders' decisions for a node, or NO if it is not a data node.
 fn decide(landscape: &Landscape, subject: &Subject<'_>, node: &DiscoveryNode) -> Vec<Decision> {
     match landscape.nodes.get(&node.id) {
         Some(view) => deciders::explain_allocate(landscape, subject, view),
@@ -409,14 +409,14 @@ fn decide(landscape: &Landscape, subject: &Subject<'_>, node: &DiscoveryNode) ->
     }
 }
 
-/// The copy of a shard on a node.
+/// Returns the index and the position of the shard's copy on `node`.
 fn place_of(state: &ClusterState, name: &str, shard: u32, node: &DiscoveryNode) -> Option<(Arc<IndexMetadata>, usize)> {
     let index = state.indices.get(name)?;
     let position = state.copies(&index.uuid, shard).iter().position(|copy| copy.node.as_ref() == Some(&node.id))?;
     Some((Arc::clone(index), position))
 }
 
-/// The node that is meant.
+/// Resolves an id, name or transport address to exactly one node.
 fn resolve(state: &ClusterState, text: &str) -> Result<DiscoveryNode> {
     let means = |node: &&DiscoveryNode| node.id.as_str() == text || node.name == text || node.transport_address == text;
     let mut found = state.nodes.values().filter(means);

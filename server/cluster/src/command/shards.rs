@@ -1,5 +1,5 @@
-//! What is reported of copies. A report names the copy and the opening of its store, or the primary that speaks and its term;
-//! an old one is refused, and its sender learns that it no longer counts.
+//! Shard-started and shard-failed reports. A report identifies the copy and its store session, or the reporting primary and its term. A
+//! stale report is rejected, which tells the sender that it has been superseded.
 
 use super::Facts;
 use crate::allocation::{Scope, allocate};
@@ -8,9 +8,8 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{AllocationId, Error, IndexUuid, PrimaryTerm, Result, SessionId};
 
-/// A copy serves. A primary reports itself: it serves under the term that this command gives it, which is committed after the
-/// store was opened, so no older process of it can still acknowledge. A replica is reported by its primary, which has brought
-/// it in sync.
+/// Marks a copy as started. A primary reports itself and gets its term from this command. The term is committed after the store was opened,
+/// so no earlier process of the copy can still acknowledge writes. A replica is reported by the primary that brought it in sync.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ShardStarted {
     /// The index.
@@ -19,13 +18,13 @@ pub struct ShardStarted {
     pub shard: u32,
     /// The copy.
     pub allocation_id: AllocationId,
-    /// The opening of its store.
+    /// Identifies this opening of the copy's store.
     pub session: SessionId,
     /// The primary that brought a replica in sync; `None` for a primary's own report.
     pub by: Option<PrimaryClaim>,
 }
 
-/// A copy cannot serve.
+/// Marks a copy as failed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ShardFailed {
     /// The index.
@@ -34,21 +33,21 @@ pub struct ShardFailed {
     pub shard: u32,
     /// The copy.
     pub allocation_id: AllocationId,
-    /// The primary that goes on without it; `None` when its own node gave it up. Only a primary makes it count no longer.
+    /// The reporting primary; `None` if the copy's own node reports. Only a primary's report removes the copy from the in-sync set.
     pub by: Option<PrimaryClaim>,
-    /// Why, for people.
+    /// The human-readable reason.
     pub reason: String,
-    /// The copy that is to be the primary instead, when a primary finds that this one has more.
+    /// The copy to promote, when a primary steps down because that copy has more operations.
     #[serde(default)]
     pub in_favour_of: Option<AllocationId>,
 }
 
-/// Who says that it is the primary.
+/// Identifies a sender that claims to be the primary.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PrimaryClaim {
-    /// Its data.
+    /// The sender's allocation id.
     pub allocation_id: AllocationId,
-    /// Its term.
+    /// The sender's primary term.
     #[serde(rename = "term")]
     pub primary_term: PrimaryTerm,
 }
@@ -66,12 +65,12 @@ fn copy_of<'a>(copies: &'a mut [ShardRouting], id: &AllocationId) -> Result<&'a 
 /// How many terms make a block.
 const TERM_BLOCK: u64 = 1 << 20;
 
-/// A primary that comes from its disk takes one of so many terms. Disks can be put back to an older state: then what is written next has
-/// the numbers of what was written before, and only another term tells whoever has followed that it is something else.
+/// A primary that recovers from disk skips a random number of terms below this bound. A disk restored to an older state reuses sequence
+/// numbers, and only a different term tells followers that the operations differ.
 const TERM_SPREAD: u64 = 1 << 16;
 
-/// A term from the next block above every other, at a random place in it: what was written under other terms, also
-/// by another cluster that goes on with the same history, is never taken for what is written under this one.
+/// Returns a random term in the block after that of `highest`. This keeps new operations distinct from those of other terms, including
+/// those of another cluster that continues the same history.
 pub(super) fn term_apart(highest: PrimaryTerm, random: u64) -> PrimaryTerm {
     PrimaryTerm((highest.0 / TERM_BLOCK + 1) * TERM_BLOCK + random % TERM_BLOCK)
 }
@@ -84,7 +83,7 @@ pub(super) fn metadata_of<'a>(state: &'a mut ClusterState, uuid: &IndexUuid, sha
 }
 
 impl PrimaryClaim {
-    /// Refuses who is not the primary, or no longer.
+    /// Fails unless the claim matches the started primary and the current term.
     pub(super) fn check(&self, state: &mut ClusterState, uuid: &IndexUuid, shard: u32) -> Result<()> {
         let primary_term = metadata_of(state, uuid, shard)?.primary_term;
         let primary = copies_of(state, uuid, shard)?.iter().find(|copy| copy.primary && copy.is_started());
@@ -106,7 +105,7 @@ impl ShardStarted {
         if let Some(claim) = &self.by {
             claim.check(state, &self.uuid, self.shard)?;
         }
-        // A started copy of a closed index opens its store again for the recovery of another, and once more with the index.
+        // A started copy of a closed index reopens its store to serve a peer recovery, and again when the index is opened.
         let may_reopen = state.replicates_closed_indices();
         let copies = copies_of(state, &self.uuid, self.shard)?;
         let copy = copy_of(copies, &self.allocation_id)?;
@@ -126,7 +125,7 @@ impl ShardStarted {
         let mut new_term = copy.primary;
         let replaced = copy.relocates.take();
         if let Some(replaced) = &replaced {
-            // The copy on the new node takes the place of the old one, and its part.
+            // The relocation target replaces its source and inherits its role.
             let was_primary = copies.iter().any(|old| old.allocation_id.as_ref() == Some(replaced) && old.primary);
             copies.retain(|old| old.allocation_id.as_ref() != Some(replaced));
             copy_of(copies, &self.allocation_id)?.primary |= was_primary;
@@ -134,7 +133,7 @@ impl ShardStarted {
         }
         let shard = metadata_of(state, &self.uuid, self.shard)?;
         shard.in_sync.insert(self.allocation_id.clone());
-        // It is the primary that says so, and the new copy holds whatever the old one did.
+        // Safe, because the report comes from the primary and the target holds everything that the source did.
         if let Some(replaced) = &replaced {
             shard.in_sync.remove(replaced);
         }
@@ -176,12 +175,12 @@ impl ShardFailed {
                     failed_attempts: 1,
                     ..Unassigned::new(UnassignedReason::AllocationFailed, facts.at_millis)
                 });
-                // Data that failed is made anew while others have it; the last of it is tried again.
+                // Rebuild the failed copy if another in-sync copy is started. Otherwise retry with its existing data.
                 if others_have_it {
                     copy.allocation_id = None;
                 }
             }
-            // Its node has left, or it never had one; that it does not count any more is all there was to say.
+            // The copy is not assigned, so removing it from the in-sync set was all there was to do.
             Err(_) if self.by.is_some() => {}
             Err(error) => return Err(error),
         }
@@ -192,7 +191,7 @@ impl ShardFailed {
         Ok(())
     }
 
-    /// Makes a copy in sync that has a node the primary, whether it serves already or is coming up.
+    /// Promotes the in-sync copy `heir` if it is assigned, whether started or initializing.
     fn hand_over(&self, state: &mut ClusterState, heir: &AllocationId) -> Result<()> {
         let copies = copies_of(state, &self.uuid, self.shard)?;
         let Ok(started) = copy_of(copies, heir).map(|copy| copy.is_started()) else { return Ok(()) };

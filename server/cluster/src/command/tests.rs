@@ -1,4 +1,4 @@
-//! State in, state out.
+//! Tests that apply commands and check the resulting state.
 
 use super::*;
 use crate::state::{CopyState, DiscoveryNode, FEATURE_LEVEL, IndexOrigin, ReplicationState, ShardRouting, health};
@@ -91,7 +91,7 @@ fn a_new_process_of_a_node_serves_under_a_new_term() {
         start_all(state, "a");
         assert!(state.indices["a"].shards[0].primary_term > PrimaryTerm(1));
     }
-    // What either writes now is told apart.
+    // Different terms keep the writes of the two states distinct.
     assert_ne!(state.indices["a"].shards[0].primary_term, put_back.indices["a"].shards[0].primary_term);
 }
 
@@ -368,7 +368,7 @@ fn an_in_sync_copy_takes_over_under_a_new_term_when_the_primary_s_node_leaves() 
     assert_eq!(shard.primary_term, PrimaryTerm(2));
     assert!(shard.in_sync.contains(&old.allocation_id), "only the new primary takes a copy out of the set");
 
-    // The old primary says something still: it is told that it no longer counts.
+    // A late report from the old primary is rejected.
     let uuid = state.indices["a"].uuid.clone();
     let other = copies(&state).iter().find(|copy| copy.is_started() && !copy.primary).unwrap().allocation_id.clone().unwrap();
     let fail = |by, id: &AllocationId| {
@@ -409,7 +409,7 @@ fn a_copy_that_is_not_in_sync_never_becomes_the_primary() {
     left(node.as_str(), 1).apply(&mut state, &mut facts()).unwrap();
     assert!(copies(&state).iter().all(|copy| !copy.is_started()), "{:?}", copies(&state));
     assert_eq!(health::of_index(&state, &state.indices["a"]).0, health::Health::Red);
-    // Its node returns with its data, and it goes on from there.
+    // The primary's node rejoins, and the primary recovers from its own data.
     joined_as(node.as_str(), 2).apply(&mut state, &mut facts()).unwrap();
     let primary = copies(&state).iter().find(|copy| copy.primary).unwrap();
     assert_eq!((primary.state, primary.allocation_id.clone()), (CopyState::Initializing, Some(by.allocation_id)));
@@ -485,7 +485,7 @@ fn data_that_failed_is_made_anew_while_others_have_it_and_kept_while_it_is_the_l
 
 #[test]
 fn a_primary_that_makes_way_names_the_copy_that_takes_over() {
-    // Whether the heir serves already or is still coming up, another copy that serves does not come before it.
+    // The named successor wins over another started replica, even while it is still initializing.
     for serves in [true, false] {
         let mut state = three_copies();
         let old = claim(&state);

@@ -1,4 +1,4 @@
-//! Settings change. They were checked against the catalogue by the submitter.
+//! Settings updates. The submitter has already validated them against the catalogue.
 
 use super::{Facts, replicas};
 use crate::allocation::{Scope, allocate};
@@ -11,16 +11,16 @@ use tandem_common::{IndexUuid, Result, Settings};
 /// Changes cluster settings; null removes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct UpdateClusterSettings {
-    /// Changes of the persistent ones.
+    /// Changes to persistent settings.
     pub persistent: Settings,
-    /// Changes of the transient ones.
+    /// Changes to transient settings.
     pub transient: Settings,
 }
 
-/// What the configuration of a new cluster manager's node says of the cluster's settings, instead of what that of the last one said.
+/// Adopts the cluster settings from a new cluster manager's node configuration, replacing those of the previous cluster manager.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Configure {
-    /// All of it.
+    /// The complete set of configured settings.
     pub configured: Settings,
 }
 
@@ -31,7 +31,7 @@ pub struct UpdateIndexSettings {
     pub uuids: Vec<IndexUuid>,
     /// The changes, flat `index.…` keys.
     pub changes: Settings,
-    /// Leave alone what is already set.
+    /// Whether to keep values that are already set.
     pub preserve_existing: bool,
 }
 
@@ -39,7 +39,7 @@ impl UpdateClusterSettings {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         state.persistent.apply(&self.persistent);
         state.transient.apply(&self.transient);
-        // Copies that had to wait may go now, and others may have to move.
+        // The new settings may unblock unassigned copies or force others to move.
         allocate(state, facts, Scope::All);
         Ok(())
     }
@@ -77,7 +77,7 @@ impl UpdateIndexSettings {
 }
 
 impl UpdateIndexSettings {
-    /// How many copies more open indices will have.
+    /// Returns how many copies the change adds to open indices.
     fn added_copies(&self, state: &ClusterState) -> usize {
         let Some(wanted) = NUMBER_OF_REPLICAS.explicit(&self.changes) else { return 0 };
         let changing = state.indices.values().filter(|index| self.uuids.contains(&index.uuid) && index.state == IndexState::Open);

@@ -1,4 +1,4 @@
-//! Finding the cluster: asking seed hosts and known members, beginning a cluster when that is this node's part, joining.
+//! Discovery: probes seed hosts and known members, bootstraps a cluster if this node is the one to do so, and joins.
 
 use super::formation::{Found, voters_to_begin_with};
 use super::rollback_check;
@@ -12,19 +12,19 @@ use tandem_common::json::to_bytes;
 use tandem_common::{Backoff, Error, Result, Tasks};
 use tandem_proto::cluster as wire;
 
-/// How long one node may take to say who it is.
+/// The timeout of a discovery request.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
-/// How long the cluster manager may take to let a node in.
+/// The timeout of a join request.
 const JOIN_LIMIT: Duration = Duration::from_secs(10);
-/// The pause between two looks around, while there is no cluster: it grows from the first to the second.
+/// The backoff between discovery rounds grows from `PAUSE_FIRST` to `PAUSE_MAX`.
 const PAUSE_FIRST: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 const PAUSE_SPREAD: Duration = Duration::from_millis(20);
-/// The longest pause of a node that does not know yet whether it may take part.
+/// The maximum backoff until the rollback check has passed.
 const RECALL_PAUSE_MAX: Duration = Duration::from_millis(100);
-/// How long a look around waits for an election that is likely under way.
+/// How long a discovery round waits for an election that is likely in progress.
 const ELECTED_WAIT: Duration = Duration::from_millis(50);
-/// A seed host that is named without a port.
+/// The port for a seed host that specifies none.
 const DEFAULT_PORT: &str = "9300";
 
 /// How a node finds its cluster.
@@ -32,15 +32,15 @@ const DEFAULT_PORT: &str = "9300";
 pub struct DiscoveryConfig {
     /// Hosts to ask (`discovery.seed_hosts`).
     pub seed_hosts: Vec<String>,
-    /// The names of the nodes that begin a new cluster together (`cluster.initial_cluster_manager_nodes`).
+    /// The names of the nodes that bootstrap a new cluster (`cluster.initial_cluster_manager_nodes`).
     pub initial_nodes: Vec<String>,
-    /// Begin a cluster of one at once (`discovery.type: single-node`, or nothing configured).
+    /// Bootstrap a single-node cluster at once (`discovery.type: single-node`, or nothing configured).
     pub alone: bool,
-    /// Take part even though this node has forgotten what it confirmed (`discovery.accept_old_metadata`).
+    /// Take part in Raft even if this node has lost log entries that it acknowledged (`discovery.accept_old_metadata`).
     pub accept_old_metadata: bool,
 }
 
-/// Keeps this process a member for as long as it runs.
+/// Starts the task that joins the cluster, and rejoins whenever this node is removed.
 pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &Tasks) {
     let service = service.clone();
     tasks.spawn("discovery", async move {
@@ -54,7 +54,7 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
                 service.peers.set_cluster_uuid(&service.state().cluster_uuid);
                 backoff.reset();
                 let mut states = service.watch();
-                // Whoever is thrown out by mistake comes back.
+                // A node that was removed by mistake rejoins.
                 if states.wait_for(|state| !is_member(state, &service.node)).await.is_err() {
                     return;
                 }
@@ -66,7 +66,7 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
                 Err(error) if error.is_retryable() => {
                     tracing::debug!(%error, "no cluster yet");
                     service.contacts.warn();
-                    // The others may be starting, and can do nothing without this node.
+                    // Retry soon: the other nodes may be starting and need this one for a quorum.
                     if !service.agreement.takes_part() {
                         pause = pause.min(RECALL_PAUSE_MAX);
                     }
@@ -91,7 +91,7 @@ async fn news(service: &ClusterService) {
     let (mut states, mut changes) = (service.watch(), service.agreement.changes());
     let known = service.agreement.leader();
     loop {
-        // A change that comes between the look and the wait is a change still.
+        // Mark as seen before checking, so that a change between the check and the wait is not missed.
         states.borrow_and_update();
         changes.borrow_and_update();
         if service.is_member() || service.agreement.leader().is_some_and(|leader| Some(leader) != known) {
@@ -107,12 +107,12 @@ async fn news(service: &ClusterService) {
     }
 }
 
-/// Whether two identities of clusters, either of which may not be known yet, are those of two clusters.
+/// Whether two cluster UUIDs are both known (not empty) and differ.
 pub(crate) fn is_another(one: &str, other: &str) -> bool {
     !one.is_empty() && !other.is_empty() && one != other
 }
 
-/// Why a node whose data belong to the cluster `mine` does not join the cluster `theirs`.
+/// Returns the error for a node that has data of the cluster `mine` and tries to join the cluster `theirs`.
 pub(crate) fn another_cluster(mine: &str, theirs: &str) -> Error {
     Error::IllegalState {
         reason: format!(
@@ -126,7 +126,7 @@ pub(crate) fn is_member(state: &ClusterState, node: &DiscoveryNode) -> bool {
     state.nodes.get(&node.id).is_some_and(|known| known.session == node.session)
 }
 
-/// One look around: who is there, is it this node's turn to begin, who is the cluster manager, may this node join?
+/// Runs one discovery round: probes the peers, bootstraps if this node should, finds the cluster manager and asks to join.
 async fn look_around(service: &ClusterService, config: &DiscoveryConfig, was_member: bool) -> Result<()> {
     if !service.agreement.takes_part() {
         rollback_check::take_part(service, config).await?;
@@ -157,7 +157,7 @@ async fn look_around(service: &ClusterService, config: &DiscoveryConfig, was_mem
     let told = ours.into_iter().map(|answer| answer.manager_address.as_str()).filter(|address| !address.is_empty());
     let mut managers: BTreeSet<String> = told.map(str::to_owned).collect();
     if me.initialized || config.alone {
-        // Whoever begins or goes on alone is elected at once; the others are asked again soon.
+        // A sole voter is elected at once. Otherwise the next round follows soon.
         clock::timeout(ELECTED_WAIT, news(service)).await;
     }
     match service.manager_address() {
@@ -185,7 +185,7 @@ async fn look_around(service: &ClusterService, config: &DiscoveryConfig, was_mem
     Err(last)
 }
 
-/// Asks whoever may belong to the cluster who it is; the answers as they come.
+/// Probes all seed hosts and known peers concurrently, and yields the responses as they arrive.
 pub(super) fn ask_everybody(service: &ClusterService, config: &DiscoveryConfig) -> impl Stream<Item = (Found, wire::DiscoverResponse)> {
     let mut addresses: BTreeSet<String> = config.seed_hosts.iter().map(|host| with_port(host)).collect();
     addresses.extend(service.peers.addresses());
@@ -199,7 +199,7 @@ pub(super) fn ask_everybody(service: &ClusterService, config: &DiscoveryConfig) 
     asked.collect::<FuturesUnordered<_>>().filter_map(std::future::ready)
 }
 
-/// Who is at an address; `None` where that is this node under another name.
+/// Probes one address. Returns `None` if it is another address of this node.
 async fn ask(service: &ClusterService, address: &str) -> Result<Option<(Found, wire::DiscoverResponse)>> {
     let answer = service.peers.discover(address, wire::DiscoverRequest { node: to_bytes(&*service.node)? }, ASK_LIMIT).await?;
     let node = read_node(&answer.node)?;

@@ -21,10 +21,9 @@ use tokio_stream::StreamExt as _;
 /// How often a node sends a heartbeat.
 pub(crate) const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 const ASK_PAUSE: Duration = Duration::from_millis(30);
-/// A voter that has lost sight of the cluster manager waits at least this long before it stands for election, milliseconds, …
+/// The minimum wait between losing the cluster manager and standing for election, in milliseconds.
 const ELECT_PAUSE: u64 = 30;
-/// … and longer by a random part of this for every time it has stood: voters whose disks are slow must not outbid each other for
-/// ever.
+/// The random extra wait grows by this much per attempt, so that voters with slow disks do not preempt each other's elections forever.
 const ELECT_SPREAD: u64 = 70;
 const ELECT_SPREAD_MAX: u64 = 1_000;
 const ACTION: Action = Action("internal:coordination/fault_detection/follower_check");
@@ -58,16 +57,16 @@ impl Check {
     }
 }
 
-/// Resolves once the process at `address` is gone; says what was seen.
+/// Waits until the process at `address` has failed, and returns the reason.
 async fn gone(service: &ClusterService, address: &str, check: Check, is_it: impl Fn(&DiscoveryNode) -> bool) -> &'static str {
     loop {
         let CheckSettings { interval: silence, timeout: limit, retries: times } = check.settings(service);
-        // A process that is stopped keeps its connections and answers nothing.
+        // A suspended process keeps its connections open but does not respond.
         let watching = clock::timeout(silence, service.peers.watch(address)).await;
         let reason = match watching {
             None => "followers check retry count exceeded",
             Some(Ok(mut beats)) => {
-                // A node that has lost its disk comes back as another one, at the same address, and sends heartbeats too.
+                // A node that lost its disk restarts with a new id at the same address, and also sends heartbeats.
                 if ask(service, address, limit).await.is_some_and(|node| !is_it(&node)) {
                     return "another process has its address";
                 }
@@ -101,7 +100,7 @@ async fn gone(service: &ClusterService, address: &str, check: Check, is_it: impl
     }
 }
 
-/// Who the process at `address` is, if it answers.
+/// Probes `address` and returns the node that responds, if any.
 pub(super) async fn ask(service: &ClusterService, address: &str, limit: Duration) -> Option<DiscoveryNode> {
     let node = tandem_common::json::to_bytes(&*service.node).ok()?;
     let answer = service.peers.discover(address, wire::DiscoverRequest { node }, limit).await.ok()?;
@@ -116,7 +115,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     tasks.spawn("watch-cluster-manager", async move { watch_manager(manager).await });
 }
 
-/// While this node manages the cluster: one watch for each process of another node.
+/// Runs one follower check per other member while this node is the cluster manager.
 async fn watch_members(service: ClusterService, tasks: Tasks) {
     let mut watched: BTreeMap<(NodeId, SessionId), tandem_common::tasks::CancellationToken> = BTreeMap::new();
     let (mut states, mut changes) = (service.watch(), service.agreement.changes());
@@ -165,7 +164,7 @@ async fn watch_member(service: ClusterService, node: DiscoveryNode, ends: tandem
     }
 }
 
-/// While another node manages the cluster: one watch on it, and an election when it is gone.
+/// Checks the cluster manager while it is another node, and starts an election when it fails.
 async fn watch_manager(service: ClusterService) {
     let mut changes = service.agreement.changes();
     loop {
@@ -196,7 +195,7 @@ async fn watch_manager(service: ClusterService) {
     }
 }
 
-/// Stands for election until there is another cluster manager than the one that is `gone`.
+/// Stands for election until a cluster manager other than `gone` is elected.
 async fn succeed(service: &ClusterService, gone: Leader) {
     let mut spread = ELECT_SPREAD;
     while service.node.is_manager_eligible() {
@@ -206,7 +205,7 @@ async fn succeed(service: &ClusterService, gone: Leader) {
             return;
         }
         spread = (spread + ELECT_SPREAD).min(ELECT_SPREAD_MAX);
-        // Whoever was given this node's vote meanwhile may be about to win, and is not outbid.
+        // Do not preempt a candidate that this node has just voted for: it may be about to win.
         let vote = service.agreement.voted_for_another();
         if vote.is_none() || vote == voted {
             service.agreement.elect().await;

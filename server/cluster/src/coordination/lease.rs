@@ -1,8 +1,8 @@
-//! The lease under which a node serves: as long as it runs, no other cluster manager can have decided without this node.
+//! The node lease, which a node needs to serve writes. It bounds how long a node can serve without knowing that it was fenced.
 //!
-//! The cluster manager answers members only, and only after a quorum has confirmed it in a round that began after the question
-//! came. The lease runs from the *sending* of the question, and counts once this node has applied everything that was agreed
-//! on before the answer: so whatever fences this node is either known to it, or younger than the lease.
+//! The cluster manager grants leases only to members, and only after a quorum has confirmed its leadership in a round that began after the
+//! request arrived. The lease is timed from when the request was *sent*. It takes effect once this node has applied everything committed
+//! before the response. So any change that fences this node is either known to it or newer than the start of the lease.
 
 use crate::service::ClusterService;
 use crate::state::NODE_LEASE;
@@ -12,13 +12,13 @@ use tandem_common::{Action, Context, Result, Tasks};
 use tandem_proto::cluster as wire;
 use tokio::sync::watch;
 
-/// How often it is renewed; sooner after a failure.
+/// How often the lease is renewed. A failed renewal is retried sooner.
 const RENEW_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_millis(30);
 /// How long one renewal may take.
 const RENEW_LIMIT: Duration = Duration::from_secs(2);
 
-/// Until when this node may serve.
+/// The expiry time of this node's lease.
 #[derive(Debug)]
 pub(crate) struct Lease {
     until: watch::Sender<Option<Instant>>,
@@ -31,12 +31,12 @@ impl Default for Lease {
 }
 
 impl Lease {
-    /// Whether it runs.
+    /// Whether the lease is valid.
     pub(crate) fn runs(&self) -> bool {
         self.until.borrow().is_some_and(|until| clock::now() < until)
     }
 
-    /// Waits until it runs, at most this long; whether it does.
+    /// Waits up to `limit` for a valid lease. Returns whether there is one.
     pub(crate) async fn wait(&self, limit: Duration) -> bool {
         if self.runs() {
             return true;
@@ -69,7 +69,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     });
 }
 
-/// Has the cluster manager confirm itself and this node; returns once this node has applied what was agreed on before.
+/// Requests a lease from the cluster manager, then waits until this node has applied everything committed before the grant.
 pub(crate) async fn renew(service: &ClusterService) -> Result<()> {
     let request = wire::LeaseRequest { node_id: service.node.id.to_string(), session: service.node.session.0 };
     let version = match service.manager_address()? {
@@ -81,7 +81,7 @@ pub(crate) async fn renew(service: &ClusterService) -> Result<()> {
     reached.ok_or_else(crate::raft::not_discovered)
 }
 
-/// Answers a member that asks; the version of the cluster state that it must have applied.
+/// Grants a lease to a member. Returns the cluster state version that the member must apply first.
 pub(crate) async fn grant(service: &ClusterService, request: &wire::LeaseRequest) -> Result<u64> {
     service.agreement.confirm_leadership().await?;
     let state = service.state();

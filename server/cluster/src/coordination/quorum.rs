@@ -1,7 +1,7 @@
 //! A raft leader that has lost its quorum stops sending, and resumes when a quorum is reachable again.
 //!
-//! Followers that still hear it would never elect another one. But it may hold the longest log, so that nobody else can be elected:
-//! therefore it probes the voters, with a call that resets no election timer.
+//! Followers that still receive its heartbeats would never elect another leader. But it may hold the longest log, so that no other node can
+//! win. It therefore keeps probing the voters, with a request that resets no election timer.
 
 use super::fault_detection;
 use crate::service::ClusterService;
@@ -16,7 +16,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// How long a voter has to answer a probe.
 const PROBE_LIMIT: Duration = Duration::from_millis(500);
 
-/// Checks for as long as the node runs.
+/// Starts the periodic quorum check.
 pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     let service = service.clone();
     tasks.spawn("check-quorum", async move {

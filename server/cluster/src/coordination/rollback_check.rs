@@ -13,7 +13,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 
-/// How long further answers are waited for once enough have come.
+/// How long to wait for each further response once a quorum has responded.
 const LAST_WAIT: Duration = Duration::from_millis(300);
 
 /// Lets this node take part in Raft, unless a peer reports that it acknowledged more than its log holds.
@@ -43,7 +43,7 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
         }
         managed |= !answer.manager_address.is_empty();
         heard.insert(node.raft_id);
-        // Another release may encode it differently.
+        // Ignore parse errors: another release may encode the position differently.
         confirmed = confirmed.max(serde_json::from_slice::<LogPosition>(&answer.confirmed).ok());
     }
     let owed = confirmed.filter(|confirmed| Some(*confirmed) > remembered);

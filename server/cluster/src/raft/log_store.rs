@@ -1,13 +1,12 @@
 //! The raft log and the vote on disk.
 //!
-//! The log is one file of frames: magic, length, how far the file was durable when the frame was written, CRC, payload. A
-//! batch is appended with one write and one `fdatasync`, and only then reported. On open a bad frame at the end is a torn
-//! write that nobody was told of, and is cut; a bad frame below what a later frame knows to have been durable is damage, and
-//! the node refuses to start, because a node that has forgotten what it promised must not vote. Logs are small (metadata
-//! only), so all entries are kept in memory as well.
+//! The log is one file of frames: magic, length, the file's durable offset when the frame was written, CRC, payload. A batch is
+//! acknowledged after one write and one `fdatasync`. On open, a bad frame at the end is an unacknowledged torn write and is discarded. A
+//! bad frame below the durable offset of a later frame is corruption. The node then refuses to start, because a node that has lost
+//! acknowledged entries or votes must not vote. The log holds only metadata and is small, so all entries are also kept in memory.
 //!
-//! Room for thousands of changes is always reserved behind the end of the log, which reads as zeros there: on a full disk the
-//! cluster still elects a manager and agrees on what frees the disk. Without even that room, whoever writes waits for more.
+//! Zero-filled space for thousands of changes is preallocated after the end of the log. On a full disk, the cluster can therefore still
+//! elect a cluster manager and commit the changes that free space. If the preallocated space runs out too, writes wait.
 
 use super::{LogPosition, TypeConfig, once_there_is_space};
 use openraft::storage::{LogFlushed, RaftLogStorage};
@@ -28,20 +27,20 @@ const MAGIC: u32 = 0x5441_4c47;
 const HEADER: usize = 20;
 /// A frame holds one entry. Entries are kept far below this before they are proposed.
 const FRAME_BYTES_MAX: usize = 64 << 20;
-/// A log file above this is written anew when its beginning is purged.
+/// A purge rewrites the log file if it is larger than this.
 const COMPACT_BYTES: u64 = 1 << 20;
-/// So much is reserved behind the end of the log, as long as the disk has it.
+/// The minimum space preallocated after the end of the log, if the disk has it.
 const ROOM_BYTES: u64 = 2 << 20;
 
 #[derive(Serialize, Deserialize)]
 enum Frame<'a> {
     Entry(Cow<'a, Entry<TypeConfig>>),
     Vote(Vote<u64>),
-    /// Entries from this index on are void.
+    /// Entries from this index on are discarded.
     Truncate(u64),
-    /// Entries up to this one are gone.
+    /// Entries up to and including this one are purged.
     Purge(LogId<u64>),
-    /// Entries up to this one are agreed on.
+    /// Entries up to and including this one are committed.
     Committed(LogId<u64>),
 }
 
@@ -56,16 +55,16 @@ struct Inner {
     folder: PathBuf,
     file: File,
     length: u64,
-    /// Up to here the log is known to be durable.
+    /// The offset up to which the file is synced.
     durable: u64,
-    /// Up to here the file has its place on the disk.
+    /// The offset up to which the file is preallocated.
     reserved: u64,
     entries: BTreeMap<u64, Entry<TypeConfig>>,
     purged: Option<LogId<u64>>,
     vote: Option<Vote<u64>>,
-    /// Up to where the entries are agreed on.
+    /// The last committed entry.
     committed: Option<LogId<u64>>,
-    /// Set by a failed write or sync: what is on disk is unknown, and nothing is written any more.
+    /// Set by a failed write or sync. The file's contents are then unknown, so further writes are rejected.
     failed: bool,
 }
 
@@ -76,7 +75,7 @@ impl LogStore {
         let mut bytes = Vec::new();
         if let Some(found) = fs::read_if_exists(&path)? {
             bytes = found;
-            // The room behind the end; no frame ends in a zero.
+            // Strip the preallocated zeros. No frame ends in a zero byte.
             bytes.truncate(bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1));
         } else {
             File::create_new(&path)?;
@@ -84,7 +83,7 @@ impl LogStore {
         }
         let mut entries = BTreeMap::new();
         let (mut purged, mut committed) = (None, None);
-        // A log of before votes were a part of it has a file of its own for the last one.
+        // The older format keeps the last vote in a separate file.
         let mut vote = checked_file::read(&folder.join("vote"))?;
         let length = scan(&bytes, &path, |frame| match frame {
             Frame::Entry(entry) => {
@@ -103,10 +102,10 @@ impl LogStore {
         let file = File::open(&path)?;
         if length < bytes.len() as u64 {
             tracing::warn!(file = %path.display(), offset = length, "cut a torn end of the raft log");
-            // In its place, so that the room behind it stays reserved.
+            // Overwrite with zeros rather than truncate, to keep the preallocated space.
             file.write_all_at(&vec![0; bytes.len() - length as usize], length)?;
         }
-        // A process that was killed may have left its last frames in memory only, and this one counts on them.
+        // A killed process may have left its last frames only in the page cache, and this process relies on them.
         file.sync_all()?;
         let mut inner = Inner {
             folder: folder.to_owned(),
@@ -125,7 +124,7 @@ impl LogStore {
     }
 }
 
-/// Reads every frame and returns where the good part ends.
+/// Passes each frame to `take` and returns the length of the valid prefix.
 fn scan(bytes: &[u8], path: &Path, mut take: impl FnMut(Frame<'static>)) -> Result<u64> {
     let mut at = 0;
     while at < bytes.len() {
@@ -146,7 +145,7 @@ fn damaged(path: &Path, offset: usize, what: &str) -> Error {
     Error::Corrupt { reason: format!("[{}] is damaged at offset [{offset}]: {what}", path.display()) }
 }
 
-/// Whether a whole frame further on was written when the place `at` was already durable.
+/// Whether a later valid frame shows that offset `at` was already durable.
 fn was_durable_beyond(bytes: &[u8], at: usize) -> bool {
     (at + 1..bytes.len()).any(|later| read_frame(bytes, later).is_some_and(|(_, durable)| durable > at as u64))
 }
@@ -192,8 +191,7 @@ impl Inner {
         self.entries.values().next_back().map(|entry| *entry.get_log_id()).or(self.purged)
     }
 
-    /// Reserves room for the file up to `length` and [`ROOM_BYTES`] more, if the disk has it. A disk that has none, or cannot
-    /// reserve any, shows in what is written then.
+    /// Preallocates the file to at least `length` plus [`ROOM_BYTES`]. Errors are ignored: the write itself reports a full disk.
     fn reserve(&mut self, length: u64) {
         if length + ROOM_BYTES > self.reserved {
             let room = length + 2 * ROOM_BYTES;
@@ -206,7 +204,7 @@ impl Inner {
     /// Appends frames, which are durable after the next sync.
     ///
     /// # Errors
-    /// [`Error::DiskFull`] when there is no space for them: the log is as it was. Any other error is final.
+    /// [`Error::DiskFull`] leaves the log unchanged. Any other error is fatal.
     fn append_frames(&mut self, frames: &[Frame<'_>]) -> Result<()> {
         if self.failed {
             return Err(Error::Io { reason: "the raft log has failed".into() });
@@ -254,7 +252,7 @@ impl Inner {
         self.purged = Some(upto);
         if self.length > COMPACT_BYTES {
             match self.compact(upto) {
-                // The old file is only longer than it has to be, until the next time.
+                // The old file is still valid. The next purge retries the compaction.
                 Err(Error::DiskFull { .. }) => {}
                 compacted => compacted?,
             }
@@ -262,7 +260,7 @@ impl Inner {
         Ok(())
     }
 
-    /// Writes what is left into a new file that takes the place of the old one.
+    /// Replaces the log file with one that holds only the live frames.
     ///
     /// # Errors
     /// [`Error::DiskFull`] leaves the old file in its place.
@@ -283,7 +281,7 @@ impl Inner {
         Ok(())
     }
 
-    /// The second time is for a disk that spoils the first: with a whole frame behind it that is no torn write.
+    /// Writes the vote twice. If the first frame gets corrupted, the second keeps it from being mistaken for a torn write.
     fn save_vote(&mut self, vote: Vote<u64>) -> Result<()> {
         self.write(&[Frame::Vote(vote)])?;
         self.vote = Some(vote);
@@ -292,20 +290,20 @@ impl Inner {
 }
 
 impl LogStore {
-    /// Takes back that `me` has won its last election, if it has; whether it had. Raft would have it lead at once, and whoever was
-    /// away must ask first. Its vote holds.
+    /// If `me` won its last election, marks the vote as uncommitted and returns true. Otherwise openraft would resume leading at once, but
+    /// a restarted node must check with its peers first. The vote itself stands.
     pub(super) fn step_down(&self, me: u64) -> bool {
         let mut inner = self.inner.lock();
         let led = inner.vote.as_mut().filter(|vote| vote.is_committed() && vote.leader_id().voted_for() == Some(me));
         led.map(|vote| vote.committed = false).is_some()
     }
 
-    /// The last entry.
+    /// Returns the position of the last entry.
     pub(super) fn end(&self) -> Option<LogPosition> {
         self.inner.lock().end().map(LogPosition::from)
     }
 
-    /// Does something to the log when it is its turn, and again while the disk has no space for it.
+    /// Runs `work` on the log through the sync queue, retrying while the disk is full.
     async fn run<T: Send + 'static>(&self, work: impl Fn(&mut Inner) -> Result<T> + Send + Sync + 'static) -> Result<T> {
         let work = Arc::new(work);
         once_there_is_space("the raft log", || {
@@ -320,7 +318,7 @@ fn write_error(error: &Error) -> StorageError<u64> {
     StorageIOError::write_logs(std::io::Error::other(error.to_string()).into_any()).into()
 }
 
-/// Turns an I/O error into what openraft carries.
+/// Converts an I/O error to openraft's error type.
 trait IntoAny {
     fn into_any(self) -> openraft::AnyError;
 }
@@ -361,7 +359,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         Ok(self.inner.lock().vote)
     }
 
-    /// Not synced: after a power cut the node knows a little less until a leader tells it.
+    /// Not synced: after a power failure, the commit index may lag until a leader updates it.
     async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<(), StorageError<u64>> {
         let inner = Arc::clone(&self.inner);
         let saved = self.syncs.run_ahead(move || {
@@ -370,7 +368,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             committed.map_or(Ok(()), |committed| inner.append_frames(&[Frame::Committed(committed)]))
         });
         match saved.await {
-            // The next one says more.
+            // A full disk is harmless here: the next commit frame supersedes this one.
             Ok(()) | Err(Error::DiskFull { .. }) => Ok(()),
             Err(error) => Err(write_error(&error)),
         }

@@ -36,25 +36,25 @@ use tokio::sync::watch;
 
 pub(crate) use participation::LogPosition;
 
-/// A change that somebody asks for. The id makes it safe to ask again.
+/// A submitted command. The id makes retries idempotent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Submission {
     pub(crate) id: u64,
     pub(crate) command: Command,
 }
 
-/// Several changes in one log entry, with everything random and timed that applying them may need.
+/// The commands of one log entry, with the random seed and the time that they are applied with.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Batch {
     submissions: Vec<Submission>,
     seed: u64,
     at_millis: i64,
-    /// How far each node had confirmed the log when this was proposed: the last entry by the node's number.
+    /// The last entry that each node had acknowledged when the batch was proposed.
     #[serde(default)]
     confirmed: Confirmed,
 }
 
-/// Places in the log by the numbers of nodes.
+/// Acknowledged log positions by Raft node id.
 pub(crate) type Confirmed = BTreeMap<u64, LogPosition>;
 
 /// One outcome for each change of a batch, and the version of the state that holds them.
@@ -65,27 +65,26 @@ pub(crate) struct BatchOutcome {
 }
 
 openraft::declare_raft_types!(
-    /// What openraft works with here.
+    /// The type configuration for openraft.
     pub(crate) TypeConfig: D = Batch, R = BatchOutcome, AsyncRuntime = runtime::SeamRuntime,
 );
 
 /// Raft's heartbeat, milliseconds.
 const HEARTBEAT: u64 = 100;
-/// Without a heartbeat for this long a leader may be replaced; also how long voters are loyal to it. Milliseconds.
+/// The minimum election timeout, in milliseconds. Voters also reject other candidates for this long after a heartbeat.
 const ELECTION_MIN: u64 = 400;
 const ELECTION_MAX: u64 = 600;
-/// How long the answer to a small message may take.
+/// The timeout for a small message.
 const CALL_LIMIT: Duration = Duration::from_secs(1);
-/// The same for a chunk of a snapshot: the last one is answered once the whole is installed.
+/// The timeout for a snapshot chunk. The response to the last chunk waits until the snapshot is installed.
 const SNAPSHOT_CHUNK_LIMIT: Duration = Duration::from_secs(60);
 
-/// The pause before what found no space on the disk is tried again.
+/// The retry interval while the disk is full.
 const SPACE_RETRY: Duration = Duration::from_millis(250);
-/// How long Raft may take to stop; it does not while it waits for space on the disk.
+/// The shutdown timeout. Raft does not stop while it waits for disk space.
 const STOP_LIMIT: Duration = Duration::from_secs(2);
 
-/// Tries something on disk again and again while there is no space for it. To give up would be to leave the cluster, and with it
-/// everything that can still be read.
+/// Retries `attempt` while the disk is full. Failing would take the node out of the cluster, along with data that is still readable.
 async fn once_there_is_space<T, A: Future<Output = Result<T>>>(what: &str, mut attempt: impl FnMut() -> A) -> Result<T> {
     let mut told = false;
     loop {
@@ -101,7 +100,7 @@ async fn once_there_is_space<T, A: Future<Output = Result<T>>>(what: &str, mut a
     }
 }
 
-/// The agreement of one node.
+/// This node's Raft instance.
 #[derive(Clone)]
 pub(crate) struct Agreement {
     raft: Raft<TypeConfig>,
@@ -110,7 +109,7 @@ pub(crate) struct Agreement {
     part: Arc<Participation>,
     /// Where the log of this node ended when it started.
     remembered: Option<LogPosition>,
-    /// Whether this node was the raft leader when it ended.
+    /// Whether this node was the Raft leader when it last stopped.
     led: bool,
     me: u64,
 }
@@ -118,14 +117,14 @@ pub(crate) struct Agreement {
 /// A raft leader, as far as this node knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Leader {
-    /// Its number.
+    /// The leader's Raft id.
     pub(crate) id: u64,
-    /// Whether it is this node.
+    /// Whether the leader is this node.
     pub(crate) is_me: bool,
 }
 
 impl Agreement {
-    /// Opens the log under `folder`. A node that has agreed on something before does not take part yet: see [`Self::take_part`].
+    /// Opens the log under `folder`. A node with existing Raft state stays silent until [`Self::take_part`] is called.
     pub(crate) async fn open(node: &NodeId, folder: &Path, peers: Peers) -> Result<Self> {
         let (publish, state) = watch::channel(Arc::new(ClusterState::default()));
         let (publish_confirmed, confirmed) = watch::channel(Confirmed::new());
@@ -165,13 +164,13 @@ impl Agreement {
         self.remembered
     }
 
-    /// Whether this node takes part in what the others agree on.
+    /// Whether this node takes part in Raft.
     pub(crate) fn takes_part(&self) -> bool {
         self.part.is_taken()
     }
 
-    /// Lets it take part from now on. `leaderless`: nobody leads, and it may go on where it did; `owed`: what it has confirmed and
-    /// does not remember.
+    /// Lets this node take part in Raft. If the cluster is `leaderless` and this node led before its restart, it stands for election at
+    /// once. `owed` is a position that the node acknowledged but no longer has in its log.
     pub(crate) async fn take_part(&self, leaderless: bool, owed: Option<LogPosition>) {
         self.raft.runtime_config().elect(owed.is_none());
         self.part.take(owed);
@@ -180,36 +179,36 @@ impl Agreement {
         }
     }
 
-    /// How far a node has confirmed the log, as far as this one knows.
+    /// Returns the last log position that node `id` is known to have acknowledged.
     pub(crate) fn confirmed_by(&self, id: u64) -> Option<LogPosition> {
         self.confirmed.borrow().get(&id).copied()
     }
 
-    /// Whether this node has ever agreed on anything.
+    /// Whether this node has any Raft state.
     pub(crate) async fn is_initialized(&self) -> Result<bool> {
         self.raft.is_initialized().await.map_err(fatal)
     }
 
-    /// Begins a cluster with these voters. One node does this, once.
+    /// Bootstraps a cluster with these voters. One node does this, once.
     pub(crate) async fn begin_cluster(&self, voters: BTreeMap<u64, String>) -> Result<()> {
         let members: BTreeMap<u64, BasicNode> = voters.into_iter().map(|(id, address)| (id, BasicNode::new(address))).collect();
         self.raft.initialize(members).await.map_err(fatal)
     }
 
-    /// The state after everything that this node has applied.
+    /// Returns the watch channel of the locally applied cluster state.
     pub(crate) fn state(&self) -> &watch::Receiver<Arc<ClusterState>> {
         &self.state
     }
 
-    /// Whether this node is the raft leader, that is, the cluster manager. A leader that a quorum has not answered for longer
-    /// than voters are loyal is none any more.
+    /// Whether this node is the Raft leader, that is, the cluster manager. False once no quorum has acknowledged it for twice the maximum
+    /// election timeout.
     pub(crate) fn is_manager(&self) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
         metrics.state == ServerState::Leader && !has_lost_quorum(&metrics)
     }
 
-    /// The term in which this node leads, if it does and no quorum has acknowledged that lately.
+    /// Returns the current term if this node is the leader but has no recent acknowledgement from a quorum.
     pub(crate) fn term_without_quorum(&self) -> Option<u64> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
@@ -217,7 +216,7 @@ impl Agreement {
         (metrics.state == ServerState::Leader && unacknowledged).then_some(metrics.current_term)
     }
 
-    /// Sends neither heartbeats nor entries as the leader of `term`; `None` ends that.
+    /// Stops sending heartbeats and entries as the leader of `term`. `None` unmutes.
     pub(crate) fn mute(&self, term: Option<u64>) {
         self.part.mute(term);
     }
@@ -228,12 +227,12 @@ impl Agreement {
         Some(Leader { id, is_me: id == self.me })
     }
 
-    /// Wakes when something about the raft leader may have changed.
+    /// Returns a channel that signals possible changes of leader or membership.
     pub(crate) fn changes(&self) -> watch::Receiver<openraft::RaftMetrics<u64, BasicNode>> {
         self.raft.metrics()
     }
 
-    /// The voters, and everybody that Raft knows with their addresses.
+    /// Returns the voters, and the addresses of all Raft members.
     pub(crate) fn members(&self) -> (BTreeSet<u64>, BTreeMap<u64, String>) {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
@@ -242,23 +241,23 @@ impl Agreement {
         (membership.voter_ids().collect(), all)
     }
 
-    /// The sets of voters of which each must have a quorum: one, or in a joint configuration the old and the new one.
+    /// Returns the voter sets that each need a quorum: one set, or the old and the new in a joint configuration.
     pub(crate) fn voting_configurations(&self) -> Vec<BTreeSet<u64>> {
         self.raft.metrics().borrow().membership_config.membership().get_joint_config().clone()
     }
 
-    /// For whom this node voted last, and in which term, unless that was itself.
+    /// Returns the term and candidate of this node's last vote, unless it voted for itself.
     pub(crate) fn voted_for_another(&self) -> Option<(u64, u64)> {
         let vote = self.raft.metrics().borrow().vote;
         vote.leader_id.voted_for().filter(|node| *node != self.me).map(|node| (vote.leader_id.term, node))
     }
 
-    /// The term in which the raft leader was elected.
+    /// Returns the current Raft term.
     pub(crate) fn raft_term(&self) -> u64 {
         self.raft.metrics().borrow().current_term
     }
 
-    /// Makes a node known to Raft, as a learner, at this address.
+    /// Adds a node as a learner, or updates the address of an existing member.
     pub(crate) async fn add_member(&self, id: u64, address: &str) -> Result<()> {
         let (_, known) = self.members();
         match known.get(&id) {
@@ -268,12 +267,12 @@ impl Agreement {
         }
     }
 
-    /// Makes these, and only these, the voters. Who no longer votes goes on listening.
+    /// Replaces the voters. Former voters become learners.
     pub(crate) async fn set_voters(&self, voters: BTreeSet<u64>) -> Result<()> {
         self.change(ChangeMembers::ReplaceAllVoters(voters)).await
     }
 
-    /// Forgets a node that does not vote.
+    /// Removes a learner.
     pub(crate) async fn remove_member(&self, id: u64) -> Result<()> {
         self.change(ChangeMembers::RemoveNodes(BTreeSet::from([id]))).await
     }
@@ -282,7 +281,7 @@ impl Agreement {
         self.raft.change_membership(change, true).await.map(|_| ()).map_err(|error| refused(&error))
     }
 
-    /// Stands for election now.
+    /// Stands for election now, unless this node still lacks entries that it acknowledged.
     pub(crate) async fn elect(&self) {
         if self.part.owes() {
             return;
@@ -292,7 +291,7 @@ impl Agreement {
         }
     }
 
-    /// Makes sure, by asking a quorum, that this node is the raft leader still. One that has lost its quorum does not ask.
+    /// Confirms with a quorum that this node is still the leader. Fails at once if it has already lost its quorum.
     pub(crate) async fn confirm_leadership(&self) -> Result<()> {
         if !self.is_manager() {
             return Err(not_discovered());
@@ -303,7 +302,7 @@ impl Agreement {
         })
     }
 
-    /// Agrees on a batch; one outcome for each change, in order.
+    /// Commits a batch and returns one outcome per submission, in order.
     pub(crate) async fn propose(&self, submissions: Vec<Submission>) -> Result<BatchOutcome> {
         let batch = Batch { submissions, seed: rng::next_u64(), at_millis: clock::wall_millis(), confirmed: self.confirmed_now() };
         match self.raft.client_write(batch).await {
@@ -315,7 +314,7 @@ impl Agreement {
         }
     }
 
-    /// How far the log is on disk at each node, as the raft leader knows it.
+    /// Returns the leader's view of each node's durable log position.
     fn confirmed_now(&self) -> Confirmed {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
@@ -323,7 +322,7 @@ impl Agreement {
         nodes.filter_map(|(id, last)| Some((*id, LogPosition::from((*last)?)))).collect()
     }
 
-    /// Answers a message of another voter, once this node takes part.
+    /// Handles a Raft message from another node, once this node takes part.
     pub(crate) async fn answer(&self, kind: RaftKind, message: &[u8], data: Vec<u8>) -> Result<Vec<u8>> {
         self.part.taken().await?;
         let broken = |error: serde_json::Error| Error::illegal_argument(format!("a message of Raft cannot be read: {error}"));
@@ -350,8 +349,8 @@ impl Agreement {
         answer.map_err(broken)
     }
 
-    /// Resolves when the agreement has failed for good, with the reason: its log or its snapshot could not be written, and a node
-    /// that does not know what it promised must not go on.
+    /// Waits for a fatal Raft error, such as a failed log or snapshot write, and returns it. A node whose durable state is unknown must not
+    /// continue.
     pub(crate) async fn failed(&self) -> Error {
         let mut metrics = self.raft.metrics();
         let reason = loop {
@@ -368,7 +367,7 @@ impl Agreement {
         Error::Io { reason: format!("the metadata of the cluster cannot be written any more: {reason}") }
     }
 
-    /// Leaves.
+    /// Shuts Raft down.
     pub(crate) async fn stop(&self) {
         match clock::timeout(STOP_LIMIT, self.raft.shutdown()).await {
             Some(Ok(())) => {}

@@ -1,7 +1,7 @@
-//! The wires between the voters: each message travels as JSON, the data of a snapshot as it is.
+//! The Raft transport. Messages are sent as JSON, snapshot data as raw bytes.
 //!
-//! openraft has one call to a follower in flight and sends no heartbeat meanwhile. So that a slow link or disk causes no election,
-//! entries that take long stay in flight across openraft's calls, which are answered by heartbeats until they have arrived.
+//! openraft keeps one call per follower in flight and sends no heartbeat meanwhile, so a slow link or disk could cause an election. To
+//! prevent that, a slow append stays in flight across openraft's calls. Until it completes, each call returns a heartbeat's response.
 
 use super::participation::Participation;
 use super::{CALL_LIMIT, HEARTBEAT, SNAPSHOT_CHUNK_LIMIT, TypeConfig, not_discovered};
@@ -27,12 +27,12 @@ use tokio::sync::watch;
 
 /// Entries are added to a message until it has this size; also the size of a snapshot's chunks.
 pub(super) const MESSAGE_BYTES: usize = 1 << 20;
-/// Heartbeats are sent beside a message that takes longer than this.
+/// Heartbeats are sent in parallel with a message that takes longer than this.
 const SLOW: Duration = Duration::from_millis(2 * HEARTBEAT);
-/// A voter that cannot be reached, or whose address another process has, is tried again after this.
+/// The backoff for a peer that is unreachable, or whose address now belongs to another node.
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(100);
 
-/// Makes connections to other voters.
+/// Creates connections to other Raft members.
 #[derive(Clone)]
 pub(super) struct Network {
     pub(super) peers: Peers,
@@ -40,15 +40,15 @@ pub(super) struct Network {
     pub(super) state: watch::Receiver<Arc<ClusterState>>,
 }
 
-/// The way to one of them.
+/// Sends messages to one peer.
 struct Link {
     target: u64,
-    /// Where it was when it became a member; what it says of itself since then counts more.
+    /// The address from the Raft membership. An address that the peer has announced since takes precedence.
     address: String,
     network: Network,
 }
 
-/// A connection to one of them.
+/// A connection to one peer.
 pub(super) struct Connection {
     link: Arc<Link>,
     in_flight: Option<InFlight>,
@@ -97,7 +97,7 @@ impl Link {
         self.send(RaftKind::Append, rpc.vote, rpc, Bytes::new()).await
     }
 
-    /// Waits for an answer and reads it.
+    /// Waits for a response and parses it.
     async fn receive<A, E>(&self, answer: impl Future<Output = tandem_common::Result<Bytes>>) -> RpcResult<A, E>
     where
         A: DeserializeOwned,
@@ -108,10 +108,10 @@ impl Link {
         Ok(outcome.map_err(|error| RemoteError::new(self.target, error))?)
     }
 
-    /// Keeps a follower from standing for election, without a claim about its log. Never ends.
+    /// Sends heartbeats without a log position, to keep a follower from standing for election. Never returns.
     async fn keep_alive(&self, vote: Vote<u64>) -> Infallible {
         loop {
-            // The call beside which this runs tells of failures.
+            // The concurrent main call reports failures.
             let _ = self.append(&Append { vote, prev_log_id: None, leader_commit: None, entries: Vec::new() }).await;
             clock::sleep(SLOW).await;
         }
@@ -119,7 +119,7 @@ impl Link {
 }
 
 impl InFlight {
-    /// Sends as many of the entries as make a message.
+    /// Sends as many entries as fill one message.
     fn begin(link: Arc<Link>, mut rpc: Append) -> Self {
         let mut bytes = 0;
         let but_last = rpc.entries.iter().take(rpc.entries.len().saturating_sub(1));
@@ -139,7 +139,7 @@ impl InFlight {
     }
 }
 
-/// The answer to a message that ended with `last`, as one to a request that may have had more entries.
+/// Turns a success into a partial success up to `last`, because openraft's request may have had more entries than were sent.
 fn matched_up_to(answer: AppendEntriesResponse<u64>, last: Option<LogId<u64>>) -> AppendEntriesResponse<u64> {
     if answer.is_success() { AppendEntriesResponse::PartialSuccess(last) } else { answer }
 }
@@ -155,7 +155,7 @@ impl RaftNetwork<TypeConfig> for Connection {
         self.in_flight = Some(sent.clone());
         let beat = async {
             clock::sleep(SLOW).await;
-            // openraft takes no success that has matched nothing.
+            // openraft does not accept a success that matched no entry.
             if heartbeat.prev_log_id.is_none() {
                 link.keep_alive(heartbeat.vote).await;
             }

@@ -14,7 +14,7 @@ use tandem_common::Result;
 use tandem_common::env::clock;
 use tokio::sync::watch;
 
-/// How long a message waits until this node takes part: it may have started just now.
+/// How long a message waits for this node to take part, since the node may have just started.
 const WAIT: Duration = Duration::from_millis(300);
 
 /// A position in the log, in the order in which Raft compares logs.
@@ -40,9 +40,9 @@ impl Display for LogPosition {
 /// Whether this node takes part, and under which limits.
 pub(super) struct Participation {
     takes: watch::Sender<bool>,
-    /// The position that it once acknowledged, while its log ends before it.
+    /// The position that this node once acknowledged. Set while its log ends before that position.
     owed: Mutex<Option<LogPosition>>,
-    /// The term in which it leads without a quorum, and sends nothing.
+    /// The term in which this node leads without a quorum and therefore sends nothing.
     muted: Mutex<Option<u64>>,
 }
 
@@ -60,10 +60,10 @@ impl Participation {
         *self.takes.borrow()
     }
 
-    /// Waits a moment until this node takes part.
+    /// Waits briefly for this node to take part.
     ///
     /// # Errors
-    /// It does not.
+    /// The wait times out.
     pub(super) async fn taken(&self) -> Result<()> {
         let mut takes = self.takes.subscribe();
         let waited = clock::timeout(WAIT, takes.wait_for(|takes| *takes)).await;

@@ -1,7 +1,7 @@
-//! The one owner of the cluster state: it applies what was agreed on and publishes each new value.
+//! The Raft state machine, sole owner of the cluster state. It applies committed entries and publishes each new state.
 //!
-//! Durable up to the last snapshot; the log behind it is kept until the snapshot is on disk, so a restart is the snapshot and
-//! the log after it.
+//! Only snapshots are persisted. Log entries are kept until a snapshot that covers them is on disk. A restart loads the snapshot and
+//! replays the later entries.
 
 use super::snapshot_file::SnapshotFile;
 use super::{Batch, BatchOutcome, Confirmed, LogPosition, TypeConfig};
@@ -23,16 +23,16 @@ use tandem_common::json::to_bytes;
 use tandem_common::{Error, Result, blocking};
 use tokio::sync::watch;
 
-/// The state with its place in the log.
+/// The cluster state and its log position.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Applied {
     last: Option<LogId<u64>>,
     membership: StoredMembership<u64, BasicNode>,
     state: ClusterState,
-    /// The outcomes of the latest submissions, so that one that is sent again is not applied again.
+    /// The outcomes of recent submissions, which make retries idempotent.
     #[serde(default)]
     recent: Recent,
-    /// How far each member of Raft has confirmed the log, as of the last entry. Who comes back with less has forgotten something.
+    /// Each Raft member's acknowledged log position, as of the last entry. A node that restarts with a shorter log was rolled back.
     #[serde(default)]
     confirmed: Confirmed,
     #[serde(default)]
@@ -68,7 +68,7 @@ impl Recent {
     }
 }
 
-/// How many outcomes are remembered: a submission is sent again within seconds, not after thousands of others.
+/// How many outcomes are kept. A retry arrives within seconds, not after thousands of other submissions.
 const RECENT_MAX: usize = 1_000;
 
 /// Applies commands.
@@ -94,7 +94,7 @@ impl StateMachine {
         Ok(machine)
     }
 
-    /// The last entry that is applied.
+    /// Returns the position of the last applied entry.
     pub(super) fn end(&self) -> Option<LogPosition> {
         self.applied.last.map(LogPosition::from)
     }
@@ -111,7 +111,7 @@ impl Applied {
         match entry.payload {
             EntryPayload::Blank => BatchOutcome::default(),
             EntryPayload::Membership(membership) => {
-                // Who is no member any more has promised nothing.
+                // The acknowledgements of removed members no longer matter.
                 self.confirmed.retain(|id, _| membership.get_node(id).is_some());
                 self.membership = StoredMembership::new(Some(entry.log_id), membership);
                 BatchOutcome::default()
@@ -138,7 +138,7 @@ impl Applied {
         BatchOutcome { outcomes, version: self.state.version }
     }
 
-    /// Returns whether the cluster state is another one now.
+    /// Returns whether a command was applied; false for a chunk that does not complete its command.
     fn apply_command(&mut self, command: &Command, facts: &mut Facts) -> Result<bool> {
         match command {
             Command::Chunk(chunk) => match self.partial.add(chunk, facts.at_millis)? {
@@ -150,7 +150,7 @@ impl Applied {
         Ok(true)
     }
 
-    /// Whatever is confirmed before an agreed entry is agreed on itself: no later log takes it back.
+    /// Records acknowledged positions. They precede a committed entry, so they are committed too and are never truncated.
     fn note_confirmed(&mut self, now: Confirmed) {
         let Applied { confirmed, membership, .. } = self;
         for (id, place) in now.into_iter().filter(|(id, _)| membership.membership().get_node(id).is_some()) {
@@ -233,7 +233,7 @@ fn snapshot_of(applied: &Applied, bytes: Vec<u8>) -> Snapshot<TypeConfig> {
     Snapshot { meta, snapshot: Box::new(Cursor::new(bytes)) }
 }
 
-/// Writes a snapshot of a value that no longer changes.
+/// Writes a snapshot from an immutable copy of the state.
 pub(super) struct SnapshotBuilder {
     file: SnapshotFile,
     applied: Arc<Applied>,

@@ -1,7 +1,7 @@
-//! The way of a change from its submitter into the Raft log.
+//! Queues and batches cluster state changes, and commits them through Raft.
 //!
-//! Changes wait in one bounded queue; whatever waits when the last batch was agreed on becomes the next batch, up to the size of a
-//! chunk. A larger change goes through the queue in chunks.
+//! Changes wait in one bounded queue. When a batch slot is free, the waiting changes form the next batch, up to the size of a chunk. A
+//! larger change goes through the queue in chunks.
 
 use super::{ClusterService, RETRY_PAUSE, limits, timed_out};
 use crate::command::Command;
@@ -22,16 +22,16 @@ use tokio::sync::{mpsc, oneshot};
 
 /// How many changes may wait; more are refused with 429.
 pub(super) const QUEUE_MAX: usize = 10_000;
-/// How many changes one log entry takes.
+/// The maximum number of changes in one log entry.
 const BATCH_MAX: usize = 256;
-/// How long a node that is handed a batch may take before the batch is handed over again.
+/// The timeout for forwarding a batch to the cluster manager, after which the batch is resent.
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(3);
-/// For how long a batch is tried while no cluster manager is found; whoever asked has given up by then or asks again.
+/// How long a batch is retried while there is no cluster manager. By then the submitter has timed out or retried.
 const BATCH_LIMIT: Duration = Duration::from_secs(30);
-/// How many batches are on their way at once: a slow one does not hold up the others.
+/// The maximum number of batches in flight. With several, a slow batch does not block the others.
 const BATCHES_MAX: usize = 8;
 
-/// A change that somebody waits for.
+/// A queued change and the channel for its result.
 pub(super) struct Waiting {
     order: u64,
     /// The size of its JSON.
@@ -41,11 +41,11 @@ pub(super) struct Waiting {
 }
 
 impl ClusterService {
-    /// Changes the cluster state; returns the state after the change was applied here.
+    /// Submits a command and returns the cluster state once this node has applied it.
     ///
     /// # Errors
-    /// What the command says; a command beyond the limits of size; no manager, or a full queue; `timeout_exception` when the
-    /// deadline passes first. The change may then still happen.
+    /// The command's own error; an oversized command; a full queue; `cluster_manager_not_discovered_exception` if there is no cluster
+    /// manager or the deadline passes. After a timeout, the change may still be committed.
     #[tandem_common::boxed]
     pub async fn submit(&self, context: &Context, command: Command) -> Result<Arc<ClusterState>> {
         let (command, json) = blocking::run(move || to_bytes(&command).map(|json| (command, json))).await?;
@@ -58,10 +58,10 @@ impl ClusterService {
         clock::timeout(context.remaining(), applied).await.unwrap_or_else(|| Err(timed_out()))
     }
 
-    /// Queues a command, whole or in chunks. What is returned resolves to the version of the state that holds it.
+    /// Queues a command, whole or in chunks. The future resolves to the version of the state that includes it.
     fn commit(&self, id: u64, command: Command, json: &[u8]) -> Result<BoxFuture<'_, Result<u64>>> {
         let (state, json) = (self.state(), str::from_utf8(json).map_err(|error| Error::internal(error.to_string()))?);
-        // An outcome of this command alone, not of the batch that it was handed over in.
+        // Fail only this command, not the whole batch that it was forwarded in.
         if let Err(refusal) = limits::check(json, &state) {
             return Ok(future::err(refusal).boxed());
         }
@@ -72,7 +72,7 @@ impl ClusterService {
         let send = move |id, chunk| async move { self.enqueue(Submission { id, command: Command::Chunk(chunk) }, CHUNK_BYTES)?.await };
         let last = chunks.pop().ok_or_else(|| Error::internal("a command without text"))?;
         Ok(Box::pin(async move {
-            // No more are queued than can be in flight, so that another change waits for one of them at most.
+            // Queue no more chunks than can be in flight, so that another change waits for at most one chunk.
             let sent = stream::iter(chunks).map(|chunk| send(rng::next_u64(), chunk)).buffer_unordered(BATCHES_MAX);
             sent.try_collect::<Vec<u64>>().await?;
             send(id, last).await
@@ -95,10 +95,10 @@ impl ClusterService {
         Ok(async { outcome.await.map_err(|_| stopping())? })
     }
 
-    /// Agrees on changes that another node hands over; refuses all of them when this node does not manage the cluster.
+    /// Commits changes that another node has forwarded.
     ///
     /// # Errors
-    /// This node does not manage the cluster.
+    /// This node is not the cluster manager, which fails the whole request.
     #[tandem_common::boxed]
     pub async fn answer_submit(&self, _context: &Context, request: wire::SubmitRequest) -> Result<wire::SubmitResponse> {
         if !self.is_manager() {
@@ -115,7 +115,7 @@ impl ClusterService {
                     response.version = response.version.max(version);
                     response.outcomes.push(Bytes::new());
                 }
-                // Not agreed on, as opposed to refused: the caller asks again.
+                // Consensus failed and the command was not rejected, so the caller retries.
                 Err(error @ Error::ClusterManagerNotDiscovered { .. }) => return Err(error),
                 Err(error) => response.outcomes.push(to_bytes(&error)?),
             }
@@ -128,7 +128,7 @@ fn stopping() -> Error {
     Error::ClusterManagerNotDiscovered { reason: "the node is stopping".into() }
 }
 
-/// The changes that make the next log entry; `None` when the node stops.
+/// Waits for the changes of the next log entry. Returns `None` when the node stops.
 async fn next_batch(waiting: &mut mpsc::Receiver<Waiting>) -> Option<Vec<Waiting>> {
     let first = waiting.recv().await?;
     let (mut bytes, mut batch) = (first.bytes, vec![first]);
@@ -157,7 +157,7 @@ pub(super) async fn run_batches(service: ClusterService, mut waiting: mpsc::Rece
                 Err(error) => answers.iter().map(|_| Err(error.clone())).collect(),
             };
             for (answer, outcome) in answers.into_iter().zip(outcomes) {
-                // A submitter that no longer waits has lost nothing: the change is agreed on.
+                // The submitter may have stopped waiting, which does not affect the change.
                 let _ = answer.send(outcome);
             }
             service.pending.end(&orders);
@@ -166,14 +166,14 @@ pub(super) async fn run_batches(service: ClusterService, mut waiting: mpsc::Rece
     }
 }
 
-/// Has a batch agreed on, here or by whoever manages the cluster; the version of the state that holds each change.
+/// Commits a batch, locally or through the cluster manager. Returns for each change the version of the state that includes it.
 async fn agree(service: &ClusterService, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
     let give_up = clock::now() + BATCH_LIMIT;
     loop {
         let attempt = match service.manager_address() {
             Ok(None) => propose(service, submissions).await,
             Ok(Some(address)) => {
-                // Another cluster manager is asked at once; what the old one did with it is told apart by the ids.
+                // Retry as soon as the cluster manager changes. The submission ids deduplicate whatever the old one committed.
                 tokio::select! {
                     biased;
                     outcome = hand_over(service, &address, submissions) => outcome,
@@ -196,7 +196,7 @@ async fn agree(service: &ClusterService, submissions: &[Submission]) -> Result<V
     }
 }
 
-/// Resolves once another node manages the cluster than now.
+/// Waits until the cluster manager changes.
 async fn another_manager(service: &ClusterService) {
     let mut changes = service.agreement.changes();
     let now = service.agreement.leader();

@@ -1,7 +1,7 @@
 //! The lower bounds of time settings.
 //!
-//! They stand apart from the catalogue because they hold only for what a request changes: an index, a template or a leader with a
-//! lower value from an earlier release goes on working.
+//! The bounds are separate from the catalogue because they apply only to values that a request changes. An index, template or leader with a
+//! lower value from an earlier release keeps working.
 
 use tandem_common::settings::catalogue::{
     DISK_CHECK_INTERVAL, FOLLOWER_CHECK_INTERVAL, FOLLOWER_CHECK_TIMEOUT, LEADER_CHECK_INTERVAL, LEADER_CHECK_TIMEOUT, NODE_LEFT_DELAY,
@@ -28,7 +28,7 @@ const LOWEST: [(&str, &str); 11] = [
 /// Checks those of `changes` that differ from the `present` settings.
 ///
 /// # Errors
-/// A value that is no time, or below its bound.
+/// A value that is not a valid time, or is below its bound.
 pub fn check_time_bounds(changes: &Settings, present: Option<&Settings>) -> Result<()> {
     for (key, _) in changes.iter().filter(|(key, value)| present.and_then(|present| present.get(key)) != Some(value)) {
         if let Some((_, lowest)) = LOWEST.iter().find(|(known, _)| pattern::matches(known, key))

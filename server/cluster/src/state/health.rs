@@ -1,4 +1,4 @@
-//! Green, yellow, red: derived, never stored.
+//! Shard, index and cluster health. It is derived from the routing and never stored.
 
 use super::{ClusterState, CopyState, IndexMetadata, ShardRouting};
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ pub enum Health {
 }
 
 impl Health {
-    /// OpenSearch's word.
+    /// Returns the status name that OpenSearch uses.
     pub fn as_str(self) -> &'static str {
         match self {
             Health::Red => "red",
@@ -33,18 +33,18 @@ pub struct CopyCounts {
     pub active_primary: u32,
     /// Started copies.
     pub active: u32,
-    /// Copies being prepared.
+    /// Initializing copies.
     pub initializing: u32,
-    /// Copies without a node.
+    /// Unassigned copies.
     pub unassigned: u32,
-    /// Started copies that are on their way to another node.
+    /// Started copies that are relocating.
     pub relocating: u32,
-    /// Copies without a node whose old node is waited for.
+    /// Unassigned replicas whose allocation is delayed until their node returns.
     pub delayed: u32,
 }
 
 impl CopyCounts {
-    /// Adds the counts of another part.
+    /// Adds `other` to these counts.
     pub fn add(&mut self, other: CopyCounts) {
         self.active_primary += other.active_primary;
         self.active += other.active;
@@ -55,17 +55,16 @@ impl CopyCounts {
     }
 }
 
-/// The nodes that have one value of an attribute, and what is on them.
+/// The counts for the nodes that share one value of an attribute.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NodesOfValue {
-    /// How many hold data.
+    /// The number of data nodes.
     pub data_nodes: u32,
-    /// The copies there.
+    /// The copies on those nodes.
     pub copies: CopyCounts,
 }
 
-/// For every value of each attribute the nodes that have it, in the order of the attributes: the given one, or those that copies are
-/// spread over.
+/// Returns node and copy counts per attribute value, for `attribute` or else for each awareness attribute in order.
 pub fn of_attributes(state: &ClusterState, attribute: Option<&str>) -> Vec<(String, BTreeMap<String, NodesOfValue>)> {
     let attributes = match attribute {
         Some(attribute) => vec![attribute.to_owned()],
@@ -95,7 +94,7 @@ pub fn of_attributes(state: &ClusterState, attribute: Option<&str>) -> Vec<(Stri
 /// The health and counts of one shard.
 pub fn of_shard(copies: &[ShardRouting]) -> (Health, CopyCounts) {
     let mut counts = CopyCounts::default();
-    // What is to replace a copy that serves is no copy more.
+    // A relocation target does not count as an extra copy.
     let counted = || copies.iter().filter(|copy| !copy.is_target());
     for copy in counted() {
         match copy.state {

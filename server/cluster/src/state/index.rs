@@ -1,4 +1,4 @@
-//! One index: what it is called, what it means, what its shards' histories are. Never documents.
+//! Index metadata: name, settings, mapping, aliases and shard histories. It holds no documents.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -11,9 +11,9 @@ use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, PrimaryTerm, Resu
 /// The metadata of one index.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct IndexMetadata {
-    /// Its name.
+    /// The index name.
     pub name: String,
-    /// Its identity.
+    /// The index UUID.
     pub uuid: IndexUuid,
     /// Milliseconds since 1970.
     pub creation_date: i64,
@@ -22,41 +22,41 @@ pub struct IndexMetadata {
     /// Every explicit setting, flat `index.…` keys; always with number_of_shards, number_of_replicas, uuid, creation_date,
     /// provided_name and version.created.
     pub settings: Arc<Settings>,
-    /// Rises with each change of the settings.
+    /// Incremented on each settings change.
     pub settings_version: u64,
-    /// What its documents mean.
+    /// The mapping.
     pub mapping: Arc<Mapping>,
-    /// Other names for it.
+    /// The aliases by name.
     pub aliases: BTreeMap<String, AliasMetadata>,
-    /// Rises with each change of the aliases.
+    /// Incremented on each alias change.
     pub aliases_version: u64,
     /// Where its first documents come from.
     pub origin: IndexOrigin,
-    /// One entry a shard.
+    /// One entry per shard.
     pub shards: Vec<ShardMetadata>,
 }
 
 /// Open or closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum IndexState {
-    /// It takes reads and writes.
+    /// The index serves reads and writes.
     Open,
-    /// It is kept on disk only.
+    /// The index is only kept on disk.
     Close,
 }
 
 /// Where the first documents of an index come from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum IndexOrigin {
-    /// It starts empty.
+    /// The index starts empty.
     Empty,
-    /// Its primaries are copied from an index of another cluster.
+    /// The primaries are bootstrapped from an index in another cluster.
     Leader {
-        /// The connection.
+        /// The remote cluster alias.
         alias: String,
         /// The leader index.
         index: String,
-        /// The leader index's identity.
+        /// The leader index's UUID.
         uuid: IndexUuid,
     },
 }
@@ -64,7 +64,7 @@ pub enum IndexOrigin {
 /// One alias on one index.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct AliasMetadata {
-    /// Only these documents.
+    /// The query that restricts which documents the alias shows.
     pub filter: Option<Value>,
     /// The routing of writes.
     pub index_routing: Option<String>,
@@ -72,11 +72,11 @@ pub struct AliasMetadata {
     pub search_routing: Option<String>,
     /// Whether writes to the alias go here.
     pub is_write_index: Option<bool>,
-    /// Whether wildcards pass it over.
+    /// Whether wildcards skip the alias.
     pub is_hidden: Option<bool>,
 }
 
-/// What the cluster knows of one shard.
+/// The metadata of one shard.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ShardMetadata {
     /// Rises with each new primary.
@@ -88,7 +88,7 @@ pub struct ShardMetadata {
 }
 
 impl IndexMetadata {
-    /// How many shards it has.
+    /// Returns the number of shards.
     pub fn number_of_shards(&self) -> u32 {
         u32::try_from(self.shards.len()).unwrap_or(u32::MAX)
     }
@@ -98,28 +98,28 @@ impl IndexMetadata {
         NUMBER_OF_REPLICAS.get(&self.settings)
     }
 
-    /// How many copies all its shards should have together.
+    /// Returns the configured total of primaries and replicas.
     pub fn copies_configured(&self) -> usize {
         self.shards.len().saturating_mul(1 + self.number_of_replicas() as usize)
     }
 
-    /// Over how many slots documents are routed; shards are equal groups of them (OpenSearch's `number_of_routing_shards`).
+    /// Returns OpenSearch's `number_of_routing_shards`: the number of hash slots, which are divided equally among the shards.
     pub fn number_of_routing_shards(&self) -> u32 {
         let shards = self.number_of_shards().max(1);
         NUMBER_OF_ROUTING_SHARDS.explicit(&self.settings).unwrap_or_else(|| default_routing_shards(shards))
     }
 
-    /// Whether wildcards pass it over.
+    /// Whether wildcards skip the index.
     pub fn is_hidden(&self) -> bool {
         INDEX_HIDDEN.get(&self.settings)
     }
 
-    /// Whether each of its shards has held its data once: a copy of another cluster's index does when it has arrived.
+    /// Whether every shard has been started at least once. For a follower, this means that its bootstrap has finished.
     pub fn was_whole(&self) -> bool {
         self.shards.iter().all(|shard| !shard.in_sync.is_empty())
     }
 
-    /// The identity of one of its shards.
+    /// Returns the id of a shard of this index.
     pub fn shard_id(&self, shard: u32) -> ShardId {
         ShardId { index: self.name.clone(), index_uuid: self.uuid.clone(), shard }
     }
@@ -130,7 +130,7 @@ impl IndexMetadata {
     }
 }
 
-/// OpenSearch's default: as many doublings of the shard count as stay at or below 1,024, at least one.
+/// Returns OpenSearch's default: the shard count doubled as often as fits in 1,024, but at least once.
 fn default_routing_shards(shards: u32) -> u32 {
     let log2_max = 10;
     let log2 = 32 - (shards - 1).leading_zeros();
@@ -139,7 +139,7 @@ fn default_routing_shards(shards: u32) -> u32 {
 }
 
 impl AliasMetadata {
-    /// Reads one alias of a create-index body.
+    /// Parses one alias of a create-index body.
     pub fn from_json(body: &Value) -> Self {
         let text = |key: &str| body.get(key).and_then(Value::as_str).map(str::to_owned);
         let both = text("routing");
@@ -167,7 +167,7 @@ impl AliasMetadata {
         }
     }
 
-    /// As OpenSearch shows it.
+    /// Serializes the alias in OpenSearch's format.
     pub fn to_json(&self) -> Value {
         let mut fields = Map::new();
         if let Some(filter) = &self.filter {

@@ -35,7 +35,7 @@ fn judge<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeV
             });
         };
         let here = |id: &NodeId| landscape.nodes.get(id).is_some_and(|view| view.node.attributes.get(attribute) == Some(value));
-        // What is moving away counts where it is going to.
+        // A relocating copy counts on its target node.
         let staying = subject.copies.iter().filter(|copy| copy.target_in(subject.copies).is_none());
         let mut count = staying.filter_map(|copy| copy.node.as_ref()).filter(|id| here(id)).count();
         if moves_there {

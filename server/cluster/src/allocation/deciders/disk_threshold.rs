@@ -1,5 +1,5 @@
-//! A disk that is full to the low watermark takes no more copies, one that is full to the high watermark gives copies away. How
-//! full disks are is reported by the cluster manager, as classes.
+//! A node above the low disk watermark gets no more copies, except new primaries. Above the high watermark, its copies move away. The
+//! cluster manager reports disk usage as watermark levels.
 
 use super::{Said, no, yes};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};

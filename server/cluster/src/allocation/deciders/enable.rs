@@ -1,4 +1,4 @@
-//! Operators may forbid that copies get nodes, or move (`cluster.routing.allocation.enable`, `cluster.routing.rebalance.enable`).
+//! Lets operators disable allocation or rebalancing (`cluster.routing.allocation.enable`, `cluster.routing.rebalance.enable`).
 
 use super::{Said, no, yes};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};
@@ -36,7 +36,7 @@ pub(super) fn rebalance<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>) 
     }
 }
 
-/// Where it was said.
+/// Describes the index or cluster setting that caused the decision.
 fn setting(of_index: Option<&str>, of_cluster: &str, value: &str) -> String {
     match of_index {
         Some(key) => format!("index setting [{key}={value}]"),

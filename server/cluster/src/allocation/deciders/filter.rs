@@ -1,4 +1,4 @@
-//! Operators may name the nodes that copies may be on (`index.routing.allocation.*`, `cluster.routing.allocation.*`).
+//! Restricts copies to nodes that pass the allocation filters (`index.routing.allocation.*`, `cluster.routing.allocation.*`).
 
 use super::{Said, no, yes};
 use crate::allocation::filters::{Filters, OF_INDEX};
@@ -13,7 +13,7 @@ pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, n
     let of_index = Filters::of_index(&subject.index.settings);
     let of_cluster = &landscape.rules.filters;
     refused(of_cluster, node, "cluster", "cluster.routing.allocation", "")
-        // The dot after the key is OpenSearch's own.
+        // OpenSearch's message also has a dot after the key.
         .or_else(|| refused(&of_index, node, "index", OF_INDEX, "."))
         .map_or_else(|| yes(|| "node passes include/exclude/require filters".into()), |sentence| no(move || sentence))
 }

@@ -1,4 +1,4 @@
-//! A copy that could not be brought up so often in a row is left alone until somebody asks.
+//! Stops allocating a copy after too many consecutive failures, until its failure count is reset, as by `retry_failed`.
 
 use super::{Said, no, yes};
 use crate::allocation::describe;
@@ -6,7 +6,7 @@ use crate::allocation::landscape::{Landscape, NodeView, Subject};
 use crate::state::IndexMetadata;
 use tandem_common::settings::catalogue::ALLOCATION_MAX_RETRIES;
 
-/// How often a copy of this index is tried.
+/// Returns the maximum number of allocation attempts for a copy of `index`.
 pub(crate) fn attempts_max(index: &IndexMetadata) -> u32 {
     ALLOCATION_MAX_RETRIES.get(&index.settings)
 }

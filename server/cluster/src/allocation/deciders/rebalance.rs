@@ -1,4 +1,4 @@
-//! Whether copies may be moved for the sake of balance: not while others are missing, and only so many at once.
+//! Blocks rebalancing while copies are inactive, and limits the number of concurrent rebalances.
 
 use super::{Said, no, throttle, yes};
 use crate::allocation::landscape::{Landscape, Subject};
@@ -21,7 +21,7 @@ pub(super) fn cluster<'a>(landscape: &'a Landscape, _: &'a Subject<'a>) -> Said<
     }
 }
 
-/// What keeps the whole cluster from moving copies.
+/// Returns the reason, if any, why rebalancing is blocked in the whole cluster.
 pub(super) fn refused(landscape: &Landscape) -> Option<&'static str> {
     match landscape.rules.allow_rebalance {
         AllowRebalance::PrimariesActive if landscape.unassigned.primaries > 0 => Some("unassigned primary shards"),

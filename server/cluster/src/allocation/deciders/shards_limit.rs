@@ -1,4 +1,4 @@
-//! Operators may bound how many copies a node takes, of one index and altogether (`total_shards_per_node`).
+//! Limits the number of copies on a node, per index and in total (`total_shards_per_node`).
 
 use super::{Said, no, yes};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};

@@ -1,4 +1,4 @@
-//! A node makes only so many copies at once, so that it has time for its clients.
+//! Limits the concurrent recoveries of a node, to leave capacity for client requests.
 
 use super::{Said, no, throttle, yes};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};
