@@ -1,4 +1,4 @@
-//! A snapshot of a shard for readers: it does not change while it is held, whatever is written meanwhile.
+//! An immutable point-in-time view of a shard for readers.
 
 use super::columns::{SegmentView, SegmentViews};
 use super::field_data::FieldDataCache;
@@ -17,47 +17,47 @@ use tantivy::columnar::Column;
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocAddress, DocSet as _, InvertedIndexReader, SegmentReader, TERMINATED, Term};
 
-/// How many searchers there were.
+/// The number of searchers created in this process.
 static SEARCHERS: AtomicU64 = AtomicU64::new(0);
 
-/// What searches run on. Cheap to clone.
+/// The snapshot of a shard that searches run on. Cheap to clone.
 #[derive(Clone)]
 pub struct ShardSearcher {
     /// The shard.
     pub shard: ShardId,
-    /// The current searcher.
+    /// The tantivy searcher.
     pub searcher: tantivy::Searcher,
-    /// The fields of that index and the mapping behind them.
+    /// The tantivy schema and the mapping it was built from.
     pub schema: Arc<ShardSchema>,
     /// Every operation up to here is in the index, and none above.
     pub checkpoint: SeqNo,
-    /// How the words of its texts are scored.
+    /// The similarities that score text fields.
     pub similarities: Arc<Similarities>,
-    /// What is kept of its text fields.
+    /// The fielddata cache for text fields.
     pub field_data: Arc<FieldDataCache>,
-    /// Tells it from all others of the process.
+    /// An id that is unique within the process.
     pub(super) number: u64,
-    /// By the number of the segment.
+    /// Indexed by segment ordinal.
     opened: Arc<[Opened]>,
-    /// By the number of the segment, too.
+    /// Indexed by segment ordinal.
     views: Arc<[Arc<SegmentView>]>,
 }
 
-/// What finding a document in a segment takes. To open it costs more than to find one.
+/// A segment's readers for lookups by id. Cached, because opening them costs more than a lookup.
 #[derive(Default)]
 struct Opened {
     ids: OnceLock<Arc<InvertedIndexReader>>,
     operations: OnceLock<OperationColumns>,
 }
 
-/// What the last operation on each document of a segment was.
+/// The doc values that describe the last operation on each document of a segment.
 struct OperationColumns {
     seq_no: Column<i64>,
     op_term: Column<u64>,
     version: Column<i64>,
 }
 
-/// Where a document is, and what the last operation on it was.
+/// The address of a document and the metadata of its last operation.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Found {
     address: DocAddress,
@@ -71,7 +71,7 @@ fn failed(error: impl std::fmt::Display) -> Error {
 }
 
 impl ShardSearcher {
-    /// What is searched on from now on.
+    /// Wraps a tantivy searcher that contains the operations up to `checkpoint`.
     pub(crate) fn new(
         shard: ShardId,
         searcher: tantivy::Searcher,
@@ -85,8 +85,7 @@ impl ShardSearcher {
         ShardSearcher { shard, searcher, schema, checkpoint, similarities, field_data, number, opened, views }
     }
 
-    /// What is kept open of one of its segments.
-    /// How many documents its segments have, deleted ones too.
+    /// Returns the number of documents in all segments, including deleted ones.
     pub fn documents(&self) -> u64 {
         self.searcher.segment_readers().iter().map(|segment| u64::from(segment.max_doc())).sum()
     }
@@ -97,7 +96,7 @@ impl ShardSearcher {
         found.map(|(_, view)| Arc::clone(view)).unwrap_or_default()
     }
 
-    /// What is kept open of its segments, in their order.
+    /// Returns the cached segment views, in segment order.
     pub(crate) fn views(&self) -> &[Arc<SegmentView>] {
         &self.views
     }
@@ -121,7 +120,7 @@ impl ShardSearcher {
         Ok(opened.operations.get_or_init(|| OperationColumns { seq_no, op_term, version }))
     }
 
-    /// The document with this id. Blocking when its pages are not in memory.
+    /// Looks up the live document with this id. Blocks if the pages are not in memory.
     pub(super) fn find(&self, id: &str) -> Result<Option<Found>> {
         let term = Term::from_field_text(self.schema.id(), id);
         for (ordinal, (segment, opened)) in (0..).zip(self.searcher.segment_readers().iter().zip(self.opened.iter())) {
@@ -144,18 +143,18 @@ impl ShardSearcher {
         Ok(None)
     }
 
-    /// The memory of the words that sorting has read, by the path of the field.
+    /// Returns the bytes of loaded fielddata, by field path.
     pub(super) fn field_data_bytes(&self) -> BTreeMap<String, u64> {
         let sums = self.field_data.bytes(&self.searcher);
         sums.into_iter().map(|(field, bytes)| (self.name(field).to_owned(), bytes)).collect()
     }
 
-    /// The bytes of what may be suggested, by the path of the field. Blocking after new segments.
+    /// Returns the bytes of the completion dictionaries, by field path. Blocks if there are new segments.
     pub(super) fn suggestion_bytes(&self) -> BTreeMap<String, u64> {
         let mut sums = BTreeMap::new();
         for (number, leaf) in (0..).zip(self.schema.mapping().leaves()).filter(|(_, leaf)| leaf.field_type == FieldType::Completion) {
             let Some(field) = self.schema.second_field(number) else { continue };
-            // A figure that cannot be had now is had later.
+            // Report 0 on an error; a later call tries again.
             let bytes = self.field_data.dictionary_bytes(&self.searcher, field).unwrap_or(0);
             sums.insert(leaf.path.to_string(), bytes);
         }
@@ -166,7 +165,7 @@ impl ShardSearcher {
         self.schema.tantivy().get_field_name(field)
     }
 
-    /// The document at a place that [`Self::find`] gave. Blocking when its pages are not in memory.
+    /// Loads a document that [`Self::find`] returned. Blocks if the pages are not in memory.
     pub(super) fn fetch(&self, found: &Found) -> Result<GetResult> {
         let document: StoredDocument = self.searcher.doc(found.address).map_err(failed)?;
         let routing = document.text(self.schema.routing()).map(str::to_owned);
@@ -174,21 +173,21 @@ impl ShardSearcher {
         Ok(GetResult { version: found.version, seq_no: found.seq_no, op_term: found.op_term, routing, source })
     }
 
-    /// How many bytes the files of its segments take in `folder`. The library's own count needs every field of a segment to
-    /// be in the schema of the searcher, which a new field makes untrue for a moment. Blocking, but only on a directory.
+    /// Returns the size of this searcher's segment files in `folder`. tantivy's own space usage requires every field of a segment to be in
+    /// the searcher's schema, which is briefly untrue after a field is added. Blocking, but reads only file metadata.
     pub(super) fn bytes_in(&self, folder: &Path) -> u64 {
         let mine: HashSet<String> = self.searcher.segment_readers().iter().map(|reader| reader.segment_id().uuid_string()).collect();
         bytes_of(folder, |segment| mine.contains(segment))
     }
 }
 
-/// How many bytes the files of one segment take. Blocking, but only on a directory.
+/// Returns the size of one segment's files. Blocking, but reads only file metadata.
 pub(super) fn files_bytes(folder: &Path, segment: &str) -> u64 {
     bytes_of(folder, |other| other == segment)
 }
 
 fn bytes_of(folder: &Path, wanted: impl Fn(&str) -> bool) -> u64 {
     let files = fs::list(folder).unwrap_or_default().into_iter().filter(|name| wanted(name.split('.').next().unwrap_or_default()));
-    // A file that a merge removes meanwhile counts as nothing.
+    // A file deleted by a concurrent merge counts as 0.
     files.map(|name| fs::file_len(&folder.join(name)).unwrap_or(0)).sum()
 }

@@ -1,4 +1,4 @@
-//! The settings of an index that its shards obey.
+//! The index settings that apply to a shard.
 
 use std::time::Duration;
 use tandem_common::mapping::DocumentLimits;
@@ -11,11 +11,11 @@ use tandem_common::{Setting, Settings};
 /// When a shard refreshes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RefreshInterval {
-    /// As soon as it costs little.
+    /// As soon as a refresh is cheap.
     Adaptive,
-    /// Only when asked.
+    /// Only on request.
     Never,
-    /// This long after the last time.
+    /// This long after the previous refresh.
     Every(Duration),
 }
 
@@ -35,7 +35,7 @@ pub(super) struct ShardSettings {
 }
 
 impl ShardSettings {
-    /// Values that cannot be read count as not set; they were checked when they were set.
+    /// Treats unparsable values as unset; values are validated when they are set.
     pub(super) fn new(settings: &Settings) -> Self {
         let bytes = |setting: Setting<i64>| u64::try_from(setting.get(settings)).unwrap_or(u64::MAX).max(1);
         let refresh_interval = match REFRESH_INTERVAL.explicit(settings) {

@@ -1,4 +1,4 @@
-//! What a shard counts.
+//! Shard statistics and progress.
 
 use super::request_cache::RequestCacheStats;
 use parking_lot::Mutex;
@@ -9,39 +9,39 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tandem_common::SeqNo;
 
-/// How often something was done and how long that took.
+/// An event count and the total time spent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Total {
-    /// How often.
+    /// The number of events.
     pub count: u64,
-    /// All in all.
+    /// The total time in milliseconds.
     pub millis: u64,
 }
 
-/// The numbers of one shard copy.
+/// The statistics of one shard copy.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardStats {
     /// Searchable documents.
     pub docs: u64,
     /// Deleted documents that still take space.
     pub deleted_docs: u64,
-    /// Bytes of the index and of the log on disk.
+    /// Bytes of the index and the translog on disk.
     pub store_bytes: u64,
     /// Segments of the current searcher.
     pub segments: u64,
-    /// Operations in the log that the durable index does not hold.
+    /// Translog operations that are not flushed yet.
     pub translog_operations: u64,
-    /// Their bytes.
+    /// Bytes of the translog that are not flushed yet.
     pub translog_bytes: u64,
-    /// Operations in the log, those that are only history included.
+    /// All translog operations, including those retained only as history.
     pub history_operations: u64,
-    /// Bytes of the log.
+    /// Bytes of the whole translog.
     pub history_bytes: u64,
-    /// The last operation of the log; -1 for none.
+    /// The last operation in the translog, or -1 if there is none.
     pub max_seq_no: i64,
     /// Everything up to here is durable on this copy.
     pub local_checkpoint: i64,
-    /// Everything up to here is durable on every copy that counts.
+    /// Everything up to here is durable on every in-sync copy.
     pub global_checkpoint: i64,
     /// Everything up to here is searchable.
     #[serde(rename = "published_checkpoint")]
@@ -50,47 +50,47 @@ pub struct ShardStats {
     pub indexing: Total,
     /// Documents deleted.
     pub delete: Total,
-    /// Writes refused because of a condition.
+    /// Writes rejected with a version conflict.
     pub version_conflicts: u64,
-    /// Documents refused for what they contain.
+    /// Documents rejected because of their content.
     pub rejected_documents: u64,
     /// Updates that changed nothing.
     pub noop_updates: u64,
     /// Refreshes.
     pub refresh: Total,
-    /// Flushes, those with nothing to do included.
+    /// Flushes, including no-op ones.
     pub flush: Total,
-    /// Of those, the ones that the size of the log made.
+    /// Flushes that the shard started itself, for example because of the translog size.
     pub periodic_flushes: u64,
-    /// Merges begun.
+    /// Merges started.
     pub merge: Total,
-    /// Forced merges that run now.
+    /// Force merges in progress.
     pub merges_running: u64,
-    /// Documents read by id.
+    /// Gets by id.
     pub get: Total,
-    /// Of those, the ones that were not there.
+    /// Gets that found no document.
     pub get_missing: u64,
-    /// Searches that looked for documents here.
+    /// Query phases run on this copy.
     pub query: Total,
-    /// Searches that loaded documents from here.
+    /// Fetch phases run on this copy.
     pub fetch: Total,
-    /// The same by the groups that searches named.
+    /// Query and fetch totals by search statistics group.
     pub search_groups: BTreeMap<String, SearchTotals>,
-    /// Bytes in memory of the words that sorting has read, by field.
+    /// Bytes of fielddata in memory, by field.
     pub field_data: BTreeMap<String, u64>,
-    /// Bytes of what may be suggested, by field.
+    /// Bytes of the completion dictionaries, by field.
     pub completion: BTreeMap<String, u64>,
-    /// What searches without hits have found.
+    /// Statistics of the request cache, which holds the results of searches that request no hits.
     #[serde(default)]
     pub request_cache: RequestCacheStats,
 }
 
-/// What searches of one group did.
+/// The totals of one search statistics group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SearchTotals {
-    /// Looking for documents.
+    /// Query phases.
     pub query: Total,
-    /// Loading them.
+    /// Fetch phases.
     pub fetch: Total,
 }
 
@@ -109,7 +109,7 @@ impl AddAssign for Total {
 }
 
 impl AddAssign<&ShardStats> for ShardStats {
-    /// The sum over copies. Positions in a log do not add up and stay as they are.
+    /// Sums statistics across copies. Sequence numbers and checkpoints are left unchanged.
     fn add_assign(&mut self, other: &ShardStats) {
         self.docs += other.docs;
         self.deleted_docs += other.deleted_docs;
@@ -150,15 +150,15 @@ impl AddAssign<&ShardStats> for ShardStats {
 /// One segment of the current searcher.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SegmentStats {
-    /// Its number: segments are numbered as they are first seen, from 0 each time that the shard is opened.
+    /// The segment number. Segments are numbered as they are first seen, from 0 each time the shard is opened.
     pub generation: u64,
     /// Live documents.
     pub docs: u64,
-    /// Deleted ones that still take space.
+    /// Deleted documents that still take space.
     pub deleted_docs: u64,
     /// Bytes of its files.
     pub bytes: u64,
-    /// Whether the durable index holds it.
+    /// Whether the segment is in the last durable commit.
     pub committed: bool,
 }
 
@@ -179,7 +179,7 @@ impl Counter {
     }
 }
 
-/// Small numbers for segments, whose own names are long and random.
+/// Assigns small numbers to segments, whose tantivy ids are long and random.
 #[derive(Debug, Default)]
 pub(super) struct SegmentNumbers {
     known: BTreeMap<String, u64>,
@@ -187,7 +187,7 @@ pub(super) struct SegmentNumbers {
 }
 
 impl SegmentNumbers {
-    /// The number of a segment; the next one when it has none yet.
+    /// Returns the number of a segment, assigning the next one if it has none.
     pub(super) fn of(&mut self, name: &str) -> u64 {
         if let Some(number) = self.known.get(name) {
             return *number;
@@ -198,7 +198,7 @@ impl SegmentNumbers {
         number
     }
 
-    /// Forgets the segments that are gone.
+    /// Drops the entries of segments that no longer exist.
     pub(super) fn keep(&mut self, there: impl Fn(&str) -> bool) {
         self.known.retain(|name, _| there(name));
     }
@@ -211,7 +211,7 @@ pub(super) struct Counters {
     pub(super) periodic_flushes: AtomicU64,
     pub(super) query: Counter,
     pub(super) fetch: Counter,
-    /// By group; a search that names a group adds to both.
+    /// Totals by group. A search that names a group also counts in `query` and `fetch`.
     search_groups: Mutex<BTreeMap<String, SearchTotals>>,
     pub(super) indexing: Counter,
     pub(super) delete: Counter,
@@ -223,10 +223,10 @@ pub(super) struct Counters {
     pub(super) get_missing: AtomicU64,
 }
 
-/// A search that names many groups counts in the first of them only.
+/// A search is counted in at most this many of its groups.
 const GROUPS_MAX: usize = 32;
 
-/// New groups are not counted once there are this many: their names come from clients.
+/// New groups are ignored beyond this many, because clients choose the names.
 const GROUPS_KEPT_MAX: usize = 1_000;
 
 impl Counters {
@@ -257,26 +257,26 @@ impl Counters {
     }
 }
 
-/// How far a shard has come; waiters watch it.
+/// The checkpoints and status of a shard, published to waiters through a watch channel.
 #[derive(Clone, Debug)]
 pub(super) struct Progress {
-    /// Everything up to here is in the file of the log.
+    /// Everything up to here is written to the translog file, but possibly not synced.
     pub(super) written: SeqNo,
     /// Everything up to here is durable on this copy.
     pub(super) local: SeqNo,
-    /// Everything up to here is durable on every copy that counts.
+    /// Everything up to here is durable on every in-sync copy.
     pub(super) global: SeqNo,
-    /// Everything up to here is durable on every other copy that counts; falls when one that is behind begins to count.
+    /// Everything up to here is durable on every other in-sync copy. Decreases when a lagging copy is marked in sync.
     pub(super) copied: SeqNo,
-    /// Where the log ended when this copy became the primary. Until the global checkpoint is there, nobody knows which of it
-    /// was acknowledged.
+    /// The end of the translog when this copy was promoted. Until the global checkpoint reaches it, the copy cannot tell which of those
+    /// operations were acknowledged.
     pub(super) promoted: SeqNo,
     /// Everything up to here is searchable.
     pub(super) refreshed: SeqNo,
-    /// How often the log was cut.
+    /// The number of translog truncations.
     pub(super) cuts: u64,
-    /// Whether the shard is closed: what is waited for and has not happened does not happen here any more.
+    /// Whether the shard is closed, in which case waiters can expect no further progress.
     pub(super) closed: bool,
-    /// Why the shard no longer works.
+    /// The error that failed the shard.
     pub(super) failed: Option<tandem_common::Error>,
 }

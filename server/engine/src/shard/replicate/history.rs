@@ -1,4 +1,4 @@
-//! The history of a shard, for those who follow it: operations up to the global checkpoint, and leases that keep them.
+//! Serves the history of a shard to followers: operations up to the global checkpoint, and the retention leases that keep them.
 
 use crate::shard::operation::LoggedOperation;
 use crate::shard::planted::{self, Bug};
@@ -13,26 +13,26 @@ use tandem_common::env::clock;
 use tandem_common::planted::{Bug as OfNode, is as planted_in_node};
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking};
 
-/// One read of history never takes more than this, whatever was asked for.
+/// The size limit of one history read, whatever size was requested.
 const READ_BYTES_MAX: usize = 64 << 20;
 
-/// What there is of a shard's history.
+/// The identity and retained range of a shard's history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HistoryState {
-    /// The present history.
+    /// The id of the current history.
     pub history: HistoryId,
-    /// Its terms and forks.
+    /// The op terms and forks of the history.
     pub lineage: Lineage,
-    /// The last operation of the log.
+    /// The last operation in the translog.
     pub max_seq_no: SeqNo,
-    /// What may be read: everything up to here.
+    /// The global checkpoint. Only operations up to here may be read.
     pub global_checkpoint: SeqNo,
-    /// The lowest operation that is still there; one above the last when there is none.
+    /// The lowest retained operation, or `max_seq_no + 1` if none is retained.
     pub lowest_retained: SeqNo,
 }
 
 impl IndexShard {
-    /// What there is of the history.
+    /// Returns the identity and retained range of the history.
     pub fn history(&self) -> HistoryState {
         let log = &self.inner.log;
         let (lineage, max_seq_no) = log.identity();
@@ -45,7 +45,7 @@ impl IndexShard {
         }
     }
 
-    /// Waits until the global checkpoint is at least this, or until `limit` is over, or the shard fails; returns it.
+    /// Waits until the global checkpoint reaches `at_least`, `limit` elapses or the shard fails. Returns the global checkpoint.
     #[tandem_common::boxed]
     pub async fn wait_global_checkpoint(&self, at_least: SeqNo, limit: Duration) -> SeqNo {
         let waited = self.inner.wait(clock::now() + limit, "the global checkpoint", |progress| progress.global >= at_least).await;
@@ -55,11 +55,11 @@ impl IndexShard {
         self.inner.global()
     }
 
-    /// Operations from `from` up to the global checkpoint: at least one if there is one, then no more than about
-    /// `bytes_max` bytes.
+    /// Returns operations from `from` up to the global checkpoint, limited to about `bytes_max` bytes. The first operation is returned
+    /// whatever its size.
     ///
     /// # Errors
-    /// [`Error::HistoryNotAvailable`] below what is retained; [`Error::Corrupt`] with file and offset.
+    /// [`Error::HistoryNotAvailable`] if `from` is no longer retained; [`Error::Corrupt`] with file and offset.
     #[tandem_common::boxed]
     pub async fn operations(&self, from: SeqNo, bytes_max: usize) -> Result<Vec<LoggedOperation>> {
         let inner = self.inner.clone();
@@ -76,15 +76,15 @@ impl IndexShard {
         .await
     }
 
-    /// The term under which an operation of the log was first sequenced; known also for what is no longer retained.
+    /// Returns the op term of an operation, even if the operation is no longer retained.
     pub fn op_term_at(&self, seq_no: SeqNo) -> Option<PrimaryTerm> {
         self.inner.log.op_term_at(seq_no)
     }
 
-    /// Keeps everything from `retaining` on, until the lease is removed or expires.
+    /// Adds a retention lease, which keeps all operations from `retaining` on until it is removed or expires.
     ///
     /// # Errors
-    /// [`Error::RetentionLeaseAlreadyExists`]; [`Error::HistoryNotAvailable`] when it is gone already.
+    /// [`Error::RetentionLeaseAlreadyExists`]; [`Error::HistoryNotAvailable`] if `retaining` is already trimmed.
     #[tandem_common::boxed]
     pub async fn add_lease(&self, id: &str, retaining: SeqNo, source: &str) -> Result<RetentionLease> {
         let lease = new_lease(id, retaining, source);
@@ -102,10 +102,10 @@ impl IndexShard {
         Ok(lease)
     }
 
-    /// Renews a lease, at the same place or further on.
+    /// Renews a lease at the same or a higher sequence number.
     ///
     /// # Errors
-    /// [`Error::RetentionLeaseNotFound`]; [`Error::RetentionLeaseInvalid`] when it would move back.
+    /// [`Error::RetentionLeaseNotFound`]; [`Error::RetentionLeaseInvalid`] if the lease would move backwards.
     #[tandem_common::boxed]
     pub async fn renew_lease(&self, id: &str, retaining: SeqNo, source: &str) -> Result<RetentionLease> {
         let lease = new_lease(id, retaining, source);
@@ -124,7 +124,7 @@ impl IndexShard {
         self.inner.change_leases(move |_, leases| leases.remove(&id)).await
     }
 
-    /// Every lease that has not expired. Only the copy that grants leases ends them, so a replica shows what it was told.
+    /// Returns the unexpired leases. A replica never expires leases, so it returns the list that its primary last sent.
     pub fn leases(&self) -> Vec<RetentionLease> {
         let period = self.inner.lease_period();
         let mut leases = self.inner.leases.lock();
@@ -134,17 +134,16 @@ impl IndexShard {
         leases.list()
     }
 
-    /// Rises with each change of the leases. A change that could not be stored counts as two.
+    /// Returns a counter that increases with each lease change. A change that could not be persisted counts twice.
     pub fn leases_version(&self) -> u64 {
         self.inner.leases.lock().version()
     }
 
-    /// Replaces all leases by those that the primary has granted, durably; from here on this copy keeps the history that they
-    /// name, as far as it has it.
+    /// Durably replaces all leases with the primary's. This copy then retains as much of the leased history as it has.
     ///
     /// # Errors
-    /// [`Error::HistoryNotAvailable`] when this copy does not have all of that history: the leases are held all the same, but
-    /// it must not count as a copy that can replace the primary. [`Error::IllegalState`] on a copy that grants leases itself.
+    /// [`Error::HistoryNotAvailable`] if this copy lacks part of the leased history. The leases are still stored, but the copy must not be
+    /// eligible for promotion. [`Error::IllegalState`] on a copy that grants leases itself.
     #[tandem_common::boxed]
     pub async fn replace_leases(&self, leases: Vec<RetentionLease>) -> Result<()> {
         let inner = &self.inner;
@@ -165,7 +164,7 @@ impl IndexShard {
         }
     }
 
-    /// Drops the part of the log that nobody needs any more, without a flush.
+    /// Trims the translog files that are no longer needed, without a flush.
     ///
     /// # Errors
     /// The error of a failed shard.
@@ -184,29 +183,28 @@ fn new_lease(id: &str, retaining: SeqNo, source: &str) -> RetentionLease {
 }
 
 impl Inner {
-    /// Whether this copy is the one that grants leases and ends them.
+    /// Whether this copy grants and revokes leases, which only a primary does.
     pub(in crate::shard) fn grants_leases(&self) -> bool {
         matches!(self.sequencer.lock().role, Role::Primary(_) | Role::Follower(_))
     }
 
-    /// After how long without a renewal a lease ends here; a replica ends none.
+    /// Returns how long a lease lasts without renewal. Always `None` on a replica, which never expires leases.
     pub(in crate::shard) fn lease_period(&self) -> Option<Duration> {
         self.settings.load().lease_period.filter(|_| !self.is_replica())
     }
 
-    /// Whether operations come here from a primary of the same cluster.
+    /// Whether this copy receives its operations from a primary in the same cluster.
     pub(in crate::shard) fn is_replica(&self) -> bool {
         matches!(self.sequencer.lock().role, Role::Replica(_))
     }
 
-    /// Changes the leases in memory first, so that a trim that runs meanwhile sees them, then stores them durably. What
-    /// cannot be changed or stored is taken back.
+    /// Changes the leases in memory first, so that a concurrent trim sees them, then persists them. Rolls back if either step fails.
     async fn change_leases(
         self: &Arc<Self>,
         change: impl FnOnce(&Inner, &mut crate::shard::seqno::RetentionLeases) -> Result<()> + Send + 'static,
     ) -> Result<()> {
         self.check()?;
-        // Whoever asked may go while the file is written; the next change waits for that all the same.
+        // The blocking task owns the guard, so the next change waits for the file write even if this caller is cancelled.
         let turn = Arc::clone(&self.lease_turn).lock_owned().await;
         let owned = self.clone();
         let period = self.lease_period();
@@ -228,7 +226,7 @@ impl Inner {
                 let mut leases = owned.leases.lock();
                 *leases = leases.taken_back(before);
                 drop(leases);
-                // What is on the disk now is not known: no sync is tried again.
+                // The state on disk is unknown and a failed sync is never retried, so fail the shard.
                 if matches!(error, Error::Io { .. }) {
                     owned.fail(error.clone());
                 }

@@ -1,4 +1,4 @@
-//! The history of a shard on its way to replicas and followers, and the role changes of a copy.
+//! Replication of a shard's history to replicas and followers, and the role changes of a copy.
 
 mod append;
 pub(super) mod copied_log;

@@ -1,8 +1,7 @@
-//! The other copies as the primary sees them: what they hold, which of them count, and what is there to send to them.
+//! The primary's side of replication: the local checkpoints of the other copies, the in-sync set, and the operations to send.
 //!
-//! The streams themselves are not here: somebody else moves [`IndexShard::operations_for_copy`] over a wire and brings back
-//! what the copy answers. What comes back must belong to a stream of the present term: what a copy answered under another
-//! term says nothing about the log that it has now.
+//! The caller owns the streams: it sends the result of [`IndexShard::operations_for_copy`] and reports the copy's response. It must report
+//! only responses from a stream of the current primary term. A response under another term says nothing about the copy's current translog.
 
 use crate::shard::operation::LoggedOperation;
 use crate::shard::{IndexShard, Inner, SELF};
@@ -12,10 +11,10 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{AllocationId, Error, Result, SeqNo, blocking};
 
-/// One read for a copy never takes more than this, whatever was asked for.
+/// The size limit of one read for a copy, whatever size was requested.
 const COPY_BYTES_MAX: usize = 64 << 20;
 
-/// A copy that counts until it is known whether it comes; one that did not, or whose marking was given up, counts no more.
+/// Guards a provisional in-sync mark. Removes the mark on drop unless `kept` is set, as after a timeout or cancellation.
 struct Trial<'a> {
     inner: &'a Arc<Inner>,
     copy: &'a str,
@@ -31,26 +30,26 @@ impl Drop for Trial<'_> {
 }
 
 impl IndexShard {
-    /// Watches a copy that does not count yet, and holds everything up to `local_checkpoint` durably. Of one that is known
-    /// already this corrects what it holds, downwards too; whether it counts stays as it is.
+    /// Starts tracking a copy that is not in sync yet and is durable up to `local_checkpoint`. For a copy that is already tracked,
+    /// overwrites its local checkpoint, even with a lower one, and leaves its in-sync status unchanged.
     pub fn track_copy(&self, copy: &AllocationId, local_checkpoint: SeqNo) {
         let held = local_checkpoint.min(self.inner.log.max_seq_no());
         self.inner.with_tracker(|tracker| tracker.track(copy.as_str(), held));
     }
 
-    /// A copy has made everything up to `local_checkpoint` durable. Moves the global checkpoint, with all that follows. Of a
-    /// copy that is not tracked nothing is noted.
+    /// Records that a copy is durable up to `local_checkpoint`, advances the global checkpoint and wakes its waiters. Ignores an untracked
+    /// copy.
     pub fn note_copy(&self, copy: &AllocationId, local_checkpoint: SeqNo) {
-        // A copy cannot hold more of this log than there is.
+        // A copy cannot be ahead of the primary's translog.
         let held = local_checkpoint.min(self.inner.log.max_seq_no());
         self.inner.with_tracker(|tracker| tracker.update_local_checkpoint(copy.as_str(), held));
     }
 
-    /// Lets a tracked copy count: the global checkpoint stands still while it is behind. When it has not reached the global
-    /// checkpoint after `limit`, it is let go again, still tracked, and the answer is false. A copy that counted before stays.
+    /// Marks a tracked copy in sync and waits until it reaches the global checkpoint, which does not advance in the meantime. If `limit`
+    /// elapses first, removes the mark and returns false; the copy stays tracked. A copy that was already in sync stays in sync.
     ///
     /// # Cancel safety
-    /// When the call is dropped, a copy that did not count before is let go.
+    /// Dropping the call removes the mark, unless the copy was already in sync.
     #[tandem_common::boxed]
     pub async fn bring_in_sync(&self, copy: &AllocationId, limit: Duration) -> bool {
         let inner = &self.inner;
@@ -63,7 +62,7 @@ impl IndexShard {
         let mut trial = Trial { inner, copy: name, kept: counted };
         let until = clock::now() + limit;
         loop {
-            // Listened to before the look, so that nothing is missed in between.
+            // Register before checking, so that no notification is missed.
             let news = inner.work.news.notified();
             tokio::pin!(news);
             news.as_mut().enable();
@@ -83,23 +82,23 @@ impl IndexShard {
         }
     }
 
-    /// Forgets a copy: from here on nothing is acknowledged on its word, nor waits for it. Whoever calls this knows that it
-    /// can never be the primary with the log it has.
+    /// Stops tracking a copy, so that acknowledgements no longer depend on it. The caller must ensure that the copy can never be promoted
+    /// with its current translog.
     pub fn remove_copy(&self, copy: &AllocationId) {
         self.inner.with_tracker(|tracker| tracker.remove(copy.as_str()));
     }
 
-    /// The copies that count, without this one.
+    /// Returns the in-sync copies, excluding this one.
     pub fn copies_in_sync(&self) -> BTreeSet<AllocationId> {
         let tracker = self.inner.tracker.lock();
         tracker.in_sync().filter(|name| *name != SELF).map(|name| AllocationId(name.to_owned())).collect()
     }
 
-    /// Operations from `from` up to the very end of the log, also what is neither committed nor durable here: at least one if
-    /// there is one, then no more than about `bytes_max` bytes.
+    /// Returns operations from `from` to the end of the translog, including those not yet committed or locally durable, limited to about
+    /// `bytes_max` bytes. The first operation is returned whatever its size.
     ///
     /// # Errors
-    /// [`Error::HistoryNotAvailable`] below what is retained; [`Error::Corrupt`] with file and offset.
+    /// [`Error::HistoryNotAvailable`] if `from` is no longer retained; [`Error::Corrupt`] with file and offset.
     #[tandem_common::boxed]
     pub async fn operations_for_copy(&self, from: SeqNo, bytes_max: usize) -> Result<Vec<LoggedOperation>> {
         let inner = &self.inner;
@@ -117,8 +116,9 @@ impl IndexShard {
         blocking::run(move || Ok(unwrap(owned.log.read(from, owned.log.max_seq_no(), bytes_max)?))).await
     }
 
-    /// Waits until the log ends above `end` or the global checkpoint lies above `global`, or `limit` is over, or the shard has
-    /// failed or is closed. Returns where both are. An operation counts from when it is in the log, before it is durable.
+    /// Waits until the translog grows past `end`, the global checkpoint passes `global`, `limit` elapses, or the shard fails or closes.
+    /// Returns the max sequence number and the global checkpoint. An operation ends the wait as soon as it is appended, before it is
+    /// durable.
     ///
     /// # Cancel safety
     /// Dropping the call changes nothing.

@@ -1,4 +1,4 @@
-//! What a copy is: nothing yet, a primary, the primary of a follower, a replica, and the change from follower to primary.
+//! Role changes of a copy (inactive, primary, follower primary, replica), including the promotion of a follower to a writable primary.
 
 use crate::shard::planted::{self, Bug};
 use crate::shard::seqno::ReplicationTracker;
@@ -9,16 +9,16 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{AllocationId, Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking};
 
-/// How long a change of role waits for the log to become durable.
+/// How long a role change waits for the translog to become durable.
 pub(in crate::shard) const DRAIN_WAIT: Duration = Duration::from_secs(60);
 
 impl Inner {
-    /// Refuses a term below one that this copy has seen, or another role under the same term.
+    /// Rejects a primary term below the highest that this copy has seen, and a role change within the same term.
     pub(in crate::shard) fn check_term(&self, role: Role, primary_term: PrimaryTerm) -> Result<()> {
         self.check()?;
         let present = self.sequencer.lock().role;
         let highest = self.log.highest_term();
-        // The highest term may be one whose activation was given up half-way: the role is still that of the term before.
+        // An activation under the highest term may have been cancelled half-way, leaving the role of the previous term.
         let other_role = present.primary_term() == Some(primary_term) && present != role;
         if primary_term < highest || other_role {
             return Err(self.deposed(primary_term));
@@ -26,13 +26,13 @@ impl Inner {
         Ok(())
     }
 
-    /// The error for whoever acts under a term that is over.
+    /// Returns the error for a request under a stale primary term.
     pub(in crate::shard) fn deposed(&self, primary_term: PrimaryTerm) -> Error {
         let highest = self.log.highest_term();
         Error::IllegalState { reason: format!("{} has seen primary term [{highest}], it cannot act under [{primary_term}]", self.shard) }
     }
 
-    /// Stores the present identity of the log and the highest term.
+    /// Persists the lineage of the translog and the highest primary term.
     pub(in crate::shard) async fn store_identity(self: &Arc<Self>) -> Result<()> {
         let owned = self.clone();
         blocking::run(move || owned.log.store_checkpoint()).await.inspect_err(|error| self.judge(error))
@@ -54,7 +54,7 @@ impl Inner {
             if sequencer.role == Role::Closed {
                 return Err(self.closed());
             }
-            // Together with the role, so that nothing written under it counts to what the log had before.
+            // Set under the same lock as the role, so that `promoted` excludes operations written in the new role.
             let end = sequencer.last;
             self.progress.send_modify(|progress| progress.promoted = end);
             match sequencer.role {
@@ -68,13 +68,13 @@ impl Inner {
         let others = others_in_sync.iter().filter(|_| !ignored).map(AllocationId::as_str);
         self.with_tracker(|tracker| tracker.activate(SELF, others));
         self.schedule_trim();
-        // The others are not waited for: the role is what lets them be reached.
+        // Do not wait for the other copies: replication to them depends on this activation.
         self.sync_log(clock::now() + DRAIN_WAIT).await?;
         self.catch_up(self.global()).await
     }
 
-    /// This copy no longer decides on the global checkpoint, and takes no writes. Writes that wait stay: what they wrote may
-    /// still turn out to be committed, or undone.
+    /// Stops accepting writes and computing the global checkpoint. Pending writes keep waiting, because their operations may still be
+    /// committed or rolled back.
     pub(in crate::shard) fn step_down(self: &Arc<Self>, role: Role) -> Result<()> {
         {
             let mut sequencer = self.sequencer.lock();
@@ -90,14 +90,14 @@ impl Inner {
         Ok(())
     }
 
-    /// Changes what is known of the copies, and lets everybody know what follows from it.
+    /// Applies `change` to the replication tracker, publishes the resulting checkpoints and wakes waiters.
     pub(in crate::shard) fn with_tracker<T>(self: &Arc<Self>, change: impl FnOnce(&mut ReplicationTracker) -> T) -> T {
         let (outcome, moved) = {
             let mut tracker = self.tracker.lock();
             let outcome = change(&mut tracker);
             let (global, copied) = (tracker.global_checkpoint(), tracker.others_checkpoint(SELF));
             self.log.set_global_checkpoint(global);
-            // Under the lock of the tracker: what the other copies hold can also fall, and the last word counts.
+            // Publish under the tracker lock: `copied` can also decrease, so the latest update must win.
             let mut moved = false;
             self.progress.send_if_modified(|progress| {
                 moved = global > progress.global;
@@ -117,11 +117,14 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Makes this copy the primary under `primary_term`: writes are sequenced here, behind the whole log that it has. A write is
-    /// committed once `others_in_sync` hold it too; of what they hold now nothing is known, so the global checkpoint stands
-    /// still until each of them was heard of ([`Self::note_copy`]) or is removed. Without others the whole log is committed and
-    /// searchable at once. Only this copy's own log is waited for. Doing it again under the same term changes nothing, also
-    /// with other copies: from then on who counts is told one by one.
+    /// Makes this copy the primary under `primary_term`. New writes are sequenced after its whole existing translog.
+    ///
+    /// A write is committed once `others_in_sync` have it too. Their local checkpoints are initially unknown, so the global checkpoint does
+    /// not advance until each has reported ([`Self::note_copy`]) or is removed. Without other copies, the whole translog is committed and
+    /// searchable at once. The call waits only for the local translog.
+    ///
+    /// A second call under the same term does nothing, even with different `others_in_sync`. After activation, the in-sync set changes one
+    /// copy at a time.
     ///
     /// # Errors
     /// [`Error::IllegalState`] for a term below one that this copy has seen.
@@ -130,19 +133,21 @@ impl IndexShard {
         self.inner.activate(Role::Primary(primary_term), primary_term, others_in_sync).await
     }
 
-    /// Where the log of this primary ended when it came from its disk, as long as nothing newer is committed: then a copy that
-    /// counts may hold more of what was acknowledged, and nothing is lost if it becomes the primary instead. `None` for one
-    /// that another primary has written to: what others have beyond it, nobody was told of.
+    /// Returns the max sequence number that this primary recovered from disk, as long as nothing newer is committed. During that time an
+    /// in-sync copy may have more acknowledged operations, and can be promoted instead without loss.
+    ///
+    /// Returns `None` for a promoted replica that had matched its previous primary: any extra operations on other copies were never
+    /// acknowledged.
     pub fn began_with(&self) -> Option<SeqNo> {
         let began = self.inner.sequencer.lock().began_with;
         began.filter(|began| self.inner.global() <= *began)
     }
 
-    /// Counts the whole log as committed and takes it into the index, for a copy that is alone with what it has. Afterwards it takes no
+    /// Treats the whole translog as committed and applies it to the index, for a copy without in-sync peers. Afterwards the copy accepts no
     /// writes until it is activated again.
     ///
     /// # Errors
-    /// Those of a failed or closed shard; [`Error::Timeout`], to be tried again.
+    /// The error of a failed or closed shard; [`Error::Timeout`], which can be retried.
     #[tandem_common::boxed]
     pub async fn commit_all(&self) -> Result<()> {
         self.inner.step_down(Role::Inactive)?;
@@ -151,8 +156,8 @@ impl IndexShard {
         self.inner.step_down(Role::Inactive)
     }
 
-    /// Makes this copy the primary of a follower index: only replicated operations are accepted, under the terms they
-    /// bring; `primary_term` only fences. `others_in_sync` as for [`Self::activate_primary`].
+    /// Makes this copy the primary of a follower index. It accepts only replicated operations, which keep their op terms; `primary_term` is
+    /// used only for fencing. For `others_in_sync`, see [`Self::activate_primary`].
     ///
     /// # Errors
     /// [`Error::IllegalState`] for a term below one that this copy has seen.
@@ -161,14 +166,15 @@ impl IndexShard {
         self.inner.activate(Role::Follower(primary_term), primary_term, others_in_sync).await
     }
 
-    /// Turns a follower whose replication was stopped into a primary of its own: nothing replicated is accepted any more,
-    /// the log is committed to its end, the fork is stored, and only then writes are sequenced, under `history` and `primary_term`.
-    /// `others_in_sync` count as well; what is known of copies already stays known. They have to be streamed to meanwhile, as
-    /// their word is waited for, and matched again afterwards: only that tells them of the fork.
+    /// Promotes a follower whose replication has stopped to a writable primary. In order: rejects further replicated operations, commits
+    /// the whole translog, persists the fork, then accepts writes under `history` and `primary_term`.
+    ///
+    /// `others_in_sync` join the in-sync set, and tracked copies keep their checkpoints. The call waits for these copies, so the caller
+    /// must keep streaming to them. Afterwards it must match their translogs again, which is the only way they learn of the fork.
     ///
     /// # Errors
-    /// [`Error::IllegalState`] when this copy is no follower, or for a term that is not above every op term of its log;
-    /// [`Error::Timeout`] when the copies do not answer, to be tried again.
+    /// [`Error::IllegalState`] if this copy is not a follower, or if the term is not above every op term in its translog;
+    /// [`Error::Timeout`], which can be retried, if the copies do not respond.
     #[tandem_common::boxed]
     pub async fn open_for_writes(
         &self,
@@ -195,7 +201,7 @@ impl IndexShard {
             if !matches!(sequencer.role, Role::Follower(_) | Role::Inactive) {
                 return Err(Error::IllegalState { reason: format!("{} is not a follower", inner.shard) });
             }
-            // Fences what is still being pulled.
+            // Fences operations that are still in flight from the leader.
             sequencer.role = Role::Inactive;
         }
         let others = others_in_sync.iter().map(AllocationId::as_str);

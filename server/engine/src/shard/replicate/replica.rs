@@ -1,9 +1,9 @@
-//! One of the other copies: it takes the log of its primary, in order, and nothing else.
+//! The replica's side of replication: a replica appends only its primary's operations, in order.
 //!
-//! A primary is obeyed by its term, and never one of a lower term. Under a new term the first thing is the *match*: both logs
-//! are compared by what named each operation, and what only this copy has is cut off. From then on this log is the beginning
-//! of the primary's, and stays so, because under one term neither of them ever loses its end: whatever the primary sends is
-//! appended behind it. So an answer counts for the whole log, and a global checkpoint for all that is durable of it.
+//! A replica rejects a primary with a stale term. Each new term starts with a *match*: the two translogs are compared by history and op
+//! term, and operations that only the replica has are truncated. The replica's translog is then a prefix of the primary's. It stays a
+//! prefix, because both are append-only within a term. A response therefore covers the whole translog, and a global checkpoint from the
+//! primary applies to all of its durable part.
 
 use super::promotion::DRAIN_WAIT;
 use crate::shard::operation::LoggedOperation;
@@ -17,21 +17,21 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
 
-/// How long a replica whose index is far behind what is committed lets the primary wait, for each message. It never refuses
-/// one: an answer this late slows the primary down, a refusal would end the copy.
+/// The longest delay per request when the replica's index lags far behind the global checkpoint. The request is never rejected for lag: a
+/// delay throttles the primary, whereas a rejection would fail the copy.
 const SLOWED_WAIT_MAX: Duration = Duration::from_millis(500);
 
-/// How far a copy has come, as it tells its primary.
+/// The checkpoints that a replica reports to its primary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CopyProgress {
-    /// Everything of the primary's log up to here is durable on this copy.
+    /// All of the primary's operations up to here are durable on this copy.
     pub local_checkpoint: SeqNo,
-    /// Everything up to here is searchable on it.
+    /// All operations up to here are searchable on this copy.
     pub refreshed_checkpoint: SeqNo,
 }
 
 impl Inner {
-    /// Refuses everybody but the primary of the present term.
+    /// Rejects any sender but the primary of the current term.
     fn check_primary(&self, sequencer: &Sequencer, primary_term: PrimaryTerm) -> Result<()> {
         match sequencer.role {
             Role::Closed => Err(self.closed()),
@@ -42,7 +42,7 @@ impl Inner {
         }
     }
 
-    /// As [`Self::check_primary`], and the two logs must have been compared.
+    /// Like [`Self::check_primary`], but also requires that the translogs have been matched.
     fn check_matched(&self, sequencer: &Sequencer, primary_term: PrimaryTerm) -> Result<()> {
         self.check_primary(sequencer, primary_term)?;
         if sequencer.matched {
@@ -51,11 +51,11 @@ impl Inner {
         Err(Error::ShardNotReady { reason: format!("{} was not matched with its primary of term [{primary_term}]", self.shard) })
     }
 
-    /// Waits for the mapping that the operations were read under: without it the index would leave out what it cannot name.
+    /// Waits for the mapping version that the operations were parsed with. An older mapping would leave their new fields unindexed.
     async fn wait_for_mapping(&self, operations: &[LoggedOperation], deadline: Instant) -> Result<()> {
         let needed = operations.iter().map(|operation| operation.mapping_version).max().unwrap_or(0);
         loop {
-            // Listened to before the look, so that nothing is missed in between.
+            // Register before checking, so that no notification is missed.
             let news = self.work.news.notified();
             tokio::pin!(news);
             news.as_mut().enable();
@@ -73,8 +73,8 @@ impl Inner {
         }
     }
 
-    /// Lets the index catch up a little when much of what is committed waits for it. What is not committed cannot be waited
-    /// for: that may need the answer to this very message.
+    /// Waits briefly for the index if it has a large backlog of committed operations. Does not wait for uncommitted operations, because
+    /// committing them may require the response to this request.
     async fn let_index_follow(&self, deadline: Instant) {
         let follows = |progress: &Progress| progress.refreshed >= progress.global || !self.sequencer.lock().backlog.slowed();
         let limit = deadline.min(clock::now() + SLOWED_WAIT_MAX);
@@ -107,15 +107,15 @@ impl Inner {
             let reason = format!("operation [{}] does not follow [{previous}]", first.seq_no);
             return Err(Error::IllegalState { reason });
         }
-        // Another attempt may find space; a copy that is refused for long is failed by its primary.
+        // A retry may find space. The primary fails a copy that keeps rejecting requests.
         self.check_space().map_err(|error| Error::DiskFull { reason: error.to_string() })?;
         self.take_logged(&mut sequencer, operations)
     }
 
-    /// Takes the global checkpoint as far as this copy can vouch for it, and says how far it has come.
+    /// Adopts the primary's global checkpoint, capped at the local checkpoint, and returns this copy's progress.
     fn advance(self: &Arc<Self>, primary_term: PrimaryTerm, global_checkpoint: SeqNo) -> Result<CopyProgress> {
         let (answer, moved) = {
-            // Under the lock that fences a cut: none can come between the look at the log and the change.
+            // The sequencer lock fences truncation, so none can happen between reading the checkpoints and updating them.
             let sequencer = self.sequencer.lock();
             self.check_matched(&sequencer, primary_term)?;
             let (local, refreshed, before) = {
@@ -142,9 +142,9 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Makes this copy a replica of the primary of `primary_term`, which is durable first. Client writes are refused from here on;
-    /// those that wait are told that they never happened when they are undone, or answered when the new primary has them. The
-    /// global checkpoint comes from the stream only. Doing it again under the same term changes nothing.
+    /// Persists `primary_term`, then makes this copy a replica under it. New client writes are rejected. A pending write fails if its
+    /// operations are rolled back, and succeeds if the new primary has them. The global checkpoint now comes only from the primary's
+    /// stream. Idempotent within a term.
     ///
     /// # Errors
     /// [`Error::IllegalState`] for a term below one that this copy has seen, or under which it is the primary itself.
@@ -162,12 +162,12 @@ impl IndexShard {
         inner.step_down(role)
     }
 
-    /// Whether this copy holds everything that its primary had when that came from its disk, and more. Asked before the logs are
-    /// matched: afterwards whatever is here came from that primary.
+    /// Whether this copy has all operations that its primary recovered from disk, and more. Call this before the translogs are matched:
+    /// after the match, any extra operations came from that primary.
     pub fn has_more_than(&self, primary_term: PrimaryTerm, primary: &Lineage, began_with: SeqNo) -> bool {
         let log = &self.inner.log;
         let (lineage, end) = log.identity();
-        // What a peer names may be any number: only below the end here is there a next one for sure.
+        // A peer may send any `began_with`. Checking it against `end` first keeps `next()` from overflowing.
         if log.matched_term() == Some(primary_term) || end <= began_with {
             return false;
         }
@@ -175,16 +175,16 @@ impl IndexShard {
         same_history && lineage.last_shared(began_with, primary, began_with) == Some(began_with)
     }
 
-    /// Finds the last operation that this copy shares with the primary of `primary_term`, whose log has this lineage and ends at
-    /// `primary_end`, and forgets what lies above it, durably. Everything up to there is durable here. Until this was done under
-    /// a term, nothing is appended under it.
+    /// Returns the last operation that this copy shares with the primary, and durably truncates the translog above it. `primary` and
+    /// `primary_end` are the lineage and end of the primary's translog. On return, all shared operations are durable here. Appends under
+    /// `primary_term` are rejected until this call has succeeded.
     ///
-    /// Once it was done under a term, whatever this copy has came from that primary or was compared with it: then nothing is
-    /// cut, even if `primary_end` is lower, because the question was on its way for long.
+    /// A second match under the same term truncates nothing, even if a delayed request carries a lower `primary_end`. By then, every local
+    /// operation came from that primary or was compared with it.
     ///
     /// # Errors
-    /// [`Error::IllegalState`] for a lower term, [`Error::ShardNotReady`] for a higher one. [`Error::HistoryMismatch`] when the
-    /// two have nothing in common, or less than is committed here.
+    /// [`Error::IllegalState`] for a lower term, [`Error::ShardNotReady`] for a higher one. [`Error::HistoryMismatch`] if the translogs
+    /// share no history, or diverge at an operation that is committed here.
     #[tandem_common::boxed]
     pub async fn match_log(&self, primary_term: PrimaryTerm, primary: &Lineage, primary_end: SeqNo) -> Result<SeqNo> {
         let inner = &self.inner;
@@ -196,7 +196,7 @@ impl IndexShard {
             (sequencer.last, sequencer.matched)
         };
         let (lineage, _) = inner.log.identity();
-        // Then operations may be coming in meanwhile, too.
+        // If already matched under this term, operations may be arriving concurrently.
         let known = inner.log.matched_term() == Some(primary_term);
         let shared = match known {
             true => end,
@@ -221,18 +221,19 @@ impl IndexShard {
         Ok(shared)
     }
 
-    /// Appends what the primary of `primary_term` has behind `previous`: contiguous from at most one above the end of the log on; what
-    /// is already held is skipped where the op terms are equal. Answers when all of it is durable. The global checkpoint is
-    /// taken as far as this copy's log is durable; without operations, that is all that is done.
+    /// Appends the primary's operations that follow `previous`, and returns once they are durable. They must be contiguous and leave no gap
+    /// after the local translog. Operations that are already present with the same op term are skipped. Also adopts `global_checkpoint`,
+    /// capped at the local checkpoint; an empty batch does only that.
     ///
     /// # Errors
-    /// Nothing was appended: [`Error::IllegalState`] for a lower term or a gap, [`Error::ShardNotReady`] before
-    /// [`Self::match_log`] or without the mapping that the operations need, [`Error::HistoryMismatch`] when this copy holds
-    /// something else, [`Error::DiskFull`]. Or appended and not known to be durable: [`Error::Timeout`], the error of a failed
-    /// shard, [`Error::ShardNotReady`] when it was undone meanwhile.
+    /// With nothing appended: [`Error::IllegalState`] for a lower term or a gap, [`Error::ShardNotReady`] before [`Self::match_log`] or if
+    /// the required mapping is missing, [`Error::HistoryMismatch`] for a conflicting local operation, [`Error::DiskFull`].
+    ///
+    /// With the operations appended but not known to be durable: [`Error::Timeout`], the error of a failed shard, [`Error::ShardNotReady`]
+    /// if they were rolled back meanwhile.
     ///
     /// # Cancel safety
-    /// Dropping the call leaves open whether the operations were appended; they may be sent again.
+    /// If the call is dropped, the operations may or may not have been appended. Resending them is safe.
     #[tandem_common::boxed]
     pub async fn append_as_replica(
         &self,
@@ -249,13 +250,13 @@ impl IndexShard {
         }
         let started = clock::now();
         let count = operations.len() as u64;
-        // Nobody else is waited for.
+        // Reject a stale or unmatched primary before any waiting.
         inner.check_matched(&inner.sequencer.lock(), primary_term)?;
         inner.wait_for_mapping(&operations, deadline).await?;
         inner.let_index_follow(deadline).await;
         let last = inner.sequence_as_replica(primary_term, previous, operations)?;
         inner.work.times.lock().written = started;
-        // What was committed before need not wait for the disk once more.
+        // Advance now, so that operations that are already committed do not wait for the next sync.
         let early = inner.advance(primary_term, global_checkpoint)?;
         if inner.log.has_pending() {
             inner.want_sync();

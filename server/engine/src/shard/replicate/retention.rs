@@ -1,5 +1,5 @@
-//! How long history is kept: as long as the index, a lease, a retry or a tombstone needs it, but what leases alone keep has a
-//! bound. A follower that is gone must not fill the disk of its leader.
+//! Translog retention. History is kept while the index, a retention lease, an idempotent retry or a tombstone needs it. History kept only
+//! by leases has a size limit, so that a lost follower cannot fill its leader's disk.
 
 use crate::shard::Inner;
 use crate::shard::planted::{self, Bug};
@@ -9,16 +9,16 @@ use tandem_common::settings::catalogue::RETENTION_MAX_BYTES;
 use tandem_common::units::format_bytes;
 use tandem_common::{Result, SeqNo};
 
-/// What leases keep of one shard takes no more than this part of the disk.
+/// The leases of one shard may retain at most `1 / DISK_SHARE` of the disk.
 const DISK_SHARE: u64 = 4;
 
-/// With less than this many hundredths of the disk left, what leases keep is halved at every flush.
+/// Below this percentage of free disk space, every flush halves the history that leases retain.
 const DISK_LEFT_HUNDREDTHS: u64 = 15;
 
-/// But not below this part of the disk: ending a lease on little history would not make the disk any emptier.
+/// Halving stops at `1 / DISK_FLOOR` of the disk: revoking a lease on so little history would free almost nothing.
 const DISK_FLOOR: u64 = 1000;
 
-/// What leases may keep, of what they keep now, and which bound that is. Pure.
+/// Returns how many bytes leases may retain, given that they retain `kept` now, and the name of the limit that applies. Pure.
 fn bytes_max(kept: u64, setting: u64, disk: Option<DiskSpace>) -> (u64, &'static str) {
     let setting = (setting, RETENTION_MAX_BYTES.key);
     let Some(DiskSpace { total, available }) = disk else { return setting };
@@ -28,9 +28,9 @@ fn bytes_max(kept: u64, setting: u64, disk: Option<DiskSpace>) -> (u64, &'static
 }
 
 impl Inner {
-    /// Drops log files that neither the durable index, nor a lease, nor a retry, nor the tombstone window, nor a copy that is
-    /// about to join needs; whoever tracks such a copy lets it go when it is silent. Ends the
-    /// lowest leases when they keep too much, on the copy that grants them.
+    /// Deletes translog files that are not needed by the durable index, a lease, a retry, the tombstone window or a recovering copy. The
+    /// code that tracks a recovering copy removes it if it stops responding. On a primary, also revokes the lowest leases while they retain
+    /// too much.
     pub(in crate::shard) fn trim_log(&self, durable: SeqNo) -> Result<()> {
         let settings = self.settings.load();
         let now = clock::now();
@@ -40,10 +40,10 @@ impl Inner {
             sequencer.operation_ids.expire(self.global(), now);
             sequencer.operation_ids.lowest()
         };
-        // A disk that cannot be asked has no share.
+        // If the disk space cannot be read, the disk-based limits do not apply.
         // Tests must not depend on how full the disk of the machine is.
         let disk = if cfg!(test) { None } else { fs::disk_space(&self.path).ok() };
-        // Under the lock of the leases: a lease granted from here on sees what is gone.
+        // Hold the lease lock, so that a lease granted later sees which operations were trimmed.
         let forgotten = {
             let mut leases = self.leases.lock();
             if let Some(period) = period {

@@ -1,7 +1,7 @@
-//! Undoing what was never committed: a copy cuts its log where a new primary's log goes another way.
+//! Rollback of uncommitted operations: a copy truncates its translog where it diverges from a new primary's.
 //!
-//! Nothing above the global checkpoint was ever applied or shown, so there is nothing to undo but the log and what was noted
-//! of it: versions, checkpoints, and the answers that still wait.
+//! Operations above the global checkpoint are never indexed or exposed. A rollback therefore affects only the translog and the state
+//! derived from it: versions, checkpoints and pending responses.
 
 use crate::shard::engine::Version;
 use crate::shard::{IndexShard, Inner, Role, SELF};
@@ -10,17 +10,16 @@ use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::{Result, SeqNo, blocking};
 
-/// The log is read in steps of this size when versions are looked for in it.
+/// The batch size for scanning the translog for versions.
 const READ_STEP_BYTES: usize = 4 << 20;
 
 impl IndexShard {
-    /// Forgets, durably, every operation above `last`: the last one that this copy shares with the primary. Whatever the
-    /// outcome, this copy takes no writes afterwards until it is activated again. Writes that wait for something above are
-    /// told that it never happened. Doing it again changes nothing.
+    /// Durably discards all operations above `last`, the last one that this copy shares with the primary. Pending writes of discarded
+    /// operations fail. Whatever the outcome, this copy accepts no writes until it is activated again. Idempotent.
     ///
     /// # Errors
-    /// [`tandem_common::Error::HistoryMismatch`] when `last` lies below the global checkpoint: what is committed is never
-    /// undone, such a copy has to be rebuilt. Any other error fails the shard.
+    /// [`tandem_common::Error::HistoryMismatch`] if `last` is below the global checkpoint. Committed operations are never rolled back, so
+    /// such a copy must be rebuilt. Any other error fails the shard.
     #[tandem_common::boxed]
     pub async fn truncate_above(&self, last: SeqNo) -> Result<()> {
         let inner = &self.inner;
@@ -32,7 +31,7 @@ impl IndexShard {
 }
 
 impl Inner {
-    /// See [`IndexShard::truncate_above`]. Neither the end of the log nor the global checkpoint moves meanwhile.
+    /// See [`IndexShard::truncate_above`]. The end of the translog and the global checkpoint must not move concurrently.
     pub(in crate::shard) async fn cut_log(self: &Arc<Self>, last: SeqNo) -> Result<()> {
         let end = self.log.max_seq_no();
         if last >= end {
@@ -71,7 +70,7 @@ impl Inner {
         Ok(())
     }
 
-    /// Shows the document and the version of each operation in a part of the log. Blocking.
+    /// Calls `visit` with the document id and version of each operation in `from..=to`. Blocking.
     fn visit_log(&self, from: SeqNo, to: SeqNo, mut visit: impl FnMut(&str, Version)) -> Result<()> {
         let mut next = from;
         while next <= to {

@@ -1,7 +1,7 @@
-//! Which history a log belongs to, and under which term each of its operations was first sequenced.
+//! The lineage of a translog: the history it belongs to, and the op term of each operation.
 //!
-//! With (history id, op term, sequence number) two copies, in one cluster or in two, can find the last operation that
-//! they share. The list is short: one entry for each primary that sequenced something.
+//! By comparing (history id, op term, sequence number), two copies can find their last shared operation, even across clusters. The list of
+//! terms is short: one entry for each primary that sequenced an operation.
 
 use serde::{Deserialize, Serialize};
 use tandem_common::{HistoryId, PrimaryTerm, SeqNo};
@@ -15,33 +15,33 @@ pub struct TermStart {
     pub first_seq_no: SeqNo,
 }
 
-/// Where a history left its parent.
+/// The point where a history forked from its parent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fork {
-    /// The history before.
+    /// The parent history.
     pub parent: HistoryId,
     /// The last operation that both share.
     pub fork: SeqNo,
 }
 
-/// The identity of a log.
+/// The identity of a translog: its history, op terms and forks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lineage {
-    /// The present history.
+    /// The current history.
     pub history: HistoryId,
-    /// The terms, oldest first, both numbers rising.
+    /// The op terms, oldest first. Both the terms and their first sequence numbers increase.
     pub terms: Vec<TermStart>,
-    /// The histories before, oldest first.
+    /// The forks from earlier histories, oldest first.
     pub forks: Vec<Fork>,
 }
 
 impl Lineage {
-    /// A history with no operation yet.
+    /// Creates the lineage of an empty history.
     pub fn new(history: HistoryId) -> Self {
         Self { history, terms: Vec::new(), forks: Vec::new() }
     }
 
-    /// The term under which `seq_no` was sequenced, if the log reached it; the caller knows where the log ends.
+    /// Returns the op term of `seq_no`. The caller must check that `seq_no` is not past the end of the translog.
     pub fn op_term_at(&self, seq_no: SeqNo) -> Option<PrimaryTerm> {
         if seq_no < SeqNo(0) {
             return None;
@@ -49,7 +49,7 @@ impl Lineage {
         self.terms.iter().rev().find(|start| start.first_seq_no <= seq_no).map(|start| start.op_term)
     }
 
-    /// The history in which the operation at `seq_no` was sequenced, or will be.
+    /// Returns the history in which `seq_no` was, or will be, sequenced.
     pub fn history_at(&self, seq_no: SeqNo) -> &HistoryId {
         let mut history = &self.history;
         for Fork { parent, fork } in self.forks.iter().rev() {
@@ -61,13 +61,14 @@ impl Lineage {
         history
     }
 
-    /// The last operation that this log, which ends at `end`, shares with another: up to there each has the same history and
-    /// the same term in both. `None` when they have no history in common. What lies above a fork is never shared.
+    /// Returns the last operation of the common prefix of two translogs, which end at `end` and `other_end`. An operation is shared if it
+    /// has the same history and op term in both, so a fork shares nothing with its parent above the fork point. Returns `None` if the
+    /// translogs have no history in common.
     pub fn last_shared(&self, end: SeqNo, other: &Lineage, other_end: SeqNo) -> Option<SeqNo> {
         if self.history_at(SeqNo::NONE) != other.history_at(SeqNo::NONE) {
             return None;
         }
-        // Between these places nothing changes in either.
+        // History and op term change only at these sequence numbers.
         let terms = [self, other].into_iter().flat_map(|lineage| lineage.terms.iter().map(|start| start.first_seq_no));
         let forks = [self, other].into_iter().flat_map(|lineage| lineage.forks.iter().map(|fork| fork.fork.next()));
         let mut places: Vec<SeqNo> = terms.chain(forks).filter(|place| *place >= SeqNo(0)).collect();
@@ -79,30 +80,30 @@ impl Lineage {
         Some(parting.map_or(last, |place| SeqNo(place.0 - 1)))
     }
 
-    /// The highest term in the log.
+    /// Returns the highest op term in the translog.
     pub fn last_op_term(&self) -> Option<PrimaryTerm> {
         self.terms.last().map(|start| start.op_term)
     }
 
-    /// Notes that the operation at `seq_no` has `op_term`. Only a new term adds something.
+    /// Records that the operation at `seq_no` has `op_term`. Adds an entry only for a new term.
     pub fn note(&mut self, seq_no: SeqNo, op_term: PrimaryTerm) {
         if self.last_op_term() != Some(op_term) {
             self.terms.push(TermStart { op_term, first_seq_no: seq_no });
         }
     }
 
-    /// Forgets what lies above `last`, for a log that was cut there.
+    /// Drops the terms that start above `last`, after the translog was truncated there.
     pub fn truncate(&mut self, last: SeqNo) {
         self.terms.retain(|start| start.first_seq_no <= last);
     }
 
-    /// Takes the histories of another log, of which this one is the beginning: so far the terms are the same.
+    /// Adopts the history and forks of `other`. This translog must be a prefix of the other, so the op terms already agree.
     pub fn follow(&mut self, other: &Lineage) {
         self.history = other.history.clone();
         self.forks.clone_from(&other.forks);
     }
 
-    /// Starts a history of its own at `fork`, the last operation shared with the present one.
+    /// Starts a new history. `fork` is the last operation shared with the current one.
     pub fn fork(&mut self, history: HistoryId, fork: SeqNo) {
         let parent = std::mem::replace(&mut self.history, history);
         self.forks.push(Fork { parent, fork });

@@ -1,5 +1,5 @@
-//! The checksums at the ends of the index library's files. The library writes them and does not look at them again; here
-//! each file of the durable commit is read once, when a store is opened, so that damage is found before it is served.
+//! Verifies the footer checksums of tantivy's files. tantivy writes them but does not check them when reading. Opening a store reads each
+//! file of the durable commit once, to detect corruption before the data is served.
 //!
 //! A file ends with a footer: JSON with the CRC-32 of everything before it, its length, and a magic number.
 
@@ -9,7 +9,7 @@ use std::path::Path;
 use tandem_common::env::fs::File;
 use tandem_common::{Error, Result};
 
-/// Length of the footer's text and magic number, four bytes each.
+/// The last bytes of a footer: the length of its JSON and the magic number, four bytes each.
 const FOOTER_END: usize = 8;
 
 /// A footer has about a hundred bytes.
@@ -18,7 +18,7 @@ const FOOTER_BYTES_MAX: u64 = 4 << 10;
 /// Files are read in steps of this size.
 const READ_BYTES: usize = 256 << 10;
 
-/// The number that ends every file of the library.
+/// The magic number at the end of every tantivy file.
 const FOOTER_MAGIC: u32 = 1337;
 
 #[derive(serde::Deserialize)]
@@ -26,7 +26,7 @@ struct Footer {
     crc: u32,
 }
 
-/// The footer of a file, and the length of what precedes it; `None` where there is none.
+/// Returns the footer of a file and the length of the data before it, or `None` if there is no valid footer.
 fn footer_of(file: &File) -> io::Result<Option<(Footer, u64)>> {
     let length = file.len()?;
     let start = length.saturating_sub(FOOTER_BYTES_MAX);
@@ -46,8 +46,7 @@ fn split_footer(bytes: &[u8]) -> Option<(Footer, &[u8])> {
     Some((serde_json::from_slice(footer).ok()?, body))
 }
 
-/// The CRC-32 of the first `length` bytes of a file. They are read, not mapped: a page that the disk cannot deliver is an error to a
-/// read, and SIGBUS to a mapping.
+/// Returns the CRC-32 of the first `length` bytes of a file. Avoids mmap, where a bad sector raises SIGBUS instead of an error.
 pub(super) fn crc32(file: &File, length: u64) -> io::Result<u32> {
     let mut hasher = crc32fast::Hasher::new();
     let mut buffer = Vec::new();

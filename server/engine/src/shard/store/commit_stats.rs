@@ -1,4 +1,4 @@
-//! The last durable commit of a store, as statistics show it.
+//! Statistics of the last durable commit of a store.
 
 use super::files::META;
 use super::generation;
@@ -14,13 +14,13 @@ use tandem_common::{Error, HistoryId, Result, checked_file};
 pub struct CommitStats {
     /// A checksum of the commit point.
     pub id: u32,
-    /// Rises from commit to commit, by more than one at times.
+    /// Increases with each commit, sometimes by more than one.
     pub generation: u64,
     /// Live documents, nested ones included.
     pub docs: u64,
-    /// It holds every operation up to here, and none above.
+    /// The commit contains every operation up to here, and none above.
     pub checkpoint: i64,
-    /// The history that it belongs to.
+    /// The history that the commit belongs to.
     pub history: HistoryId,
 }
 
@@ -42,10 +42,10 @@ struct Deletes {
 }
 
 impl CommitStats {
-    /// Reads it from the folder of a shard; `None` before the first commit.
+    /// Reads the last durable commit from a shard folder. Returns `None` before the first commit.
     ///
     /// # Errors
-    /// A file that is damaged.
+    /// A file is corrupt or unreadable.
     pub fn read(shard_folder: &Path) -> Result<Option<Self>> {
         let file = index_folder(&generation::store(shard_folder, generation::present(shard_folder)?)).join(META);
         let Some(sealed) = fs::read_if_exists(&file)? else { return Ok(None) };

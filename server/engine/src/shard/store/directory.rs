@@ -1,13 +1,13 @@
-//! Where the index library keeps its files: a folder whose commits are cheap, and durable only when asked.
+//! A tantivy directory whose commits are cheap, and become durable only on a flush.
 //!
-//! The library commits often, to make documents searchable. Durability lives in the log, so a commit here writes nothing
-//! durably: `meta.json` stays in memory. [`NrtDirectory::flush`] makes the present commit durable: it syncs the files that
-//! the commit names and the folder, then replaces `meta.json`, then syncs the folder again. A file is removed only when nothing
-//! names it: not the durable commit, not one that may have become durable, no lease, not the present commit.
+//! tantivy commits often, to make documents searchable. The translog provides durability, so a commit syncs nothing and `meta.json` stays
+//! in memory. [`NrtDirectory::flush`] makes the current commit durable: it syncs the commit's files and the folder, replaces `meta.json`,
+//! then syncs the folder again. A file is deleted only when no commit references it, whether current, durable, possibly durable or leased.
 //!
-//! Awkward cases: a writer that was dropped may still have a merge running, whose late files and commits must not mix
-//! with those of the next writer; each handle carries an *epoch*, and an old epoch can no longer write. The name of a
-//! file can come back (`<segment>.<stamp>.del`) after work was thrown away; a file that nothing names is replaced.
+//! Edge cases:
+//! - A dropped writer may still have a merge running, whose files and commits must not mix with the next writer's. Each handle therefore
+//!   carries an *epoch*, and a handle of an old epoch cannot write.
+//! - A file name (`<segment>.<stamp>.del`) can be reused after work is discarded. An unreferenced file of that name is replaced.
 
 use super::checksum;
 use super::norms;
@@ -32,7 +32,7 @@ use tokio::sync::watch;
 const META: &str = "meta.json";
 const MANAGED: &str = ".managed.json";
 
-/// What the names of the library's merge threads begin with.
+/// The name prefix of tantivy's merge threads.
 const MERGE_THREADS: &str = "merge_thread";
 
 /// The folder of one index. Cheap to clone.
@@ -47,47 +47,47 @@ struct Inner {
     state: Mutex<State>,
     locks: Mutex<HashSet<PathBuf>>,
     unlocked: Condvar,
-    /// Held by whoever syncs: nobody may take a file for synced whose sync has failed for somebody else.
+    /// Serializes syncs, so that no thread treats a file as synced after another thread failed to sync it.
     syncing: Mutex<()>,
-    /// Whether the library was refused space; it does not always say so itself.
+    /// Whether a tantivy write hit a full disk, which tantivy does not always report.
     out_of_space: AtomicBool,
-    /// Tells of the commits of the library, which also makes one at the end of each merge.
+    /// Signals each tantivy commit, including the one at the end of each merge.
     commits: watch::Sender<()>,
 }
 
 #[derive(Default)]
 struct State {
     epoch: u64,
-    /// The content of `meta.json` as the library last wrote it.
+    /// The content of `meta.json` as tantivy last wrote it.
     meta: Option<Vec<u8>>,
     managed: Option<Vec<u8>>,
-    /// The fields of the present schema that have norms.
+    /// The fields of the current schema that have norms.
     normed: Arc<[u32]>,
     unsynced: HashSet<PathBuf>,
-    /// What is open of the files, as long as it is: every new searcher opens them all again.
+    /// A weak cache of open files, because every new searcher reopens all files.
     opened: HashMap<PathBuf, WeakContents>,
-    /// Files that the library wanted removed while something still named them.
+    /// Files whose deletion is deferred until no commit references them.
     deferred: HashSet<PathBuf>,
     durable: Option<Arc<DurableCommit>>,
-    /// The commit that is being made durable. When that fails half-way nobody knows which of the two the disk holds, and the next
-    /// opening needs the files of that one.
+    /// The commit being flushed. If the flush fails half-way, the disk may hold either this commit or `durable`, so the files of both must
+    /// be kept for the next open.
     attempted: Option<Arc<DurableCommit>>,
     leased: HashMap<u64, Arc<DurableCommit>>,
     next_lease: u64,
-    /// Something was to be made durable and may not be: nothing is made durable any more.
+    /// Set when a sync has failed. All later syncs and flushes are rejected.
     broken: bool,
 }
 
-/// A commit that is on disk as a whole.
+/// A commit that is completely on disk.
 pub(in crate::shard) struct DurableCommit {
     /// Its `meta.json` as it is on disk, checksum line included.
     pub(in crate::shard) sealed_meta: Vec<u8>,
     meta: Vec<u8>,
-    /// The files beside `meta.json`.
+    /// The files of the commit, excluding `meta.json`.
     pub(in crate::shard) files: BTreeSet<String>,
 }
 
-/// Keeps the files of a durable commit until it is dropped.
+/// Pins the files of a durable commit until dropped.
 pub(in crate::shard) struct FilesLease {
     directory: NrtDirectory,
     number: u64,
@@ -103,7 +103,7 @@ impl Drop for FilesLease {
     }
 }
 
-/// A segment as `meta.json` names it.
+/// A segment entry in `meta.json`.
 #[derive(serde::Deserialize)]
 pub(in crate::shard) struct SegmentEntry {
     segment_id: String,
@@ -122,7 +122,7 @@ struct MetaEntries {
 }
 
 impl SegmentEntry {
-    /// The start of the names of its files.
+    /// Returns the name prefix of the segment's files.
     pub(in crate::shard) fn stem(&self) -> String {
         self.segment_id.replace('-', "")
     }
@@ -153,7 +153,7 @@ fn files_named(meta: &[u8], present: &[String]) -> Result<BTreeSet<String>> {
 }
 
 impl NrtDirectory {
-    /// Opens a folder at its durable commit, if there is one; removes every file that the commit does not name.
+    /// Opens a folder at its durable commit, if any, and deletes every file that the commit does not reference.
     ///
     /// # Errors
     /// [`Error::Corrupt`] when `meta.json` is damaged.
@@ -184,10 +184,10 @@ impl NrtDirectory {
         Ok(NrtDirectory { inner: Arc::new(inner), epoch: 0 })
     }
 
-    /// Reads every file of the durable commit and checks it.
+    /// Verifies the checksum of every file of the durable commit.
     ///
     /// # Errors
-    /// [`Error::Corrupt`] with the file named, also for one that is missing.
+    /// [`Error::Corrupt`] for a damaged file, or an I/O error for an unreadable one. Both name the file.
     pub(in crate::shard) fn verify(&self) -> Result<()> {
         let Some(commit) = self.inner.state.lock().durable.clone() else { return Ok(()) };
         for name in &commit.files {
@@ -196,12 +196,12 @@ impl NrtDirectory {
         Ok(())
     }
 
-    /// Where the folder is.
+    /// Returns the path of the folder.
     pub(in crate::shard) fn root(&self) -> &Path {
         &self.inner.root
     }
 
-    /// A handle of a new epoch: the old ones can no longer write. What they left behind is removed.
+    /// Returns a handle with a new epoch. Older handles can no longer write, and their unreferenced files are deleted.
     pub(in crate::shard) fn next_epoch(&self) -> Result<NrtDirectory> {
         let epoch = {
             let mut state = self.inner.state.lock();
@@ -216,42 +216,41 @@ impl NrtDirectory {
         Ok(next)
     }
 
-    /// From here on nobody creates or removes a file, not even a merge that nobody waits for any more: the folder may go.
+    /// Stops all handles from creating or deleting files, including those of abandoned merges, so that the folder can be deleted.
     pub(in crate::shard) fn close(&self) {
         self.inner.state.lock().epoch += 1;
     }
 
-    /// Replaces the present commit, for a change that the library cannot make itself.
+    /// Replaces the current commit, for a change that tantivy cannot make itself.
     pub(in crate::shard) fn replace_meta(&self, meta: Vec<u8>) {
         self.inner.state.lock().meta = Some(meta);
     }
 
-    /// Says which fields have norms, so that segments older than a field can be padded.
+    /// Records which fields have norms, so that segments older than a field can be padded.
     pub(in crate::shard) fn set_schema(&self, schema: &Schema) {
         let normed = schema.fields().filter(|(_, entry)| entry.is_indexed() && entry.has_fieldnorms());
         self.inner.state.lock().normed = normed.map(|(field, _)| field.field_id()).collect();
     }
 
-    /// Changes with each commit from now on, those of merges included.
+    /// Subscribes to future commits, including those of merges.
     pub(in crate::shard) fn commits(&self) -> watch::Receiver<()> {
         self.inner.commits.subscribe()
     }
 
-    /// The content of `meta.json` in memory.
+    /// Returns the in-memory content of `meta.json`.
     pub(in crate::shard) fn meta(&self) -> Option<Vec<u8>> {
         self.inner.state.lock().meta.clone()
     }
 
-    /// Whether the library was refused space since this was last asked.
+    /// Whether a tantivy write hit a full disk since the last call.
     pub(in crate::shard) fn ran_out_of_space(&self) -> bool {
         self.inner.out_of_space.swap(false, Ordering::AcqRel)
     }
 
-    /// Makes the present commit durable. Blocking.
+    /// Makes the current commit durable. Blocking.
     ///
     /// # Errors
-    /// [`Error::DiskFull`] leaves the durable commit before in force. Any other error is final: a failed sync is never tried
-    /// again, whoever asks.
+    /// [`Error::DiskFull`] leaves the previous durable commit intact. Any other error is permanent: a failed sync is never retried.
     pub(in crate::shard) fn flush(&self) -> Result<()> {
         self.once(|| {
             let Some(commit) = self.synced_commit()? else { return Ok(()) };
@@ -266,8 +265,8 @@ impl NrtDirectory {
         })
     }
 
-    /// Syncs what a flush would sync first, and leaves the rest to the flush. The index may go on meanwhile, so that the flush,
-    /// for which it stands still, has little left to wait for. Blocking.
+    /// Syncs the files of the current commit ahead of a flush. Indexing can continue during this call, so the flush, which pauses indexing,
+    /// has little left to sync. Blocking.
     ///
     /// # Errors
     /// See [`NrtDirectory::flush`].
@@ -278,7 +277,7 @@ impl NrtDirectory {
         self.once(|| self.synced_commit().map(drop))
     }
 
-    /// Work that must not be tried again once it has failed for another reason than a full disk.
+    /// Runs `work`, unless an earlier call failed for a reason other than a full disk.
     fn once(&self, work: impl FnOnce() -> Result<()>) -> Result<()> {
         let _turn = self.inner.syncing.lock();
         if std::mem::replace(&mut self.inner.state.lock().broken, true) {
@@ -289,14 +288,13 @@ impl NrtDirectory {
         outcome
     }
 
-    /// The present commit, if there is one, with all its files synced. It counts as leased, so that a merge that ends now does not
-    /// remove them.
+    /// Syncs the files of the current commit, if any, and returns a lease on it. The lease keeps a concurrent merge from deleting them.
     fn synced_commit(&self) -> Result<Option<FilesLease>> {
         let (commit, unsynced) = {
             let mut state = self.inner.state.lock();
             let Some(meta) = state.meta.clone() else { return Ok(None) };
-            // Listed under the lock: a merge that ends in between would name files that the list lacks, and those would
-            // be neither synced nor copied.
+            // List under the lock. Otherwise a merge could commit files that are missing from the list, and they would be neither synced
+            // nor copied.
             let present = fs::list(self.root())?;
             let files = files_named(&meta, &present)?;
             let unsynced: Vec<PathBuf> = files.iter().map(PathBuf::from).filter(|file| state.unsynced.contains(file)).collect();
@@ -310,7 +308,7 @@ impl NrtDirectory {
             File::open_read(&self.root().join(file))?.sync_data()?;
         }
         if !unsynced.is_empty() && !planted::is(Bug::SegmentNameNotSynced, self.root()) {
-            // Their names too, before `meta.json` says that they are there: nothing orders one entry of a folder after another.
+            // Sync the directory entries before `meta.json` references them: the file system may persist entries in any order.
             fs::sync_folder(self.root())?;
         }
         let mut state = self.inner.state.lock();
@@ -321,12 +319,12 @@ impl NrtDirectory {
         Ok(Some(commit))
     }
 
-    /// The durable commit, if there is one.
+    /// Returns the durable commit, if any.
     pub(in crate::shard) fn durable(&self) -> Option<Arc<DurableCommit>> {
         self.inner.state.lock().durable.clone()
     }
 
-    /// Keeps the files of the durable commit.
+    /// Pins the files of the durable commit.
     pub(in crate::shard) fn lease(&self) -> Option<FilesLease> {
         let mut state = self.inner.state.lock();
         let commit = state.durable.clone()?;
@@ -336,7 +334,7 @@ impl NrtDirectory {
         Some(FilesLease { directory: self.clone(), number, commit })
     }
 
-    /// Removes the files whose removal was put off and that nothing names any more.
+    /// Deletes the deferred files that no commit references any more.
     fn remove_unnamed(&self) -> Result<()> {
         let mut state = self.inner.state.lock();
         let mut going = Vec::new();
@@ -354,7 +352,7 @@ impl NrtDirectory {
         Ok(())
     }
 
-    /// The bytes of a file that is written.
+    /// Returns the contents of a completely written file.
     fn contents(&self, path: &Path) -> io::Result<Contents> {
         if let Some(open) = self.inner.state.lock().opened.get(path).and_then(WeakContents::upgrade) {
             return Ok(open);
@@ -380,13 +378,13 @@ impl Inner {
 }
 
 impl State {
-    /// A file goes, or is replaced.
+    /// Drops the state of a file that is being deleted or replaced.
     fn forget(&mut self, file: &Path) {
         self.unsynced.remove(file);
         self.opened.remove(file);
     }
 
-    /// Whether the present commit or one that is kept names the file.
+    /// Whether the current commit or a retained one references the file.
     fn names(&self, file: &str) -> Result<bool> {
         if self.is_kept(file) {
             return Ok(true);
@@ -397,7 +395,7 @@ impl State {
         }
     }
 
-    /// Whether a durable commit, one that may be durable or a leased one names the file.
+    /// Whether a durable, possibly durable or leased commit references the file.
     fn is_kept(&self, file: &str) -> bool {
         let mut kept = self.durable.iter().chain(&self.attempted).chain(self.leased.values());
         kept.any(|commit| commit.files.contains(file))
@@ -405,7 +403,7 @@ impl State {
 }
 
 impl DurableCommit {
-    /// The body of its `meta.json`.
+    /// Returns `meta.json` without the checksum line.
     pub(in crate::shard) fn meta(&self) -> &[u8] {
         &self.meta
     }
@@ -443,7 +441,7 @@ impl TerminatingWrite for NrtFile {
     }
 }
 
-/// A lock of the library; released when it is dropped.
+/// A tantivy directory lock, released on drop.
 struct HeldLock {
     inner: Arc<Inner>,
     path: PathBuf,
@@ -456,8 +454,8 @@ impl Drop for HeldLock {
     }
 }
 
-/// Merges can wait, searches and writes cannot. The library starts the threads of its merges itself, and says so only by their
-/// names; before they do much they come to open a file.
+/// Lowers the priority of the current thread if it is a merge thread, so that searches and writes go first. tantivy spawns these threads
+/// itself, and only their names identify them. Every merge opens a file early, so `open_write` is the hook.
 fn leave_merging_behind() {
     thread_local! {
         static ASKED: Cell<bool> = const { Cell::new(false) };

@@ -1,4 +1,4 @@
-//! The files of a shard, for a copy that starts from them: a durable commit, kept while it is read.
+//! File-based recovery: pins a durable commit on the source, and creates a store from the copied files on the target.
 
 use super::checksum;
 use super::directory::FilesLease;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking};
 
-/// The file that names all others of a commit.
+/// The commit point, which references the other files of a commit.
 pub(in crate::shard) const META: &str = "meta.json";
 
 /// One file of a commit.
@@ -23,19 +23,19 @@ pub struct CommitFile {
     pub name: String,
     /// Its length in bytes.
     pub length: u64,
-    /// The CRC-32 of the whole file. Files are compared by length and checksum, never by name alone: a name can come back.
+    /// The CRC-32 of the whole file. Names can be reused, so files are compared by length and checksum, never by name alone.
     pub crc32: u32,
 }
 
-/// A durable commit whose files stay until this is dropped.
+/// A durable commit whose files are pinned until this value is dropped.
 pub struct CommitLease {
     /// Its files.
     pub files: Vec<CommitFile>,
-    /// Every operation up to here is in it, and none above.
+    /// The commit contains every operation up to here, and none above.
     pub checkpoint: SeqNo,
-    /// The term under which that operation was sequenced.
+    /// The op term of the operation at `checkpoint`.
     pub op_term: PrimaryTerm,
-    /// The history it belongs to.
+    /// The history that the commit belongs to.
     pub history: HistoryId,
     /// The lineage of that history up to the checkpoint.
     pub lineage: Lineage,
@@ -46,7 +46,7 @@ pub struct CommitLease {
 /// A commit whose files were copied from another store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopiedCommit {
-    /// Its files, all of which must be there, as they were described.
+    /// The files of the commit. Each must be present with the given length and checksum.
     pub files: Vec<CommitFile>,
     /// See [`CommitLease::checkpoint`].
     pub checkpoint: SeqNo,
@@ -62,7 +62,7 @@ impl CommitLease {
     /// Reads a part of one of the files. Blocking.
     ///
     /// # Errors
-    /// [`Error::ResourceNotFound`] for a file that is not in the commit, [`Error::IllegalArgument`] beyond its end.
+    /// [`Error::ResourceNotFound`] for a file that is not in the commit, [`Error::IllegalArgument`] for a read past the end of the file.
     pub fn read(&self, name: &str, offset: u64, length: usize) -> Result<Bytes> {
         let file = self.files.iter().find(|file| file.name == name);
         let file = file.ok_or_else(|| Error::ResourceNotFound { reason: format!("no file [{name}] in the commit") })?;
@@ -71,7 +71,7 @@ impl CommitLease {
             return Err(Error::illegal_argument(format!("[{name}] has [{}] bytes, asked for [{length}] at [{offset}]", file.length)));
         };
         if name == META {
-            // A later flush replaces the file on disk; this is the content that belongs to the commit.
+            // Serve it from memory, because a later flush replaces the file on disk.
             let range = usize::try_from(offset).unwrap_or(usize::MAX)..usize::try_from(end).unwrap_or(usize::MAX);
             return Ok(Bytes::copy_from_slice(self.files_lease.commit.sealed_meta.get(range).unwrap_or_default()));
         }
@@ -80,7 +80,7 @@ impl CommitLease {
         Ok(bytes.into())
     }
 
-    /// The description that travels with the files.
+    /// Returns the commit metadata that is sent with the files.
     pub fn describe(&self) -> CopiedCommit {
         CopiedCommit {
             files: self.files.clone(),
@@ -117,7 +117,7 @@ fn described(root: &Path, name: &str) -> Result<CommitFile> {
     Ok(CommitFile { name: name.to_owned(), length, crc32: checksum::crc32(&file, length)? })
 }
 
-/// Checks that the copied files are what was described, and makes them durable.
+/// Verifies the lengths and checksums of the copied files, and syncs them.
 fn verify(root: &Path, files: &[CommitFile]) -> Result<()> {
     if !files.iter().any(|file| file.name == META) {
         return Err(Error::Corrupt { reason: format!("the copied commit in [{}] has no [{META}]", root.display()) });
@@ -146,7 +146,7 @@ fn verify(root: &Path, files: &[CommitFile]) -> Result<()> {
 }
 
 impl IndexShard {
-    /// Makes the index durable and keeps the files of that commit until the lease is dropped.
+    /// Flushes, and pins the files of the resulting commit until the lease is dropped.
     ///
     /// # Errors
     /// The error of a failed shard.
@@ -159,13 +159,14 @@ impl IndexShard {
         blocking::run(move || CommitLease::new(root, files)).await
     }
 
-    /// A store from files that were written into `open.path.join("index")`. Its log is the one that was copied into
-    /// `open.path` ([`crate::shard::CopiedLog`]), if one was finished; what that holds above the commit waits for the primary's word, as
-    /// after a restart. Otherwise the log starts behind the files.
+    /// Creates a store from files that were copied into `open.path.join("index")`.
+    ///
+    /// If `open.path` has a finished [`crate::shard::CopiedLog`], that becomes the translog. As after a restart, its operations above the
+    /// commit are applied only once the primary confirms them. Otherwise an empty translog starts right after the commit.
     ///
     /// # Errors
-    /// [`Error::Corrupt`] when a file is not as described; [`Error::IllegalState`] when there is a store already, or when the
-    /// copied log does not reach from the commit backwards without a gap; [`Error::HistoryMismatch`] when it is another log's.
+    /// [`Error::Corrupt`] if a file does not match `commit`; [`Error::IllegalState`] if a store already exists, or if the copied translog
+    /// is not contiguous up to the commit; [`Error::HistoryMismatch`] if that translog has a different lineage.
     #[tandem_common::boxed]
     pub async fn create_from_files(open: OpenShard, commit: CopiedCommit) -> Result<Arc<IndexShard>> {
         blocking::run(move || {

@@ -9,15 +9,14 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Result, SeqNo, blocking};
 
-/// A flush syncs the files of the index this often before the index stands still for the rest: the first time takes long, and
-/// a large merge may end meanwhile.
+/// How many times a flush syncs the index files before it pauses indexing. The first pass is slow, and a large merge may finish during it.
 const SYNCS_AHEAD: usize = 2;
 
-/// How long a flush waits for the log.
+/// How long a flush waits for the translog sync.
 pub(in crate::shard) const FLUSH_WAIT: Duration = Duration::from_secs(60);
 
 impl IndexShard {
-    /// Makes the index durable and drops the log that nobody needs.
+    /// Makes the index durable and trims the translog.
     ///
     /// # Errors
     /// The error of a failed shard. A failed sync fails the shard.
@@ -29,14 +28,14 @@ impl IndexShard {
 }
 
 impl Inner {
-    /// Makes everything up to the global checkpoint durable in the index, then drops the log that nobody needs.
+    /// Makes the index durable up to the global checkpoint, then trims the translog.
     pub(in crate::shard) async fn flush_all(self: &Arc<Self>) -> Result<()> {
         let _turn = self.flush_turn.lock().await;
         if let Some(error) = &self.progress.borrow().failed {
             return Err(error.clone());
         }
         if self.stopped() {
-            // Closing has flushed, and the folder may be gone.
+            // `close` has already flushed, and the folder may be deleted.
             return Ok(());
         }
         self.sync_log(clock::now() + FLUSH_WAIT).await?;
@@ -51,7 +50,7 @@ impl Inner {
         flushed.await.inspect_err(|error| self.judge(error))
     }
 
-    /// Flushes beside the loop behind the index, which goes on refreshing meanwhile.
+    /// Starts a flush in a separate task, so that the indexing loop can keep refreshing.
     pub(in crate::shard) fn begin_flush(self: &Arc<Self>) {
         self.counters.periodic_flushes.fetch_add(1, Ordering::Relaxed);
         self.work.flushing.store(true, Ordering::Release);

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result, blocking};
 
-/// A forced merge looks again this often when other merges hold its segments or new segments arrive.
+/// The attempt limit of a force merge. It retries when other merges hold its segments or new segments appear.
 const FORCE_MERGE_ATTEMPTS: usize = 20;
 
 impl IndexShard {
@@ -27,7 +27,7 @@ impl IndexShard {
 }
 
 impl Inner {
-    /// The index goes on taking operations while a merge runs.
+    /// Indexing continues while the merge runs.
     async fn force_merge(self: &Arc<Self>, max_segments: usize) -> Result<()> {
         let started = clock::now();
         self.catch_up(self.global()).await?;

@@ -1,8 +1,8 @@
-//! Which of the stores in the folder of a copy is the present one.
+//! Tracks which store generation in the folder of a copy is current.
 //!
-//! A copy starts with its store right in its folder, as generation 0. A delta prepares the next one in a folder of its own;
-//! the small file `generation` says which is in use, and replacing that file is the whole switch. What is neither in use nor
-//! completely prepared is removed when the copy is opened.
+//! Generation 0 is stored directly in that folder. A delta resync prepares the next generation in a subfolder. The file `generation` names
+//! the current one, so replacing it switches atomically. Opening the copy deletes generations that are neither current nor completely
+//! prepared.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
 use tandem_common::{Result, checked_file};
 
-/// What generation 0 has in the folder itself.
+/// The files and folders of generation 0.
 const FIRST_STORE: [&str; 3] = ["index", "translog", "retention_leases.json"];
 
 const PREFIX: &str = "generation-";
@@ -23,15 +23,15 @@ fn prepared(base: &Path, generation: u64) -> PathBuf {
     store(base, generation).join("prepared.json")
 }
 
-/// The folder of a generation's store.
+/// Returns the folder of a generation's store.
 pub(in crate::shard) fn store(base: &Path, generation: u64) -> PathBuf {
     if generation == 0 { base.to_owned() } else { base.join(format!("{PREFIX}{generation}")) }
 }
 
-/// The generation in use. Blocking.
+/// Returns the current generation. Blocking.
 ///
 /// # Errors
-/// [`tandem_common::Error::Corrupt`] when the file that says so is damaged.
+/// [`tandem_common::Error::Corrupt`] if the `generation` file is damaged.
 pub(in crate::shard) fn present(base: &Path) -> Result<u64> {
     Ok(checked_file::read(&pointer(base))?.unwrap_or(0))
 }
@@ -41,17 +41,17 @@ pub(in crate::shard) fn switch(base: &Path, generation: u64) -> Result<()> {
     checked_file::write(&pointer(base), &generation)
 }
 
-/// Says that a generation is complete, durably, with what is worth knowing of it. Blocking.
+/// Durably marks a generation as complete, and stores `about` as its metadata. Blocking.
 pub(in crate::shard) fn complete<T: Serialize>(base: &Path, generation: u64, about: &T) -> Result<()> {
     checked_file::write(&prepared(base, generation), about)
 }
 
-/// What was said of a complete generation that waits for the switch. Blocking.
+/// Returns the metadata of the next generation, if it is complete and ready for the switch. Blocking.
 pub(in crate::shard) fn waiting<T: DeserializeOwned>(base: &Path) -> Result<Option<T>> {
     checked_file::read(&prepared(base, present(base)? + 1))
 }
 
-/// What was said of the present generation when it was complete; `None` for the first one. Blocking.
+/// Returns the metadata of the current generation, or `None` for generation 0. Blocking.
 pub(in crate::shard) fn about_present<T: DeserializeOwned>(base: &Path) -> Result<Option<T>> {
     match present(base)? {
         0 => Ok(None),
@@ -59,12 +59,12 @@ pub(in crate::shard) fn about_present<T: DeserializeOwned>(base: &Path) -> Resul
     }
 }
 
-/// Removes the generation after the present one, complete or not. Blocking.
+/// Deletes the next generation, complete or not. Blocking.
 pub(in crate::shard) fn discard_next(base: &Path) -> Result<()> {
     Ok(fs::remove_folder(&store(base, present(base)? + 1))?)
 }
 
-/// Removes every generation before the present one, and later ones that are not complete. Blocking.
+/// Deletes all generations except the current one and a complete next one. Blocking.
 pub(in crate::shard) fn clean(base: &Path) -> Result<()> {
     let present = present(base)?;
     for name in fs::list(base)? {

@@ -1,8 +1,8 @@
 //! Field norms of segments that are older than some of the fields.
 //!
-//! The schema only grows. A segment written before a text field existed has no norm array for it, and the library then
-//! refuses to merge the segment with newer ones. So such a file is read as if it had an array of zeros there. The file on
-//! disk stays as it is, and zeros take memory only while they are read.
+//! The schema only grows. A segment written before a text field existed has no norms for it, and tantivy then refuses to merge the segment
+//! with newer ones. Its norms file is therefore read as if it had zeros for that field. The file on disk is unchanged, and the zeros take
+//! memory only while they are read.
 
 use std::io;
 use std::ops::Range;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use tantivy::HasLen;
 use tantivy::directory::{FileHandle, OwnedBytes};
 
-/// The norm file of a segment, padded with zeros for those of the `normed` fields that it lacks.
+/// Returns the norms file of a segment, padded with zeros for each `normed` field that it lacks.
 pub(in crate::shard) fn padded(path: &Path, bytes: OwnedBytes, normed: &[u32], meta: &[u8]) -> io::Result<Arc<dyn FileHandle>> {
     let damaged = || io::Error::new(io::ErrorKind::InvalidData, format!("field norms [{}] are damaged", path.display()));
     let parts = Parts::read(&bytes).ok_or_else(damaged)?;
@@ -19,7 +19,7 @@ pub(in crate::shard) fn padded(path: &Path, bytes: OwnedBytes, normed: &[u32], m
     if missing.is_empty() {
         return Ok(Arc::new(bytes));
     }
-    // A segment that no commit names yet was written under the present schema and lacks nothing.
+    // A segment that is in no commit yet was written with the current schema and needs no padding.
     let stem = path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
     let segments = super::directory::segments_of(meta).map_err(io::Error::other)?;
     let Some(segment) = segments.iter().find(|segment| segment.stem() == stem) else { return Ok(Arc::new(bytes)) };
@@ -28,10 +28,10 @@ pub(in crate::shard) fn padded(path: &Path, bytes: OwnedBytes, normed: &[u32], m
     Ok(Arc::new(PaddedNorms { front: bytes.slice(0..parts.data_end), zeros: max_doc * missing.len(), tail: OwnedBytes::new(tail) }))
 }
 
-/// The layout of a file by field: data, its table of contents, the library's footer.
+/// The layout of a tantivy composite file: per-field data, table of contents, footer.
 struct Parts {
     data_end: usize,
-    /// (field, where it starts), in the order of the file.
+    /// (field, start offset), in file order.
     fields: Vec<(u32, u64)>,
     footer_start: usize,
 }
@@ -59,7 +59,7 @@ impl Parts {
         Some(Parts { data_end, fields, footer_start })
     }
 
-    /// The table of contents with the missing fields behind the others, and the library's footer as it was.
+    /// Returns the table of contents with the missing fields appended, followed by the unchanged footer.
     fn tail_with(&self, bytes: &[u8], missing: &[u32], max_doc: usize) -> Vec<u8> {
         let mut all = self.fields.clone();
         all.extend(missing.iter().enumerate().map(|(at, field)| (*field, (self.data_end + at * max_doc) as u64)));
@@ -79,7 +79,7 @@ impl Parts {
     }
 }
 
-/// Seven bits per byte, lowest first; the last byte has the top bit set.
+/// Reads a tantivy `VInt`: seven bits per byte, lowest first, with the top bit set in the last byte.
 pub(in crate::shard) fn take_number(bytes: &mut &[u8]) -> Option<u64> {
     let mut value = 0u64;
     for shift in (0..64).step_by(7) {
@@ -101,7 +101,7 @@ fn put_number(bytes: &mut Vec<u8>, mut value: u64) {
     bytes.push(value as u8 | 0x80);
 }
 
-/// The data of the file, then zeros, then a table of contents that names them.
+/// A virtual file: the original data, then zeros, then a table of contents that covers both.
 #[derive(Debug)]
 struct PaddedNorms {
     front: OwnedBytes,

@@ -1,4 +1,4 @@
-//! Opening and closing a copy: the folder, its lock, and what a crash has left.
+//! Opening and closing a copy: its folder, the folder lock, and crash recovery.
 
 use super::directory::segments_of;
 use super::files::META;
@@ -29,7 +29,7 @@ use tandem_common::sync_queue::SyncQueue;
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, ShardId, blocking};
 use tokio::sync::watch;
 
-/// How long closing waits for work in flight before it gives up on a clean end.
+/// How long `close` waits for in-flight work before it gives up on a clean shutdown.
 const CLOSE_WAIT: Duration = Duration::from_secs(30);
 
 pub(in crate::shard) fn index_folder(path: &Path) -> PathBuf {
@@ -44,23 +44,23 @@ pub(in crate::shard) fn leases_file(path: &Path) -> PathBuf {
     path.join("retention_leases.json")
 }
 
-/// The deletions that came with a delta: (checkpoint of the delta, tombstones).
+/// Returns the path of the file that holds the deletes of a delta resync, as (checkpoint of the delta, tombstones).
 pub(in crate::shard) fn tombstones_file(path: &Path) -> PathBuf {
     path.join("tombstones.json")
 }
 
-/// How many segments the durable index in the folder of a copy has; none where there is no index. The copy need not be open.
+/// Returns the number of segments in the durable commit of the copy at `path`, or 0 if it has no index. The copy need not be open.
 /// Blocking.
 ///
 /// # Errors
-/// A file that is damaged.
+/// A file is corrupt or unreadable.
 pub fn stored_segments(path: &Path) -> Result<u64> {
     let file = index_folder(&generation::store(path, generation::present(path)?)).join("meta.json");
     let Some(sealed) = fs::read_if_exists(&file)? else { return Ok(0) };
     Ok(segments_of(&checked_file::unseal(&file, &sealed)?)?.len() as u64)
 }
 
-/// What opening has put together.
+/// The parts of an opened store, from which a shard is assembled.
 pub(in crate::shard) struct OpenedStore {
     store: PathBuf,
     log: Translog,
@@ -89,7 +89,7 @@ impl OpenedStore {
         if Translog::exists(&log_folder(&open.path)) {
             return Err(Error::IllegalState { reason: format!("{} has a store in [{}]", open.shard, open.path.display()) });
         }
-        // Without the checkpoint of a log there is no store: what lies here is left of a creation that did not end.
+        // A store exists only once its translog checkpoint does. Any files here are left over from an interrupted creation.
         fs::remove_folder(&index_folder(&open.path))?;
         fs::remove_folder(&log_folder(&open.path))?;
         copied_log::discard(&open.path)?;
@@ -97,14 +97,14 @@ impl OpenedStore {
         let lineage = Lineage::new(history);
         let payload = CommitPayload::new(SeqNo::NONE, open.mapping.version, lineage.clone());
         let engine = Engine::create(&index_folder(&open.path), &open.shard, &open.mapping, &open.analysis, &payload)?;
-        // Nobody acts under a lower term, and under this one nothing has to be stored first.
+        // No primary has a lower term, and storing this one now saves a write on the first activation.
         let log = Translog::create(&log_folder(&open.path), SeqNo(0), lineage, FIRST_TERM)?;
         fs::sync_folder(&open.path)?;
         let store = open.path.clone();
         Ok(OpenedStore { store, log, engine, sequencer: Sequencer::new(SeqNo::NONE, open.buffer.clone()), leases: Vec::new(), lock })
     }
 
-    /// The index was copied from another store. So was the log, or it starts behind the index.
+    /// Opens an index that was copied from another store. Uses the copied translog, if any, or starts an empty one after `checkpoint`.
     pub(in crate::shard) fn adopt(
         open: &OpenShard,
         checkpoint: SeqNo,
@@ -123,7 +123,7 @@ impl OpenedStore {
             let payload = CommitPayload::of_meta(&checked_file::unseal(&path, &fs::read(&path)?)?)?;
             Self::check_copied(open, checkpoint, payload.checkpoint)?;
             finished.adopt(&open.path, &open.path, checkpoint, lineage)?;
-            // From here on there is a store, as after a restart.
+            // The store is now complete, so open it as after a restart.
             return Self::open_locked(open, lock);
         }
         copied_log::discard(&open.path)?;
@@ -149,7 +149,7 @@ impl OpenedStore {
         Self::open_locked(open, lock)
     }
 
-    /// Opens the present generation; the lock on the folder is held already.
+    /// Opens the current generation. The caller has already locked the folder.
     pub(in crate::shard) fn open_locked(open: &OpenShard, lock: File) -> Result<OpenedStore> {
         let store = generation::store(&open.path, generation::present(&open.path)?);
         if !Translog::exists(&log_folder(&store)) {
@@ -163,7 +163,7 @@ impl OpenedStore {
         let mut operation_ids = OperationIds::new(payload.operation_id_max);
         let now = clock::now();
         let brought: Option<(SeqNo, Vec<Tombstone>)> = checked_file::read(&tombstones_file(&store))?;
-        // Once the index has gone on, it may hold again what they say is gone.
+        // Ignore the tombstones once the index has advanced past the delta: their documents may have been indexed again.
         for tombstone in brought.into_iter().filter(|(checkpoint, _)| *checkpoint == applied).flat_map(|(_, tombstones)| tombstones) {
             let Tombstone { id, seq_no, op_term, version } = tombstone;
             versions.remember(&id, Version { seq_no, op_term, version, deleted: true }, now);
@@ -180,7 +180,7 @@ impl OpenedStore {
         let mut sequencer = Sequencer::new(log.max_seq_no(), open.buffer.clone());
         sequencer.versions = versions;
         sequencer.operation_ids = operation_ids;
-        // What the index holds needs no entry; the deletions in it become tombstones that age from now on.
+        // Drop the entries that the index covers. Deletes among them become tombstones, whose age counts from now.
         sequencer.versions.prune(applied, now);
         let leases = checked_file::read(&leases_file(&store))?.unwrap_or_default();
         Ok(OpenedStore { store, log, engine, sequencer, leases, lock })
@@ -241,7 +241,7 @@ impl OpenedStore {
 }
 
 impl Version {
-    /// The version after an operation.
+    /// Returns the version of a document after `operation`.
     pub(in crate::shard) fn of(operation: &LoggedOperation) -> Version {
         Version {
             seq_no: operation.seq_no,
@@ -253,7 +253,7 @@ impl Version {
 }
 
 impl IndexShard {
-    /// A new, empty store under `history`.
+    /// Creates an empty store with the given history.
     ///
     /// # Errors
     /// [`Error::IllegalState`] when there is a store already; [`Error::ShardNotReady`] when it is open elsewhere.
@@ -262,8 +262,8 @@ impl IndexShard {
         blocking::run(move || Ok(OpenedStore::create(&open, history)?.assemble(open))).await
     }
 
-    /// Opens a store: the last durable commit, then the log up to the global checkpoint. What lies above waits until the
-    /// copy is activated.
+    /// Opens a store at its last durable commit and replays the translog up to the global checkpoint. Later operations are not applied
+    /// before the copy is activated.
     ///
     /// # Errors
     /// [`Error::Corrupt`] with file and offset when something is damaged; [`Error::ShardNotReady`] when it is open elsewhere.
@@ -274,10 +274,10 @@ impl IndexShard {
         Ok(shard)
     }
 
-    /// Writes out everything, makes the index durable and ends the background work. Calling it again does nothing.
+    /// Syncs the translog, flushes the index and stops the background tasks. Idempotent.
     ///
     /// # Errors
-    /// What the last flush failed with; the shard is closed all the same.
+    /// The error of the final flush. The shard is closed regardless.
     #[tandem_common::boxed]
     pub async fn close(&self) -> Result<()> {
         let inner = &self.inner;
@@ -291,14 +291,14 @@ impl IndexShard {
         inner.work.news.notify_waiters();
         let flushed = clock::timeout(CLOSE_WAIT, inner.flush_all()).await;
         inner.stop();
-        // Only now: what became durable on the way was still worth waiting for.
+        // Set only after the flush, so that pending writes that it made durable still succeed.
         inner.progress.send_modify(|progress| progress.closed = true);
         let engine = inner.engine.clone().lock_owned().await;
         let owned = inner.clone();
         let stored = blocking::run(move || {
             let mut engine = engine;
             engine.close();
-            // What failed is left as it is: the next opening judges it.
+            // Leave the files of a failed shard untouched; the next open validates them.
             let failed = owned.progress.borrow().failed.clone();
             let stored = failed.map_or_else(|| owned.log.finish(), Err);
             owned.log.close();

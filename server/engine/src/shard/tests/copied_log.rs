@@ -1,14 +1,14 @@
-//! A copy that is made of files and brings its log along.
+//! File-based recovery that also copies the translog.
 
 use super::follower::copy;
 use super::*;
 use std::collections::HashSet;
 use tandem_common::env::disk::{TestDisk, Variant};
 
-/// The rounds of the random variants.
+/// Seeds for the random crash variants.
 const SEEDS: [u64; 6] = [11, 47, 101, 1009, 5003, 70001];
 
-/// A primary with a history: leased from the second operation on, flushed in between, with some operations above the commit.
+/// Creates a primary with a retention lease from the second operation on, several flushes, and one operation above the returned commit.
 async fn with_history(place: &TestStore) -> (Arc<IndexShard>, CommitLease) {
     let shard = place.primary().await;
     shard.add_lease("follower", SeqNo(1), "ccr").await.unwrap();
@@ -22,7 +22,7 @@ async fn with_history(place: &TestStore) -> (Arc<IndexShard>, CommitLease) {
     (shard, lease)
 }
 
-/// Copies the log up to `last`.
+/// Copies the translog up to `last`.
 async fn copy_log(from: &IndexShard, to: &Path, last: SeqNo) -> CopiedLog {
     let history = from.history();
     let mut log = CopiedLog::create(&to.join("shard"), &history.lineage, history.lowest_retained, from.leases()).unwrap();
@@ -141,7 +141,7 @@ async fn a_copy_with_its_log_is_made_whole_or_not_at_all_whenever_it_crashes() {
                 stores += 1;
                 IndexShard::open(open_at(folder.path())).await
             } else if position >= finished {
-                // What was copied is complete: it is used, as often as it takes.
+                // The copied translog is complete, so a retry of the recovery must use it.
                 copy(&lease, folder.path()).await;
                 IndexShard::create_from_files(open_at(folder.path()), lease.describe()).await
             } else {

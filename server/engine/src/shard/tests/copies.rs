@@ -1,4 +1,4 @@
-//! A primary and its replicas in one process; the test is the wire between them.
+//! A primary and its replicas in one process. The test acts as the network.
 
 use super::*;
 use tandem_common::mapping::MappingRules;
@@ -19,13 +19,13 @@ fn in_background<T: Send + 'static>(work: impl Future<Output = T> + Send + 'stat
     tokio::spawn(work)
 }
 
-/// A write whose outcome is looked at later.
+/// Starts a write in the background.
 fn writing(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>) -> JoinHandle<Result<Vec<Result<WriteResult>>>> {
     let (shard, parsed) = (shard.clone(), operations.into_iter().map(|operation| shard.parse_any(operation)).collect());
     in_background(async move { shard.write(parsed, soon()).await })
 }
 
-/// Lets what is under way come as far as it can without the other copies.
+/// Waits until `end` is locally durable, then lets pending tasks run as far as they can without the other copies.
 async fn durable(shard: &IndexShard, end: i64) {
     shard.inner.wait(soon(), "the log", |progress| progress.local >= SeqNo(end)).await.unwrap();
     for _ in 0..10 {
@@ -39,7 +39,7 @@ async fn replica(place: &TestStore, primary_term: u64) -> Arc<IndexShard> {
     shard
 }
 
-/// Compares the logs and tells the primary what the copy has.
+/// Matches the translogs and reports the copy's local checkpoint to the primary.
 async fn connect(primary: &IndexShard, copy: &str, shard: &IndexShard) -> SeqNo {
     let primary_term = primary.primary_term().unwrap();
     let history = primary.history();
@@ -49,7 +49,7 @@ async fn connect(primary: &IndexShard, copy: &str, shard: &IndexShard) -> SeqNo 
     matched
 }
 
-/// Moves everything that the primary has to the copy, and the answer back; then what is committed by that.
+/// Replicates all of the primary's operations to the copy, reports the responses, then sends the resulting global checkpoint.
 async fn pump(primary: &IndexShard, copy: &str, shard: &IndexShard) -> CopyProgress {
     let primary_term = primary.primary_term().unwrap();
     loop {
@@ -171,7 +171,7 @@ async fn a_new_primary_takes_writes_at_once_and_shows_nothing_before_it_heard_of
     tokio::task::yield_now().await;
     assert!(!reading.is_finished() && !refreshing.is_finished() && !written.is_finished());
 
-    // The old primary hears of it: its log is the beginning of the new one's, and what it waits for was committed.
+    // The old primary learns of the new term. Its translog is a prefix of the new primary's, so its pending write is committed.
     assert_eq!(connect(&b, "a", &old).await, SeqNo(1));
     assert_eq!((reading.await.unwrap(), refreshing.await.unwrap()), (Some(source("b")), Ok(())));
     assert!(!written.is_finished(), "the old primary does not have it yet");
@@ -185,7 +185,7 @@ async fn a_new_primary_takes_writes_at_once_and_shows_nothing_before_it_heard_of
 async fn a_change_of_role_that_was_given_up_half_way_can_be_made_again() {
     let here = TestStore::new();
     let shard = replica(&here, 1).await;
-    // Whoever asked was gone when the term was noted and the role was not yet another.
+    // Simulates an activation that was cancelled after recording the term but before changing the role.
     shard.inner.log.note_term(PrimaryTerm(2));
     assert!(matches!(shard.activate_replica(PrimaryTerm(1)).await, Err(Error::IllegalState { .. })));
     shard.activate_replica(PrimaryTerm(2)).await.unwrap();
@@ -230,7 +230,7 @@ async fn a_question_that_was_on_its_way_for_long_cuts_nothing_off() {
     let leader = TestStore::new();
     let leader = leader.primary().await;
     leader.all((0..6).map(|id| index(&id.to_string(), "a")).collect()).await;
-    // A follower cluster's copies: their op terms say nothing about the primary that sent them.
+    // On a follower, op terms come from the leader and do not identify the primary that sent the operations.
     let primary = IndexShard::create(here.open_shard(), HistoryId("history".into())).await.unwrap();
     primary.activate_follower(PrimaryTerm(7), &names(&["b"])).await.unwrap();
     let b = replica(&there, 7).await;
@@ -261,7 +261,7 @@ async fn a_copy_says_whether_it_has_more_than_its_primary_came_with() {
     connect(&primary, "b", &b).await;
     pump(&primary, "b", &b).await;
     let lineage = primary.history().lineage;
-    // (where the primary began, under which term it asks, the answer): what was matched under a term came from that primary.
+    // (`began_with`, primary term, expected). After a match under a term, extra operations came from that term's primary.
     for (began, primary_term, more) in [(1, 2, true), (3, 2, false), (i64::MAX, 2, false), (1, 1, false)] {
         assert_eq!(b.has_more_than(PrimaryTerm(primary_term), &lineage, SeqNo(began)), more, "[{began}] under [{primary_term}]");
     }
@@ -345,7 +345,7 @@ async fn a_replica_refuses_nothing_because_its_memory_is_full() {
     assert_eq!(b.stats().docs, 40);
 }
 
-/// What ends the wait for news, which is not the limit.
+/// Returns the result of `wait_for_copy_news`, and panics if nothing wakes it long before its timeout.
 async fn news(shard: &IndexShard, end: i64, global: i64) -> (i64, i64) {
     let waiting = shard.wait_for_copy_news(SeqNo(end), SeqNo(global), Duration::from_secs(300));
     let (end, global) = clock::timeout(Duration::from_secs(20), waiting).await.expect("nothing came");

@@ -1,4 +1,4 @@
-//! A leader and a follower: files, then operations, then a life of its own.
+//! A leader and a follower: bootstrap from files, replication of operations, and promotion.
 
 use super::*;
 
@@ -34,7 +34,7 @@ async fn a_follower_from_files_and_operations_equals_its_leader() {
     let lease = leader.acquire_commit().await.unwrap();
     assert_eq!(lease.checkpoint, SeqNo(60));
     leader.add_lease("follower", lease.checkpoint.next(), "ccr").await.unwrap();
-    // The leader goes on, merges and flushes; the leased files stay.
+    // The leader keeps writing, merges and flushes; the leased files must survive.
     leader.all((10..25).map(|id| index(&format!("{id}"), "late")).collect()).await;
     leader.one(delete("3")).await.unwrap();
     leader.force_merge(1).await.unwrap();
@@ -166,11 +166,11 @@ async fn a_copy_that_was_not_activated_shows_nothing_above_its_global_checkpoint
     shard.flush().await.unwrap();
     shard.one(index("2", "a")).await.unwrap();
     drop(shard);
-    // The newest log file keeps its operation and loses the marks that say that it was committed.
+    // Keep the operation in the newest translog file, but remove the marks that record it as committed.
     drop(place.try_reopen().await.unwrap());
     let path = place.log_file(2);
     let reader = fs::read(&path).unwrap();
-    // A mark may stand before the operation as well, when the log was quiet for a moment.
+    // A mark may also precede the operation, if the translog was briefly idle.
     let last = source("a");
     let behind = reader.windows(last.len()).rposition(|window| window == &*last).unwrap();
     let mark = behind + reader[behind..].windows(8).position(|window| window == b"\xf5TNDMSYN").unwrap();

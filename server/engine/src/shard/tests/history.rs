@@ -98,7 +98,7 @@ async fn lease_changes_whose_askers_are_gone_do_not_get_in_each_other_s_way() {
     let here = TestStore::new();
     let shard = here.primary().await;
     for number in 0..300 {
-        // The change has begun, and nobody waits for it any more.
+        // Start the change, then cancel the caller.
         clock::timeout(Duration::ZERO, shard.add_lease(&format!("{number}"), SeqNo(0), "test")).await;
     }
     shard.add_lease("last", SeqNo(0), "test").await.unwrap();
@@ -196,7 +196,7 @@ async fn an_operation_says_whether_its_document_is_new_and_a_copy_relies_on_it()
         let operations = primary.operations(written.seq_no, usize::MAX).await.unwrap();
         assert_eq!(operations.iter().map(|operation| operation.fresh).collect::<Vec<_>>(), [expected], "operation {}", written.seq_no);
         copy.append_replicated(operations, soon()).await.unwrap();
-        // Each in a segment of its own, so that what is replaced lies in an older one.
+        // Refresh after each operation, so that the replaced document is in an older segment.
         copy.refresh().await.unwrap();
     }
     assert_eq!(copy.searcher().searcher.num_docs(), 2);

@@ -1,4 +1,4 @@
-//! A shard that nobody writes to any more.
+//! Background work on a shard that no longer receives writes.
 
 use super::*;
 use tandem_common::env::fs;

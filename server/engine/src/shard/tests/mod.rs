@@ -26,7 +26,7 @@ use std::time::Duration;
 use tandem_common::{AllocationId, HistoryId, IndexUuid};
 use tempfile::TempDir;
 
-/// A folder and how to open a shard in it.
+/// A temporary folder and the settings for a shard in it.
 pub(super) struct TestStore {
     folder: TempDir,
     settings: Settings,
@@ -64,7 +64,7 @@ impl TestStore {
         shard
     }
 
-    /// Opens the store once whoever had it open has let go of it.
+    /// Opens the store, waiting until the previous shard has released the folder lock.
     pub(super) async fn try_reopen(&self) -> Result<Arc<IndexShard>> {
         let deadline = soon();
         loop {
@@ -86,12 +86,12 @@ impl TestStore {
     }
 }
 
-/// No other copy counts.
+/// Returns an empty set of other in-sync copies.
 pub(super) fn alone() -> BTreeSet<AllocationId> {
     BTreeSet::new()
 }
 
-/// Far enough for anything that works.
+/// Returns a deadline that only a hanging call misses.
 pub(super) fn soon() -> Instant {
     clock::now() + Duration::from_secs(30)
 }
@@ -118,7 +118,7 @@ impl IndexShard {
         self.write(parsed, soon()).await.unwrap()
     }
 
-    /// Parses; these tests do not care about fields, so that they hold with any mapping.
+    /// Parses an operation and discards its fields, so that the tests work with any mapping.
     pub(super) fn parse_any(&self, operation: WriteOperation) -> ParsedOperation {
         let mut parsed = self.parse(operation).unwrap();
         if let Some(document) = &mut parsed.document {

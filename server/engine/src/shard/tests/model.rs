@@ -1,4 +1,4 @@
-//! A shard against a map, under random operations, refreshes, flushes and crashes.
+//! Compares a shard with an in-memory model under random operations, refreshes, flushes and crashes.
 
 use super::*;
 use proptest::prelude::*;

@@ -1,4 +1,4 @@
-//! Documents of nested objects go with the document around them, through updates, merges and restarts.
+//! Nested documents stay with their root document through updates, merges and restarts.
 
 use super::*;
 use crate::search::{Query, count};
@@ -12,7 +12,7 @@ impl IndexShard {
         self.write(vec![parsed], soon()).await.unwrap().pop().unwrap().unwrap();
     }
 
-    /// How many documents have an object with this value, and how many documents there are for clients and for the index.
+    /// Counts (root documents with `value` in a nested object, all root documents, all documents including nested ones).
     async fn numbers(&self, value: &str) -> (u64, u64, u64) {
         self.refresh().await.unwrap();
         let searcher = self.searcher();
@@ -41,7 +41,7 @@ async fn objects_are_replaced_deleted_merged_and_recovered_with_their_document()
     }
     assert_eq!(shard.numbers("old").await, (20, 21, 61));
     assert_eq!(shard.numbers("7").await, (1, 21, 61));
-    // Over refreshed segments, and twice within one.
+    // Replace documents in refreshed segments, then again within the same segment.
     for id in 1..=10 {
         shard.write_nested(&id.to_string(), json!({"a": {"x": "never seen"}})).await;
         shard.write_nested(&id.to_string(), json!({"a": {"x": "new"}})).await;

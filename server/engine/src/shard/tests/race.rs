@@ -1,4 +1,4 @@
-//! A copy that is taken while the leader writes, refreshes and merges holds each document once.
+//! A commit copied while the leader writes, refreshes and merges contains each document exactly once.
 
 use super::*;
 

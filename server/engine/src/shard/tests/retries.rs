@@ -1,4 +1,4 @@
-//! The same operation twice: applied once, answered as the first time.
+//! Idempotent retries: a repeated operation is applied once and gets its original result.
 
 use super::*;
 
@@ -10,7 +10,7 @@ fn new(operation_id: u64, id: &str) -> WriteOperation {
     with_id(operation_id, operation(id, WriteKind::IndexNew { source: source("a") }, Condition::None))
 }
 
-/// One of each kind, in an order in which none fails.
+/// Returns operations of every kind, ordered so that all succeed.
 fn life() -> Vec<WriteOperation> {
     let condition = Condition::IfSeqNo { seq_no: SeqNo(0), primary_term: PrimaryTerm(1) };
     vec![

@@ -1,4 +1,4 @@
-//! New fields while a shard is at work.
+//! Adding fields to the mapping of a running shard.
 
 use super::*;
 use tandem_common::mapping::MappingRules;
@@ -8,7 +8,7 @@ use tantivy::query::TermQuery;
 use tantivy::schema::IndexRecordOption;
 
 impl IndexShard {
-    /// Writes as a primary's caller does: what the document needs is added to the mapping, then it is parsed again.
+    /// Writes a document as a node does: applies its dynamic mapping update, then parses it again.
     async fn write_dynamic(&self, id: &str, text: &str) -> WriteResult {
         let mut parsed = self.parse(operation(id, WriteKind::Index { source: text.to_owned().into() }, Condition::None)).unwrap();
         if let Some(update) = parsed.dynamic_update().cloned() {

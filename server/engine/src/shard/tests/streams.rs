@@ -7,15 +7,15 @@ use tokio::task::JoinHandle;
 
 const COPIES: usize = 3;
 
-/// Primaries, one after the other.
+/// The number of successive primaries.
 const ROUNDS: usize = 6;
 
 const WRITERS: usize = 4;
 
-/// So many writes of a round are answered before the next primary takes over.
+/// The number of acknowledged writes per round before the next primary takes over.
 const ANSWERED: usize = 60;
 
-/// How long a stream waits for news.
+/// How long a stream waits for new operations or a new global checkpoint.
 const POLL: Duration = Duration::from_millis(50);
 
 fn name(copy: usize) -> AllocationId {
@@ -27,7 +27,7 @@ fn in_background<T: Send + 'static>(work: impl Future<Output = T> + Send + 'stat
     tokio::spawn(work)
 }
 
-/// One connection: compares the logs, then sends until something is wrong.
+/// Runs one connection: matches the translogs, then replicates until an error or the end of the term.
 async fn connection(primary: &IndexShard, primary_term: PrimaryTerm, to: usize, copy: &IndexShard) -> Result<()> {
     copy.activate_replica(primary_term).await?;
     let history = primary.history();
@@ -47,7 +47,7 @@ async fn connection(primary: &IndexShard, primary_term: PrimaryTerm, to: usize, 
     Ok(())
 }
 
-/// Streams to a copy until another primary is heard of.
+/// Streams to a copy until either side learns of a newer primary.
 async fn stream(primary: Arc<IndexShard>, primary_term: PrimaryTerm, to: usize, copy: Arc<IndexShard>) -> Result<()> {
     let deadline = soon();
     while primary.primary_term() == Some(primary_term) {
@@ -114,7 +114,7 @@ async fn nothing_acknowledged_is_lost_while_the_primary_changes_under_load() {
         shard.wait_global_checkpoint(end, Duration::from_secs(30)).await;
     }
     last.activate_replica(PrimaryTerm(ROUNDS as u64 + 1)).await.unwrap();
-    // The writes that the last primary could not finish never hear of another one.
+    // Abort the last primary's writers: no new primary will resolve their pending writes.
     writers.split_off(writers.len() - WRITERS).iter().for_each(JoinHandle::abort);
     for ended in writers.into_iter().chain(streams) {
         ended.await.unwrap().unwrap();

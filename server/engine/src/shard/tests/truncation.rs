@@ -1,8 +1,8 @@
-//! Cutting the log above what a new primary has.
+//! Translog truncation after a change of primary.
 
 use super::*;
 
-/// Another copy counts and does not answer: nothing written from here on is committed.
+/// Adds an in-sync copy that never responds, so that no later write is committed.
 fn hold_back(shard: &IndexShard) {
     let mut tracker = shard.inner.tracker.lock();
     let committed = tracker.global_checkpoint();

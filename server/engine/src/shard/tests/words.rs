@@ -1,4 +1,4 @@
-//! What is made of words when documents are indexed: gaps between values, suggestions, runs of words, words to sort by.
+//! Indexing of text: position increment gaps, completions, shingles and fielddata.
 
 use super::*;
 use crate::search::{Query, SearchSource, count, query_phase, suggest_phase};
@@ -27,7 +27,7 @@ fn mapping() -> Arc<Mapping> {
 
 async fn shard(place: &TestStore) -> Arc<IndexShard> {
     let shard = place.primary().await;
-    // The fields come after the index was made.
+    // The fields are added after the index is created.
     shard.write_words("0", json!({})).await;
     shard.set_mapping(mapping());
     shard.write_words("1", json!({"t": ["one two", "three four"], "near": ["one two", "three four"], "wanted": 2})).await;

@@ -109,14 +109,14 @@ async fn without_a_refresh_interval_a_write_becomes_searchable_by_itself() {
 async fn the_first_search_after_a_while_shows_what_nobody_refreshed() {
     let place = TestStore::new();
     let shard = place.primary().await;
-    // As if refreshing were so dear that it is put off for as long as it may be.
+    // Pretend that refreshes are so expensive that they are delayed as long as possible.
     shard.inner.work.times.lock().refresh_cost = Duration::from_secs(60);
     shard.one(index("1", "a")).await.unwrap();
     assert_eq!(shard.searcher().checkpoint, SeqNo::NONE);
     assert!(shard.searchable("1").await.is_some());
 }
 
-/// On one thread, so that writers arrive together however the system schedules threads.
+/// Single-threaded, so that the writers arrive together regardless of OS scheduling.
 #[tokio::test]
 async fn writers_at_once_get_a_contiguous_log_with_few_syncs() {
     let place = TestStore::new();
@@ -148,7 +148,7 @@ async fn writers_at_once_get_a_contiguous_log_with_few_syncs() {
     assert_eq!(shard.stats().docs, 641);
 }
 
-/// Polls all at once on this task.
+/// Polls all futures concurrently on this task.
 async fn futures_all<F: Future<Output = Vec<i64>>>(futures: Vec<F>) -> Vec<i64> {
     let mut waiting: Vec<_> = futures.into_iter().map(Box::pin).collect();
     let mut all = Vec::new();
@@ -240,13 +240,13 @@ async fn too_much_that_waits_to_be_refreshed_refuses_writes_until_it_is() {
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
     shard.inner.sequencer.lock().backlog.add(SeqNo(0), 1 << 30);
-    // The index is at work on something else for longer than the write can wait.
+    // Keep the engine busy past the deadline of the write.
     let engine = shard.inner.engine.clone().lock_owned().await;
     let in_a_moment = clock::now() + Duration::from_millis(20);
     let refused = shard.write(vec![shard.parse(delete("1")).unwrap()], in_a_moment).await.unwrap_err();
     assert_eq!((refused.type_name(), refused.status()), ("rejected_execution_exception", 429));
     drop(engine);
-    // The pressure makes the index refresh although nobody asked for it, and a write that can wait is not refused.
+    // The backlog triggers an automatic refresh, so a write with a longer deadline succeeds.
     shard.set_settings(Arc::new(place.settings.clone()));
     assert_eq!(shard.one(delete("1")).await.unwrap().seq_no, SeqNo(1));
     shard.wait_refreshed(SeqNo(0), soon()).await.unwrap();

@@ -1,12 +1,14 @@
-//! The log of a shard: every operation, in order, without gaps. The one place where durability lives.
+//! The translog of a shard: every operation, in order, without gaps. It alone makes writes durable.
 //!
-//! *What it is*: an append-only queue in memory, a writer behind it, and files that are read back. · *Types to know*:
-//! [`Translog`] (the whole), `LogWriter` (the newest file), `FrameReader` (any file), `Checkpoint` (which files there are). ·
-//! **Invariants**: sequence numbers are contiguous; what is queued or written but not yet durable is always in the memory
-//! tail; a failed sync, and a failed write unless only space was missing, is never followed by another; a file is dropped only after the checkpoint no longer names it; one
-//! group commit is one `fdatasync`, the global checkpoint travels in it as a mark. · *How it fails*: a tail that never
-//! reached the disk is cut when the log is opened; without space the file stays as it was and what is queued waits; damage before it is [`Error::Corrupt`] with file and offset. ·
-//! *How it is tested*: crash points and damage in a folder of its own, beside the code; records by properties.
+//! - *What it is*: an append-only in-memory queue, a writer that drains it, and files that can be read back.
+//! - *Types to know*: [`Translog`] (the entry point), `LogWriter` (writes the newest file), `FrameReader` (reads any file), `Checkpoint`
+//!   (lists the files).
+//! - **Invariants**: sequence numbers are contiguous. Operations not yet written to a file are always in the in-memory tail. No write or
+//!   sync follows a failed one, except a write that hit a full disk. A file is deleted only after the checkpoint stops listing it. One
+//!   group commit is one `fdatasync`, and includes a *mark*, a record that carries the global checkpoint.
+//! - *How it fails*: opening truncates a torn tail. Damage before the tail is [`Error::Corrupt`] with file and offset. On a full disk the
+//!   file is unchanged and operations stay queued.
+//! - *How it is tested*: crash-point and corruption tests beside the code, and property tests for records.
 
 mod checkpoint;
 mod lookup;
@@ -36,22 +38,22 @@ use tandem_common::env::fs;
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
 use writer::{LogWriter, Written};
 
-/// The newest operations are kept in memory up to this many bytes, for realtime reads, for applying and for followers.
+/// The size limit of the in-memory tail of recent operations, which serves realtime gets, indexing and followers.
 const TAIL_BYTES_MAX: usize = 16 << 20;
 
-/// Files wholly below the index are read again at open only up to this many bytes, for the tombstones in them.
+/// Opening rereads fully flushed files to restore tombstones, but only within this many bytes of the end of the translog.
 const REREAD_BYTES_MAX: u64 = 64 << 20;
 
-/// The log of one shard copy.
+/// The translog of one shard copy.
 pub(super) struct Translog {
     folder: PathBuf,
     queue: Mutex<Queue>,
     /// Held over I/O, on the blocking pool only. Taken before `queue` where both are needed.
     writer: Mutex<LogWriter>,
-    /// Files that the log no longer counts on and that are still there. Taken after `writer`.
+    /// Trimmed files that are not deleted yet. Locked after `writer`.
     doomed: Mutex<Vec<u64>>,
     syncs: AtomicU64,
-    /// How often the log was cut; changed under the lock of the writer.
+    /// The number of truncations. Changed under the `writer` lock.
     cuts: AtomicU64,
 }
 
@@ -64,38 +66,38 @@ struct Queue {
     generations: VecDeque<Generation>,
     lineage: Lineage,
     highest_term: PrimaryTerm,
-    /// The highest term that the checkpoint on disk names.
+    /// The highest primary term in the checkpoint file.
     stored_term: PrimaryTerm,
     matched_term: Option<PrimaryTerm>,
     global_checkpoint: SeqNo,
 }
 
-/// Files that the log no longer counts on.
+/// Files that were trimmed in memory and still have to be deleted.
 #[must_use]
 pub(super) struct Forgotten(Vec<u64>);
 
 struct Generation {
     range: GenerationRange,
     places: Vec<(SeqNo, Position)>,
-    /// When the next file was begun; for the newest, when the log was opened.
+    /// When the translog rolled to the next file. Until then, when this file was created or opened.
     closed_at: Instant,
 }
 
-/// How far one group commit came.
+/// The result of one group commit.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Committed {
     /// Everything up to here is in the file.
     pub(super) written: SeqNo,
     /// Everything up to here is durable.
     pub(super) durable: Option<SeqNo>,
-    /// How often the log had been cut by then: the numbers above mean nothing after another cut.
+    /// The truncation count at the time of the commit. A later truncation invalidates `written` and `durable`.
     pub(super) cuts: u64,
-    /// The disk had no space for what is queued.
+    /// Whether the disk had no space for the queued operations.
     pub(super) full: bool,
 }
 
 impl Translog {
-    /// An empty log whose first operation will be `first_seq_no`.
+    /// Creates an empty translog whose first operation will be `first_seq_no`.
     pub(super) fn create(folder: &Path, first_seq_no: SeqNo, lineage: Lineage, highest_term: PrimaryTerm) -> Result<Translog> {
         fs::create_folders(folder)?;
         let range = GenerationRange::empty(1, first_seq_no, 0);
@@ -135,13 +137,13 @@ impl Translog {
         }
     }
 
-    /// Whether a folder holds a log.
+    /// Whether a folder contains a translog.
     pub(super) fn exists(folder: &Path) -> bool {
         fs::exists(&checkpoint::path(folder))
     }
 
-    /// Makes a finished log that lies in `from` the log in `to`, where none is. The checkpoint comes last: without it there is no
-    /// log. What is left in `from` is no longer needed. Blocking.
+    /// Hard-links a finished translog from `from` into `to`, which must not have one. Writes the checkpoint last, because a translog exists
+    /// only once its checkpoint does. `from` can then be deleted. Blocking.
     pub(super) fn move_files(from: &Path, to: &Path) -> Result<()> {
         let path = checkpoint::path(from);
         let checkpoint = checkpoint::read(from)?.ok_or_else(|| Error::Corrupt { reason: format!("[{}] is missing", path.display()) })?;
@@ -153,8 +155,8 @@ impl Translog {
         checkpoint::write(to, &checkpoint)
     }
 
-    /// Opens a log: cuts a tail that never became durable, refuses damage before it. `visit` sees every operation above
-    /// `applied`, and the recent ones below, in order.
+    /// Opens a translog. Truncates a torn tail, and fails on damage before it. Calls `visit`, in order, with the recent operations up to
+    /// `applied` and with all later ones.
     ///
     /// # Errors
     /// [`Error::Corrupt`] with file and offset.
@@ -202,7 +204,7 @@ impl Translog {
         Ok(log)
     }
 
-    /// Removes log files that the checkpoint does not name: begun just before a crash, or dropped just before one.
+    /// Deletes translog files that the checkpoint does not list. They were created or trimmed just before a crash.
     fn remove_strangers(folder: &Path, checkpoint: &Checkpoint) -> Result<()> {
         for name in fs::list(folder)? {
             let Some(generation) = checkpoint::generation_of(&name) else { continue };
@@ -213,8 +215,8 @@ impl Translog {
         Ok(())
     }
 
-    /// Reads one file to its end, which for the newest is where its last good frame ends. Returns that place, and up to where
-    /// the file is known to be durable.
+    /// Reads one file to its end, or the newest file to its last valid frame. Returns the end position and the length that is known to be
+    /// durable.
     fn scan(
         folder: &Path,
         generation: &mut Generation,
@@ -234,7 +236,7 @@ impl Translog {
             ));
         }
         if !newest {
-            // What lies behind was cut off when the next file was begun.
+            // Any bytes past this length were discarded when the translog rolled.
             reader.limit(durable);
         }
         let broken = loop {
@@ -275,7 +277,7 @@ impl Translog {
         Ok((position, durable))
     }
 
-    /// Queues operations that follow the last one. Memory only; the caller holds the lock that numbers them.
+    /// Queues operations in memory. They must directly follow the last one, and the caller must hold the sequencer lock.
     pub(super) fn append(&self, operations: impl IntoIterator<Item = Arc<LoggedOperation>>) {
         let mut queue = self.queue.lock();
         for operation in operations {
@@ -288,13 +290,13 @@ impl Translog {
         }
     }
 
-    /// Whether anything waits to be written or to become durable.
+    /// Whether any queued operation is waiting to be written.
     pub(super) fn has_pending(&self) -> bool {
         !self.queue.lock().pending.is_empty()
     }
 
-    /// Writes everything queued, and with `sync` makes what is written durable. Without space, what is queued stays so, for
-    /// another attempt. Blocking. An error is final.
+    /// Writes all queued operations, and syncs the file if `sync` is set. On a full disk the operations stay queued for a retry. Any
+    /// returned error is permanent. Blocking.
     pub(super) fn commit(&self, sync: bool, roll_at: u64) -> Result<Committed> {
         let mut writer = self.writer.lock();
         let (pending, global) = {
@@ -310,7 +312,7 @@ impl Translog {
                     let later = std::mem::replace(&mut queue.pending, pending);
                     queue.pending.extend(later);
                 }
-                // What was written before still becomes durable below: that takes no space.
+                // Earlier writes are still synced below, which needs no space.
                 (None, true)
             }
             Err(error) => return Err(error),
@@ -333,7 +335,7 @@ impl Translog {
         let cuts = self.cuts();
         if writer.length() >= roll_at && !full {
             return match self.roll_with(&mut writer) {
-                // The file grows on; the next commit tries again.
+                // Keep using the current file; the next commit retries the roll.
                 Err(Error::DiskFull { .. }) => Ok(Committed { written: up_to, durable, cuts, full }),
                 rolled => rolled.map(|()| Committed { written: up_to, durable: Some(up_to), cuts, full }),
             };
@@ -341,7 +343,7 @@ impl Translog {
         Ok(Committed { written: up_to, durable, cuts, full })
     }
 
-    /// Notes the global checkpoint in the file once things are quiet, without a sync. Blocking.
+    /// Writes a mark with the global checkpoint if the translog is idle. Does not sync. Blocking.
     pub(super) fn mark_quiet(&self) -> Result<()> {
         let mut writer = self.writer.lock();
         let (global, pending) = {
@@ -356,7 +358,7 @@ impl Translog {
         Ok(())
     }
 
-    /// Begins a new file if the newest holds operations. Blocking.
+    /// Rolls to a new file if the newest contains operations. Blocking.
     pub(super) fn roll(&self) -> Result<()> {
         let mut writer = self.writer.lock();
         if writer.holds_operations() { self.roll_with(&mut writer) } else { Ok(()) }
@@ -364,7 +366,7 @@ impl Translog {
 
     fn roll_with(&self, writer: &mut LogWriter) -> Result<()> {
         let (ended, next) = writer.begin_next()?;
-        // Nothing goes into the next file before the checkpoint names it: opening removes what it does not name.
+        // The checkpoint must list the new file before operations go into it, because opening deletes unlisted files.
         if !planted::is(Bug::CheckpointAfterRoll, &self.folder) {
             self.write_checkpoint(writer, &[ended, next.durable_range()])?;
         }
@@ -379,27 +381,27 @@ impl Translog {
         Ok(())
     }
 
-    /// Bytes in the files that would go by now, up to `durable` and closed for longer than `window`, but for somebody who needs
-    /// everything from `from` on.
+    /// Returns the size of the files that are kept only to retain operations from `from` on. Such a file ends at or below `durable` and has
+    /// been closed for at least `window`.
     pub(super) fn bytes_kept(&self, from: SeqNo, durable: SeqNo, window: Duration, now: Instant) -> u64 {
         let queue = self.queue.lock();
         let kept = |generation: &&Generation| {
             let GenerationRange { last_seq_no, .. } = generation.range;
             last_seq_no >= from && last_seq_no <= durable && now.saturating_duration_since(generation.closed_at) >= window
         };
-        // The newest file stays in any case.
+        // The newest file is never trimmed.
         let closed = queue.generations.len().saturating_sub(1);
         queue.generations.iter().take(closed).filter(kept).map(|generation| generation.range.length).sum()
     }
 
-    /// When the oldest file was closed; `None` where there is only the newest.
+    /// Returns when the oldest file was closed, or `None` if there is only one file.
     pub(super) fn oldest_closed_at(&self) -> Option<Instant> {
         let queue = self.queue.lock();
         queue.generations.front().filter(|_| queue.generations.len() > 1).map(|oldest| oldest.closed_at)
     }
 
-    /// Forgets the files that hold nothing from `keep_from` on and were closed for longer than `window`; memory only.
-    /// The caller holds the lock under which the history is promised to others, then removes the files.
+    /// Trims, in memory only, the files that end below `keep_from` and have been closed for at least `window`. The caller must hold the
+    /// retention lease lock, and afterwards pass the result to `remove`.
     pub(super) fn forget(&self, keep_from: SeqNo, window: Duration, now: Instant) -> Forgotten {
         let mut queue = self.queue.lock();
         let mut forgotten = Vec::new();
@@ -416,7 +418,7 @@ impl Translog {
         Forgotten(forgotten)
     }
 
-    /// Removes forgotten files, after the checkpoint no longer names them. Blocking.
+    /// Writes a checkpoint without the trimmed files, then deletes them. Blocking.
     pub(super) fn remove(&self, forgotten: Forgotten) -> Result<()> {
         let mut writer = self.writer.lock();
         let mut doomed = self.doomed.lock();
@@ -433,14 +435,14 @@ impl Translog {
         Ok(())
     }
 
-    /// Stores the present identity and extent of the log durably. Blocking.
+    /// Durably writes the checkpoint with the current lineage, terms and file ranges. Blocking.
     pub(super) fn store_checkpoint(&self) -> Result<()> {
         let mut writer = self.writer.lock();
         let newest = writer.durable_range();
         self.write_checkpoint(&mut writer, &[newest])
     }
 
-    /// Like [`Self::store_checkpoint`], when nothing more will be written: gives back what was reserved for the newest file.
+    /// Like [`Self::store_checkpoint`], but also releases the preallocated space of the newest file. Call it after the last write.
     pub(super) fn finish(&self) -> Result<()> {
         let mut writer = self.writer.lock();
         writer.trim()?;
@@ -448,14 +450,14 @@ impl Translog {
         self.write_checkpoint(&mut writer, &[newest])
     }
 
-    /// Refuses everything that would write from here on: whoever opens the folder next must not meet a writer of before, one
-    /// that was waiting for space for instance. Waits for what is being written. Blocking.
+    /// Waits for the write in progress and rejects all later ones. This keeps a stale writer, such as one waiting for disk space, from
+    /// touching the folder after it is reopened. Blocking.
     pub(super) fn close(&self) {
         self.writer.lock().close();
     }
 
-    /// Writes the checkpoint, with `newest` in place of the newest file. After an error the writer is unusable as well, unless
-    /// only space was missing: then the checkpoint before is still there.
+    /// Writes the checkpoint, with `newest` replacing the entry of the newest file. A full disk leaves the previous checkpoint intact. Any
+    /// other error also makes the writer unusable.
     fn write_checkpoint(&self, writer: &mut LogWriter, newest: &[GenerationRange]) -> Result<()> {
         let checkpoint = {
             let queue = self.queue.lock();
@@ -475,7 +477,7 @@ impl Translog {
         Ok(())
     }
 
-    /// Lets go of what the memory tail holds beyond `bytes`; what is not yet in the file always stays.
+    /// Shrinks the in-memory tail to `bytes`. Never evicts operations that are not yet written to the file.
     pub(super) fn shrink_tail(&self, bytes: usize) {
         let mut queue = self.queue.lock();
         queue.trim_tail(bytes);
@@ -485,12 +487,12 @@ impl Translog {
         }
     }
 
-    /// The last operation of the log, durable or not.
+    /// Returns the last operation in the translog, durable or not.
     pub(super) fn max_seq_no(&self) -> SeqNo {
         self.queue.lock().max_seq_no
     }
 
-    /// The global checkpoint that the next mark will carry.
+    /// Returns the global checkpoint that the next mark will carry.
     pub(super) fn global_checkpoint(&self) -> SeqNo {
         self.queue.lock().global_checkpoint
     }
@@ -501,13 +503,13 @@ impl Translog {
         queue.global_checkpoint = queue.global_checkpoint.max(global);
     }
 
-    /// The lowest operation that is still there.
+    /// Returns the lowest retained operation.
     pub(super) fn lowest(&self) -> SeqNo {
         let queue = self.queue.lock();
         queue.generations.front().map_or(queue.max_seq_no.next(), |oldest| oldest.range.first_seq_no)
     }
 
-    /// From where on the log is read back for the tombstones in it: as much as opening reads.
+    /// Returns the first operation to reread for tombstones, using the same size limit as `open`.
     pub(super) fn recent_from(&self) -> SeqNo {
         let queue = self.queue.lock();
         let mut bytes = 0;
@@ -518,58 +520,59 @@ impl Translog {
         recent.last().map_or(queue.max_seq_no.next(), |oldest| oldest.range.first_seq_no)
     }
 
-    /// The identity of the log.
+    /// Returns the lineage of the translog.
     pub(super) fn lineage(&self) -> Lineage {
         self.queue.lock().lineage.clone()
     }
 
-    /// The identity of the log and its last operation, of one moment.
+    /// Returns the lineage and the max sequence number, read atomically.
     pub(super) fn identity(&self) -> (Lineage, SeqNo) {
         let queue = self.queue.lock();
         (queue.lineage.clone(), queue.max_seq_no)
     }
 
-    /// The term under which an operation of the log was sequenced.
+    /// Returns the op term of an operation, or `None` past the end of the translog.
     pub(super) fn op_term_at(&self, seq_no: SeqNo) -> Option<PrimaryTerm> {
         let queue = self.queue.lock();
         if seq_no > queue.max_seq_no { None } else { queue.lineage.op_term_at(seq_no) }
     }
 
-    /// The highest primary term that this copy has seen.
+    /// Returns the highest primary term that this copy has seen.
     pub(super) fn highest_term(&self) -> PrimaryTerm {
         self.queue.lock().highest_term
     }
 
-    /// Whether the checkpoint on disk names this term, or a higher one.
+    /// Whether the checkpoint file has this primary term or a higher one.
     pub(super) fn stores_term(&self, primary_term: PrimaryTerm) -> bool {
         primary_term <= self.queue.lock().stored_term
     }
 
-    /// Notes a primary term; stored with the next checkpoint.
+    /// Records a primary term. It is persisted with the next checkpoint.
     pub(super) fn note_term(&self, primary_term: PrimaryTerm) {
         let mut queue = self.queue.lock();
         queue.highest_term = queue.highest_term.max(primary_term);
     }
 
-    /// The last term under which the log was the beginning of the primary's, which under one term only grows.
+    /// Returns the last primary term under which this translog was matched. Within that term it stays a prefix of the primary's, which only
+    /// grows.
     pub(super) fn matched_term(&self) -> Option<PrimaryTerm> {
         self.queue.lock().matched_term
     }
 
-    /// Notes that the log is the beginning of that of the primary of `primary_term`, which has this lineage; stored with the next
-    /// checkpoint.
+    /// Records that this translog is a prefix of the primary's under `primary_term`, and adopts the primary's history and forks. Both are
+    /// persisted with the next checkpoint.
     pub(super) fn note_match(&self, primary_term: PrimaryTerm, primary: &Lineage) {
         let mut queue = self.queue.lock();
         queue.matched_term = Some(primary_term);
         queue.lineage.follow(primary);
     }
 
-    /// Starts a history of its own at `fork`; stored with the next checkpoint.
+    /// Starts a new history at `fork`. It is persisted with the next checkpoint.
     pub(super) fn fork(&self, history: HistoryId, fork: SeqNo) {
         self.queue.lock().lineage.fork(history, fork);
     }
 
-    /// (operations, bytes) in the files and in the queue.
+    /// Returns the number of operations, including queued ones, and the size of the files.
     pub(super) fn extent(&self) -> (u64, u64) {
         let queue = self.queue.lock();
         let first = queue.generations.front().map_or(0, |oldest| oldest.range.first_seq_no.0);
@@ -577,13 +580,13 @@ impl Translog {
         (operations, queue.generations.iter().map(|generation| generation.range.length).sum())
     }
 
-    /// Bytes in the files that hold operations above `seq_no`.
+    /// Returns the size of the files that contain operations above `seq_no`.
     pub(super) fn bytes_above(&self, seq_no: SeqNo) -> u64 {
         let queue = self.queue.lock();
         queue.generations.iter().filter(|generation| generation.range.last_seq_no > seq_no).map(|generation| generation.range.length).sum()
     }
 
-    /// How many syncs there were.
+    /// Returns the number of syncs so far.
     #[cfg(test)]
     pub(super) fn syncs(&self) -> u64 {
         self.syncs.load(Ordering::Relaxed)
@@ -591,7 +594,7 @@ impl Translog {
 }
 
 impl Generation {
-    /// The last known place at or before an operation.
+    /// Returns the last indexed file position at or before an operation.
     fn place_before(&self, seq_no: SeqNo) -> Option<Position> {
         let after = self.places.partition_point(|(first, _)| *first <= seq_no);
         after.checked_sub(1).and_then(|at| self.places.get(at)).map(|(_, position)| *position)
@@ -607,7 +610,7 @@ impl Queue {
         }
     }
 
-    /// The file has become longer without an operation.
+    /// Updates the length of the newest file, which also grows when a mark is written.
     fn note_length(&mut self, writer: &LogWriter) {
         if let Some(newest) = self.generations.back_mut() {
             newest.range.length = writer.length();
@@ -626,7 +629,7 @@ impl Queue {
 }
 
 impl Lineage {
-    /// Notes an operation read back from the log, unless the lineage covers it.
+    /// Records the op term of a replayed operation, unless the lineage already has it.
     fn note_if_newer(&mut self, operation: &LoggedOperation) {
         if self.op_term_at(operation.seq_no) != Some(operation.op_term) {
             self.truncate(SeqNo(operation.seq_no.0 - 1));

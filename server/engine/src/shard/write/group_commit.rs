@@ -9,11 +9,11 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result, blocking};
 
-/// The log counts as quiet when nothing was written for this long.
+/// The translog is idle after this long without a write.
 const QUIET_PAUSE: Duration = Duration::from_millis(20);
 
 impl Inner {
-    /// Makes sure that queued operations are on their way to the disk.
+    /// Wakes the group commit loop, or starts it if it is not running.
     pub(in crate::shard) fn wake_log(self: &Arc<Self>) {
         self.work.log_wake.notify_one();
         if !self.stopped() && !self.work.log_running.swap(true, Ordering::AcqRel) {
@@ -21,12 +21,12 @@ impl Inner {
         }
     }
 
-    /// One group commit. Returns whether something is written that is not durable yet.
+    /// Runs one group commit. Returns whether written data is still unsynced.
     async fn commit_log(self: &Arc<Self>) -> Result<bool> {
         let settings = self.settings.load_full();
         let now = clock::now();
         let due = now >= self.work.times.lock().synced + settings.sync_interval;
-        // Taken in any case: a wish that stayed would keep the loop going.
+        // Always clear the flag; otherwise it would keep the loop spinning.
         let wanted = self.work.sync_wanted.swap(false, Ordering::AcqRel);
         let sync = !settings.asynchronous || due || wanted;
         let owned = self.clone();
@@ -38,7 +38,7 @@ impl Inner {
         }
         let global = committed.durable.map(|durable| {
             let mut tracker = self.tracker.lock();
-            // Under the lock: a cut lowers what this copy counts for under it, after the log is cut.
+            // Check under the tracker lock: a truncation first cuts the translog, then lowers the local checkpoint under this lock.
             let valid = self.log.cuts() == committed.cuts;
             let global = if valid { tracker.update_local_checkpoint(SELF, durable) } else { tracker.global_checkpoint() };
             drop(tracker);
@@ -58,15 +58,15 @@ impl Inner {
             self.work.news.notify_waiters();
         }
         if committed.full {
-            // Whoever asked for a sync of what is queued still waits for it.
+            // Keep the sync request, since the queued operations are still not durable.
             self.work.sync_wanted.store(sync, Ordering::Release);
             return Err(Error::DiskFull { reason: format!("{} has no space for its log", self.shard) });
         }
         Ok(committed.durable.is_none())
     }
 
-    /// Waits a moment for more to write. Whoever writes one after the other finds the loop still running, and no mark is in
-    /// the way of the next operation.
+    /// Waits briefly for more work and returns whether any arrived. A client that writes sequentially then finds the loop still running,
+    /// and its next operation is not delayed by an idle mark.
     async fn more_to_log(&self) -> bool {
         let until = clock::now() + QUIET_PAUSE;
         loop {
@@ -80,12 +80,12 @@ impl Inner {
         }
     }
 
-    /// Waits until everything that is in the log now is durable here. On the only copy that counts it is committed then.
+    /// Waits until all operations now in the translog are locally durable. If this is the only in-sync copy, they are then committed.
     pub(in crate::shard) async fn sync_log(self: &Arc<Self>, deadline: Instant) -> Result<()> {
         let cuts = self.log.cuts();
         let end = self.log.max_seq_no();
         if self.progress.borrow().local < end {
-            // Done here, not by the loop: this also runs while a node stops, when the loops have ended.
+            // Commit directly, because this also runs during node shutdown, after the loop has ended.
             self.work.sync_wanted.store(true, Ordering::Release);
             self.commit_log().await.inspect_err(|error| {
                 self.judge(error);
@@ -115,7 +115,7 @@ async fn run_log(inner: Arc<Inner>) {
         if open {
             let due = inner.work.times.lock().synced + inner.settings.load().sync_interval;
             let left = due.saturating_duration_since(clock::now());
-            // Either somebody wants more, or the interval is over; both are looked at above.
+            // Wait for more work or for the sync interval; the next iteration handles both.
             clock::timeout(left, inner.work.log_wake.notified()).await;
             continue;
         }

@@ -1,11 +1,11 @@
-//! Which operations were just sequenced, by the ids that their senders gave them: a request that arrives twice is applied once.
+//! Idempotent retries: tracks recent operations by their sender-assigned ids, so that a request that arrives twice is applied once.
 //!
-//! An id stays until its operation is committed and the retry window is over, or until the window is full. Ids that rise
-//! together with the sequence numbers, as those of one request do, are kept as one *run*. The version of an operation is read
-//! back from the log, which is kept as far as the window reaches.
+//! An id is evicted once its operation is committed and either the retry window has elapsed or the size limit is exceeded. Consecutive ids
+//! with consecutive sequence numbers, as in one request, are stored as one *run*. The version of an operation is read from the translog,
+//! which is retained for the whole window.
 //!
-//! The highest id that was forgotten is remembered: whatever is not above it may be a retry that the window no longer knows.
-//! Senders whose ids rise with time never notice. Pure: time comes in as an argument.
+//! The highest evicted id is kept, because any id up to it may be a retry of an evicted operation. This does not affect senders whose ids
+//! increase over time. The module is pure: time is passed as an argument.
 
 use crate::shard::operation::WriteOutcome;
 use smallvec::SmallVec;
@@ -15,13 +15,13 @@ use tandem_common::env::clock::Instant;
 use tandem_common::planted::{self, Bug};
 use tandem_common::{PrimaryTerm, SeqNo};
 
-/// A retry comes within the deadline of its request; this is longer than the default of every one.
+/// Longer than every default request timeout, since a retry arrives within the deadline of its request.
 pub(in crate::shard) const RETRY_WINDOW: Duration = Duration::from_secs(90);
 
-/// What committed operations may take in the window.
+/// The memory limit above which committed operations are evicted early.
 const BYTES_MAX: usize = 4 << 20;
 
-/// What a run takes beside its outcomes.
+/// The memory overhead of a run, excluding its outcomes.
 const RUN_BYTES: usize = 120;
 
 /// Operations with consecutive ids and consecutive sequence numbers.
@@ -42,7 +42,7 @@ impl Run {
     }
 }
 
-/// An operation that the window knows.
+/// An operation in the retry window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::shard) struct Sequenced {
     pub(in crate::shard) seq_no: SeqNo,
@@ -50,24 +50,24 @@ pub(in crate::shard) struct Sequenced {
     pub(in crate::shard) outcome: WriteOutcome,
 }
 
-/// See the module.
+/// The retry window: recently sequenced operations, by operation id.
 #[derive(Debug, Default)]
 pub(in crate::shard) struct OperationIds {
-    /// By the first id.
+    /// Keyed by the first id of each run.
     runs: BTreeMap<u64, Run>,
-    /// (since when, first id, first operation), oldest first.
+    /// (creation time, first id, first sequence number) of each run, oldest first.
     order: VecDeque<(Instant, u64, SeqNo)>,
     bytes: usize,
     forgotten: u64,
 }
 
 impl OperationIds {
-    /// Nothing is known of ids up to `forgotten`.
+    /// Creates an empty window that treats ids up to `forgotten` as evicted.
     pub(in crate::shard) fn new(forgotten: u64) -> Self {
         Self { forgotten, ..Self::default() }
     }
 
-    /// Notes the operation that was sequenced last. An id of 0 is none.
+    /// Records the most recently sequenced operation. Ignores id 0, which means no id.
     pub(in crate::shard) fn put(&mut self, operation_id: u64, sequenced: Sequenced, now: Instant) {
         if operation_id == 0 {
             return;
@@ -91,7 +91,7 @@ impl OperationIds {
         self.order.push_back((now, operation_id, sequenced.seq_no));
     }
 
-    /// What was sequenced under an id. Whether it is the same document is for the caller to check: ids can collide.
+    /// Returns the operation with this id. Ids can collide, so the caller must check that the document is the same.
     pub(in crate::shard) fn get(&self, operation_id: u64) -> Option<Sequenced> {
         if operation_id == 0 || planted::is(Bug::OperationIdsIgnored) {
             return None;
@@ -102,12 +102,12 @@ impl OperationIds {
         Some(Sequenced { seq_no: SeqNo(run.first_seq_no.0 + at as i64), op_term: run.op_term, outcome })
     }
 
-    /// Whether an operation under this id may have been sequenced and forgotten.
+    /// Whether an operation with this id may have been sequenced and then evicted.
     pub(in crate::shard) fn may_be_forgotten(&self, operation_id: u64) -> bool {
         operation_id != 0 && operation_id <= self.forgotten
     }
 
-    /// Forgets committed operations that are older than the retry window, and older ones when there are too many.
+    /// Evicts committed operations, oldest first, while they are older than the retry window or the memory limit is exceeded.
     pub(in crate::shard) fn expire(&mut self, committed: SeqNo, now: Instant) {
         while let Some((since, first_id, first_seq_no)) = self.order.front().copied() {
             let run = self.runs.get(&first_id).filter(|run| run.first_seq_no == first_seq_no);
@@ -130,7 +130,7 @@ impl OperationIds {
         }
     }
 
-    /// The log was cut above `last`: what lies above may be sequenced again.
+    /// Removes the operations above `last` after a translog truncation, so that their retries are sequenced again.
     pub(in crate::shard) fn undo(&mut self, last: SeqNo) {
         while let Some((since, first_id, first_seq_no)) = self.order.pop_back() {
             let Some(run) = self.runs.get_mut(&first_id).filter(|run| run.first_seq_no == first_seq_no) else { continue };
@@ -151,18 +151,18 @@ impl OperationIds {
         }
     }
 
-    /// The highest id that is or was in the window.
+    /// Returns the highest id that is or was in the window.
     pub(in crate::shard) fn highest(&self) -> u64 {
         let last = |(first_id, run): (&u64, &Run)| first_id.saturating_add(run.outcomes.len() as u64 - 1);
         self.runs.last_key_value().map_or(0, last).max(self.forgotten)
     }
 
-    /// When the newest operation is old enough to be forgotten.
+    /// Returns when the newest operation is old enough to be evicted.
     pub(in crate::shard) fn expires_at(&self) -> Option<Instant> {
         self.order.back().map(|(since, _, _)| *since + RETRY_WINDOW)
     }
 
-    /// The lowest operation that a retry may ask for.
+    /// Returns the lowest sequence number that a retry may need.
     pub(in crate::shard) fn lowest(&self) -> Option<SeqNo> {
         self.order.front().map(|(_, _, first)| *first)
     }

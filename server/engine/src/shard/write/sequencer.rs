@@ -1,7 +1,7 @@
-//! Writing: parse outside any lock, then one short lock to check conditions and number the operations, then wait.
+//! Sequences writes: parse without a lock, check conditions and assign sequence numbers under one short lock, then wait for the commit.
 //!
-//! Conditions are checked against the version map, pending operations included, or for ids that are not in it against the
-//! current searcher. That look-up is made before the lock; whether it still holds is checked under it.
+//! Conditions are checked against the version map, which includes pending operations. Ids that are not in the map are looked up in the
+//! current searcher. That lookup runs before the lock is taken, and is validated under the lock.
 
 use super::operation_ids::{OperationIds, Sequenced};
 use crate::shard::engine::{Version, VersionMap};
@@ -21,24 +21,24 @@ use tandem_common::mapping::{ParseMode, ParsedDocument};
 use tandem_common::planted::{self, Bug};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, blocking};
 
-/// How long a write that is slowed down waits at most.
+/// The longest time that a throttled write waits.
 const SLOWED_WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// A look-up is repeated this often when refreshes overtake it; after that it is made under the lock.
+/// The attempt limit for a lookup that refreshes keep invalidating. The last attempt falls back to a lookup under the lock.
 const LOOKUP_ATTEMPTS: usize = 3;
 
-/// What the primary keeps of an operation until it is applied.
+/// The parsed document of an operation, which the primary keeps until it is indexed.
 pub(in crate::shard) struct Prepared {
     pub(in crate::shard) seq_no: SeqNo,
     pub(in crate::shard) document: Option<ParsedDocument>,
 }
 
-/// What the one short lock of the write path protects.
+/// The state protected by the lock of the write path.
 pub(in crate::shard) struct Sequencer {
     pub(in crate::shard) role: Role,
-    /// Whether a replica's log is known to be the beginning of its primary's.
+    /// Whether a replica's translog is known to be a prefix of its primary's.
     pub(in crate::shard) matched: bool,
-    /// Where the log of a primary ended when it came from its disk and no other primary had written to it since.
+    /// The end of the translog that a primary recovered from disk, unless another primary has replicated to this copy since.
     pub(in crate::shard) began_with: Option<SeqNo>,
     pub(in crate::shard) versions: VersionMap,
     pub(in crate::shard) operation_ids: OperationIds,
@@ -61,24 +61,24 @@ impl Sequencer {
         }
     }
 
-    /// Whether no older state of the document can be in the index.
+    /// Whether the index is certain to have no older version of the document.
     fn is_new(&self, operation: &ParsedOperation) -> bool {
         let operation = &operation.operation;
         matches!(operation.kind, WriteKind::IndexNew { .. }) && !self.operation_ids.may_be_forgotten(operation.operation_id)
     }
 
-    /// Takes what was kept of the operations up to `last`. The rest stays where it is: there may be much of it.
+    /// Removes and returns the parsed documents up to `last`. The remainder may be large, so it stays in place.
     pub(in crate::shard) fn take_prepared(&mut self, last: SeqNo) -> VecDeque<Prepared> {
         let count = self.prepared.partition_point(|prepared| prepared.seq_no <= last);
         self.prepared.drain(..count).collect()
     }
 
-    /// Lets go of room that an idle shard does not need.
+    /// Releases spare capacity of an idle shard.
     pub(in crate::shard) fn shrink(&mut self) {
         self.prepared.shrink_to_fit();
     }
 
-    /// The log was cut above `last`.
+    /// Rolls back the state above `last` after a translog truncation.
     pub(in crate::shard) fn undo(&mut self, last: SeqNo, documents: &HashMap<String, Option<Version>>, now: Instant) {
         self.versions.undo(last, documents, now);
         self.operation_ids.undo(last);
@@ -90,23 +90,23 @@ impl Sequencer {
     }
 }
 
-/// What is known of a document before a write.
+/// The state of a document before a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Present {
-    /// Nothing: it never existed, or its deletion is forgotten.
+    /// The document never existed, or its tombstone has expired.
     Missing,
-    /// The last operation on it.
+    /// The last operation on the document.
     Known(Version),
 }
 
-/// What a write that may happen will do.
+/// The version and outcome of an accepted write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Verdict {
     version: i64,
     outcome: WriteOutcome,
 }
 
-/// Decides on one write; the detail of the conflict when it must not happen. Pure.
+/// Checks the condition of one write. Returns its version and outcome, or the version conflict message. Pure.
 fn decide(kind: &WriteKind, condition: Condition, present: Present) -> Result<Verdict, String> {
     let live = match present {
         Present::Known(version) if !version.deleted => Some(version),
@@ -148,12 +148,12 @@ fn decide(kind: &WriteKind, condition: Condition, present: Present) -> Result<Ve
     Ok(Verdict { version, outcome })
 }
 
-/// What was sequenced before under the operation ids of a batch.
+/// The original results of the retried operations of a batch, by operation id.
 type Replays = HashMap<u64, Option<WriteResult>>;
 
 impl Sequenced {
-    /// What an operation of the log has done. `before` is the last operation on the document before it, as far as it is
-    /// known: tombstones are, and what is not known follows from the version.
+    /// Reconstructs the outcome of a translog operation. `before` is the previous operation on the document, if known; tombstones are
+    /// known. Without `before`, a version above 1 implies that the document existed.
     pub(in crate::shard) fn read_back(operation: &LoggedOperation, before: Option<Version>) -> Sequenced {
         let existed = before.map_or(operation.version > 1, |before| !before.deleted);
         let outcome = match (&operation.kind, existed) {
@@ -166,14 +166,14 @@ impl Sequenced {
     }
 }
 
-/// Look-ups in one current searcher.
+/// The results of id lookups in one searcher.
 struct Lookups {
     checkpoint: SeqNo,
     found: HashMap<String, Present>,
 }
 
 impl Inner {
-    /// The ids whose state only the index knows, unless the index is empty.
+    /// Returns the ids that must be looked up in the index. Returns none if the index is empty.
     fn ids_to_look_up(&self, operations: &[ParsedOperation]) -> Vec<String> {
         if self.searcher.load().searcher.num_docs() == 0 {
             return Vec::new();
@@ -183,8 +183,8 @@ impl Inner {
         operations.iter().filter(unknown).map(|operation| operation.id().to_owned()).collect()
     }
 
-    /// What the operations that were sequenced before have done, by their ids; nothing for an id that is taken by another
-    /// document's operation.
+    /// Reads the original results of retried operations, by operation id. An id that collides with an operation on another document maps to
+    /// `None`.
     async fn find_replays(self: &Arc<Self>, operations: &[ParsedOperation]) -> Result<Replays> {
         let known: Vec<(u64, String, Sequenced)> = {
             let sequencer = self.sequencer.lock();
@@ -219,7 +219,7 @@ impl Inner {
     }
 
     async fn look_up(self: &Arc<Self>, operations: &[ParsedOperation]) -> Result<Lookups> {
-        // The searcher is taken before the version map is looked at: what is forgotten after that shows as a newer checkpoint.
+        // Load the searcher before reading the version map, so that entries pruned later are detected by their newer checkpoint.
         let searcher = self.searcher.load_full();
         let ids = self.ids_to_look_up(operations);
         let checkpoint = searcher.checkpoint;
@@ -247,12 +247,12 @@ impl Inner {
         }
     }
 
-    /// Waits while too much waits for the index, but not for ever: what is too much then is refused.
+    /// Throttles a write for a limited time while the indexing backlog is large. If it is still too large, `sequence` rejects the write.
     async fn slow_down(&self, deadline: Instant) {
         let limit = deadline.min(clock::now() + SLOWED_WAIT_MAX);
         let mut progress = self.progress.subscribe();
         loop {
-            // Listened to before the look, so that nothing is missed in between.
+            // Register before checking, so that no notification is missed.
             let others = self.buffer.changed();
             tokio::pin!(others);
             others.as_mut().enable();
@@ -272,7 +272,7 @@ impl Inner {
         }
     }
 
-    /// Checks and numbers a batch; `None` when the look-ups no longer hold. No I/O, except after too many attempts.
+    /// Checks a batch and assigns sequence numbers. Returns `None` if `lookups` or `replays` are stale. Does I/O only on the last attempt.
     fn sequence(
         &self,
         operations: &mut Vec<ParsedOperation>,
@@ -298,7 +298,7 @@ impl Inner {
             replays.contains_key(&id) || sequencer.operation_ids.get(id).is_none()
         };
         if !operations.iter().all(known) {
-            // Its twin came in between; what that did is read first, however often it takes.
+            // A duplicate was sequenced after `find_replays`. Retry to read its result, regardless of the attempt limit.
             return Ok(None);
         }
         let held = sequencer.versions.lookup_holds(lookups.checkpoint);
@@ -338,7 +338,7 @@ impl Inner {
             let verdict = match decide(&kind, condition, present) {
                 Ok(verdict) => verdict,
                 Err(detail) => {
-                    // The refusal rests on that operation: it is told once that operation can no longer be undone.
+                    // Report the conflict only once the conflicting operation can no longer be rolled back.
                     if let Present::Known(version) = present
                         && version.seq_no > self.global()
                     {
@@ -368,7 +368,7 @@ impl Inner {
             sequencer.versions.put(&entry.id, Version::of(&entry));
             sequencer.operation_ids.put(operation_id, Sequenced { seq_no, op_term, outcome: verdict.outcome }, now);
             sequencer.prepared.push_back(Prepared { seq_no, document: operation.document });
-            // A parsed document takes about as much as its source.
+            // A parsed document takes about as much memory as its source.
             bytes += 2 * entry.bytes();
             batch.results.push(Ok(WriteResult { seq_no, op_term, version: verdict.version, outcome: verdict.outcome }));
             batch.rests_on = Some((seq_no, op_term));
@@ -387,7 +387,7 @@ impl Inner {
 
 struct Batch {
     results: Vec<Result<WriteResult>>,
-    /// The last operation that the answers rest on, if any of those is not committed yet.
+    /// The last operation that the results depend on, if any. The response waits for it.
     rests_on: Option<(SeqNo, PrimaryTerm)>,
     indexed: u64,
     deleted: u64,
@@ -401,10 +401,10 @@ pub(in crate::shard) fn check_size(bytes: usize) -> Result<()> {
 }
 
 impl IndexShard {
-    /// Reads the document of a write under the present mapping. Pure computation.
+    /// Parses the document of a write with the current mapping. Does no I/O.
     ///
     /// # Errors
-    /// A document that does not fit the mapping, or one too large for the log.
+    /// The document does not fit the mapping, or is too large for the translog.
     pub fn parse(&self, operation: WriteOperation) -> Result<ParsedOperation> {
         let mapping = self.inner.mapping.load();
         let document = match &operation.kind {
@@ -421,15 +421,15 @@ impl IndexShard {
         Ok(ParsedOperation { operation, document, mapping_version: mapping.version })
     }
 
-    /// Writes a batch, each operation of it under an id of its own: one contiguous range of the log for the operations that may happen, an error for each other.
-    /// What was sequenced before under the same operation id is not written again, and answered as the first time.
-    /// Answers when the global checkpoint has reached the range (under `durability: async`, when every copy that counts
-    /// has written it).
+    /// Writes a batch whose operations have distinct operation ids. The accepted operations get one contiguous range of the translog, and
+    /// each rejected one gets an error. A retried operation id is not written again and gets its original result.
+    ///
+    /// Returns once the global checkpoint covers the range or, with `durability: async`, once every in-sync copy has written it.
     ///
     /// # Errors
-    /// Nothing was written: the shard is not the active primary, has failed, or has too much waiting
-    /// ([`Error::Rejected`]). [`Error::Timeout`] means that the outcome is not known. When the end of the batch was undone by a
-    /// change of the primary, [`Error::ShardNotReady`]: the whole batch is to be decided again, under the same operation ids.
+    /// Nothing is written if the shard is not the active primary, has failed, or has too large a backlog ([`Error::Rejected`]). After
+    /// [`Error::Timeout`] the outcome is unknown. [`Error::ShardNotReady`] is also returned if a change of primary rolled back the end of
+    /// the batch; retry the whole batch with the same operation ids.
     ///
     /// # Cancel safety
     /// Dropping the call after it was first polled leaves the outcome unknown, as a timeout does.
@@ -472,7 +472,7 @@ impl IndexShard {
         Ok(batch.results)
     }
 
-    /// The term of the primary under which this copy writes, if it does.
+    /// Returns the primary term if this copy is an active primary, including the primary of a follower index.
     pub fn primary_term(&self) -> Option<PrimaryTerm> {
         match self.inner.sequencer.lock().role {
             Role::Primary(primary_term) | Role::Follower(primary_term) => Some(primary_term),

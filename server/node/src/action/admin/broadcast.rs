@@ -1,4 +1,4 @@
-//! `indices:admin/{refresh,flush,forcemerge}`: the same order to every shard copy of some indices.
+//! `indices:admin/{refresh,flush,forcemerge}`: broadcasts one request to every shard copy of the given indices.
 
 use crate::action::ask::ask;
 use crate::action::questions::NodeQuestion;
@@ -10,26 +10,26 @@ use tandem_cluster::state::ShardRouting;
 use tandem_common::error::ShardFailure;
 use tandem_common::{Context, Error, NodeId, Result};
 
-/// What every copy is told.
+/// The action to run on every copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Order {
-    /// Make what is acknowledged searchable.
+    /// Make acknowledged writes searchable.
     Refresh,
     /// Make the index durable, so that a restart replays little.
     Flush,
-    /// Merge down to this many segments.
+    /// Merge segments.
     ForceMerge {
-        /// At most this many remain; `None` lets the merge policy decide.
+        /// The maximum number of segments to leave; `None` means 1.
         max_segments: Option<usize>,
-        /// Whether the replicas are left as they are.
+        /// Whether to skip the replicas.
         only_primaries: bool,
     },
 }
 
-/// Tells every copy of the indices that the expression names. The header counts copies.
+/// Runs `order` on every copy of the matching indices. The returned header counts copies.
 ///
 /// # Errors
-/// No such index; a copy that fails is in the header.
+/// An index is missing, or blocked for a force merge. Failures of single copies are reported in the header.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, indices: IndexNames, order: Order) -> Result<ShardsHeader> {
     let state = services.cluster.state();
@@ -37,7 +37,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     let mut header = ShardsHeader::default();
     let mut running = Vec::new();
     let only_primaries = matches!(order, Order::ForceMerge { only_primaries: true, .. });
-    // OpenSearch counts a merge that somebody asks for as a change of the index.
+    // OpenSearch treats a force merge as a change to the index, so blocks apply.
     if matches!(order, Order::ForceMerge { .. }) {
         resolve::refuse_read_only(&state)?;
         found.iter().try_for_each(|index| resolve::refuse_blocked(&index.name, state.metadata_blocks(index)))?;
@@ -47,7 +47,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
         for (shard, copies) in (0u32..).zip(routing) {
             for copy in copies.iter().filter(|copy| !copy.is_target() && (copy.primary || !only_primaries)) {
                 header.total += 1;
-                // A primary is waited for; a replica that does not serve yet has nothing to show.
+                // Wait for a primary to start, but skip a replica that has not started: it serves no reads yet.
                 if copy.primary || copy.is_started() {
                     running.push(tell(services, context, Arc::clone(index), shard, copy.clone(), order));
                 }
@@ -95,7 +95,7 @@ async fn tell(
     })
 }
 
-/// The node of the primary, once it has started.
+/// Waits until the primary has started and returns its node.
 async fn started_primary(services: &Services, context: &Context, index: &IndexMetadata, number: u32) -> Result<NodeId> {
     let started = services.cluster.wait_for(context, |state| {
         let primary = state.primary(&index.uuid, number)?;

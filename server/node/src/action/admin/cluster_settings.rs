@@ -13,18 +13,18 @@ use tandem_common::{Context, Error, Result, Settings};
 /// The settings of the cluster.
 #[derive(Clone, Debug)]
 pub struct ClusterSettingsResponse {
-    /// Survive a full restart.
+    /// Settings that survive a full cluster restart.
     pub persistent: Settings,
-    /// Do not.
+    /// Settings that a full cluster restart clears.
     pub transient: Settings,
-    /// The defaults (of what is not set), for `include_defaults`.
+    /// The defaults of unset settings, for `include_defaults`.
     pub defaults: Settings,
 }
 
-/// The settings now in force.
+/// Returns the current cluster settings.
 ///
 /// # Errors
-/// None so far.
+/// Never fails.
 #[tandem_common::boxed]
 pub async fn get(services: &Services, _context: &Context) -> Result<ClusterSettingsResponse> {
     let state = services.cluster.state();
@@ -35,10 +35,10 @@ pub async fn get(services: &Services, _context: &Context) -> Result<ClusterSetti
     Ok(ClusterSettingsResponse { persistent: state.persistent.clone(), transient: state.transient.clone(), defaults })
 }
 
-/// Changes settings: `{"persistent": {…}, "transient": {…}}`. The answer holds only what was changed.
+/// Updates settings from `{"persistent": {…}, "transient": {…}}`. The response contains only the changed settings.
 ///
 /// # Errors
-/// Unknown settings, bad values, a remote connection to a REST port, nothing to change.
+/// Unknown settings, invalid values, a remote connection to a REST port, or an empty update.
 #[tandem_common::boxed]
 pub async fn update(services: &Services, context: &Context, body: Value) -> Result<ClusterSettingsResponse> {
     let section = |name: &str| -> Result<Settings> {
@@ -51,7 +51,7 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
     if persistent.is_empty() && transient.is_empty() {
         return Err(Error::invalid_request("no settings to update"));
     }
-    // The block on all changes is lifted by a change of nothing else.
+    // A read-only cluster accepts only an update that changes a single read-only setting.
     let blocks = [CLUSTER_READ_ONLY.key, CLUSTER_READ_ONLY_ALLOW_DELETE.key];
     let lifts = persistent.len() + transient.len() == 1 && persistent.iter().chain(transient.iter()).all(|(key, _)| blocks.contains(&key));
     if !lifts {
@@ -62,7 +62,7 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
         check_cluster(settings, name)?;
         context.warnings.extend(warnings(settings));
     }
-    // Either part has to make sense without the other.
+    // The persistent and the transient remote cluster settings must each be valid on their own.
     let state = services.cluster.state();
     let mut proposed = Settings::new();
     for (changes, now) in [(&persistent, &state.persistent), (&transient, &state.transient)] {

@@ -18,25 +18,25 @@ use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, Settings};
 use tandem_engine::analysis::AnalyzerRegistry;
 use tandem_engine::search::check_index_sort;
 
-/// What `index.version.created` says: the version whose interface is served, 3.1.0.
+/// The value of `index.version.created`: 3.1.0, the OpenSearch version whose API is served.
 const VERSION_CREATED: u32 = version_id(3, 1, 0);
 
-/// Set in the numbers of OpenSearch's own releases, not in those of what it comes from.
+/// The bit that distinguishes OpenSearch version ids from Elasticsearch ones.
 const OF_OPENSEARCH: u32 = 1 << 27;
 
-/// The number that OpenSearch gives to a release.
+/// Returns the OpenSearch version id of a release.
 const fn version_id(major: u32, minor: u32, patch: u32) -> u32 {
     const RELEASE: u32 = 99;
     (major * 1_000_000 + minor * 10_000 + patch * 100 + RELEASE) ^ OF_OPENSEARCH
 }
 
-/// The release behind such a number.
+/// Formats a version id as `major.minor.patch`.
 fn version_name(id: u32) -> String {
     let number = id ^ OF_OPENSEARCH;
     format!("{}.{}.{}", number / 1_000_000, number / 10_000 % 100, number / 100 % 100)
 }
 
-/// Refuses to follow an index that a later version has made, which may have what this one does not know.
+/// Refuses to follow an index created by a later version, because it may use unknown features.
 ///
 /// # Errors
 /// `illegal_argument_exception`.
@@ -51,10 +51,10 @@ pub(crate) fn check_version(leader: &str, settings: &Settings) -> Result<()> {
     }
 }
 
-/// A new index.
+/// A request to create an index.
 #[derive(Clone, Debug, Default)]
 pub struct CreateIndexRequest {
-    /// Its name, percent-decoded.
+    /// The index name, percent-decoded.
     pub index: String,
     /// `{"settings": …, "mappings": …, "aliases": …}`, or null.
     pub body: Value,
@@ -62,10 +62,10 @@ pub struct CreateIndexRequest {
     pub wait_for_active_shards: Option<String>,
 }
 
-/// What came of it.
+/// The response to a create-index request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CreateIndexResponse {
-    /// Whether the cluster took it in time.
+    /// Whether the cluster state update was committed in time.
     pub acknowledged: bool,
     /// Whether enough copies were active in time.
     pub shards_acknowledged: bool,
@@ -73,7 +73,7 @@ pub struct CreateIndexResponse {
     pub index: String,
 }
 
-/// Creates it, and waits until enough copies are active.
+/// Creates an index and waits until enough copies are active.
 ///
 /// # Errors
 /// A bad name, setting, mapping or alias; `resource_already_exists_exception`.
@@ -96,10 +96,10 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
     Ok(CreateIndexResponse { acknowledged: true, shards_acknowledged, index: request.index })
 }
 
-/// The number of copies that `wait_for_active_shards` means.
+/// Parses `wait_for_active_shards` into a number of copies.
 ///
 /// # Errors
-/// A number that is none, or more than there can be.
+/// The value is not a number, or exceeds the number of copies.
 pub(super) fn wanted_copies(text: Option<&str>, replicas: u32) -> Result<usize> {
     match text {
         None => Ok(1),
@@ -120,7 +120,7 @@ pub(super) fn wanted_copies(text: Option<&str>, replicas: u32) -> Result<usize> 
     }
 }
 
-/// Waits until every shard has that many started copies, and the started primaries of this node are active.
+/// Waits until every shard has `wanted` started copies, and the started primaries on this node are active.
 pub(crate) async fn wait_for_copies(services: &Services, context: &Context, uuid: &IndexUuid, wanted: usize) -> bool {
     if wanted == 0 {
         return true;
@@ -135,7 +135,7 @@ pub(crate) async fn wait_for_copies(services: &Services, context: &Context, uuid
     }
     let state = services.cluster.state();
     let Some(index) = state.index_by_uuid(uuid) else { return false };
-    // What this node has of it takes documents once it is active under its term.
+    // A local primary accepts writes only after it is activated under its primary term.
     for shard in 0..index.number_of_shards() {
         let primary = state.primary(uuid, shard);
         let here = primary.is_some_and(|copy| copy.node.as_ref() == Some(&services.cluster.local_node().id));
@@ -153,11 +153,11 @@ fn build(request: &CreateIndexRequest, templates: &Templates) -> Result<CreateIn
     settings::check_time_bounds(&own, None)?;
     let mut layers = templates.layers(&request.index, INDEX_HIDDEN.get(&own));
     layers.settings.apply(&own);
-    // A template may be older than a rule for settings.
+    // Validate again: a stored template may predate a validation rule.
     settings::check_create(&layers.settings)?;
     AnalyzerRegistry::new(&layers.settings)?;
     let mapping = templates::mapping_of(&layers, parts.mappings)?;
-    // A sort that comes from a template alone is not checked: stored templates must go on making indices.
+    // An index sort that comes only from a template is not validated, so that stored templates keep working.
     if own.has_below("index.sort") {
         check_index_sort(&layers.settings, &mapping)?;
     }
@@ -177,7 +177,7 @@ fn build(request: &CreateIndexRequest, templates: &Templates) -> Result<CreateIn
     Ok(new_index(request.index.clone(), uuid, settings, mapping, aliases, IndexOrigin::Empty))
 }
 
-/// Everything that a new index must say about itself.
+/// Adds the settings that every new index must have.
 pub(crate) fn complete(settings: &mut Settings, name: &str, uuid: &IndexUuid) {
     for Definition { key, default, .. } in [*NUMBER_OF_SHARDS, *NUMBER_OF_REPLICAS, *REPLICATION_TYPE] {
         if settings.get(key).is_none() {
@@ -191,7 +191,8 @@ pub(crate) fn complete(settings: &mut Settings, name: &str, uuid: &IndexUuid) {
         .set(INDEX_VERSION_CREATED.key, VERSION_CREATED.to_string());
 }
 
-/// The command for a new index whose settings are complete; everything random is made here.
+/// Builds the command that creates an index from complete settings. Generates the random history ids, so that applying the command is
+/// deterministic.
 pub(crate) fn new_index(
     name: String,
     uuid: IndexUuid,

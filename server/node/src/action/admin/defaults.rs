@@ -1,13 +1,13 @@
-//! The defaults of settings as they are shown: a list setting is a list, however it was written and also when it is empty.
+//! Setting defaults for responses. A list setting is always rendered as a list, even if it is empty or was configured as a string.
 
 use tandem_common::Settings;
 use tandem_common::settings::catalogue::{DATA_PATH, HTTP_HOST, NETWORK_HOST, PUBLISH_HOST, TRANSPORT_HOST};
 use tandem_common::settings::{Definition, Setting, SettingKind, SettingScope, SettingValue};
 
-/// Lists in OpenSearch, of which Tandem takes one item.
+/// Settings that are lists in OpenSearch but take a single value in Tandem.
 const LISTS_OF_ONE: [Setting<String>; 5] = [DATA_PATH, NETWORK_HOST, HTTP_HOST, TRANSPORT_HOST, PUBLISH_HOST];
 
-/// The defaults of a catalogue, overridden by what the node was `configured` with, without the settings in `explicit`.
+/// Returns the defaults of `catalogue`, overridden by the node's `configured` values, without the settings in `explicit`.
 pub(super) fn of<'a>(catalogue: impl IntoIterator<Item = &'a Definition>, configured: Settings, explicit: &[&Settings]) -> Settings {
     let mut defaults = configured;
     for setting in catalogue.into_iter().filter(|setting| !setting.key.contains('*') && setting.scope != SettingScope::IndexPrivate) {

@@ -9,7 +9,7 @@ use tandem_cluster::state::{ALLOW_DELETE_BLOCK, DISK_BLOCK};
 use tandem_common::settings::catalogue::DESTRUCTIVE_REQUIRES_NAME;
 use tandem_common::{Context, Error, IndexUuid, Result};
 
-/// Deletes the indices that the expression names.
+/// Deletes the indices that match the expression.
 ///
 /// # Errors
 /// No such index; a block; a wildcard where `action.destructive_requires_name` forbids it.

@@ -1,4 +1,4 @@
-//! `indices:admin/get`, `indices:admin/mappings/get`, `indices:monitor/settings/get`: what an index is.
+//! `indices:admin/get`, `indices:admin/mappings/get`, `indices:monitor/settings/get`: reads index metadata.
 
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
@@ -7,10 +7,10 @@ use tandem_cluster::IndexMetadata;
 use tandem_common::settings::catalogue::of_index;
 use tandem_common::{Context, Error, Result, Settings};
 
-/// One index, as its parts are shown.
+/// The aliases, mappings and settings of one index.
 #[derive(Clone, Debug)]
 pub struct IndexDescription {
-    /// Its name.
+    /// The index name.
     pub index: String,
     /// `{"alias": {…}}`.
     pub aliases: Value,
@@ -21,13 +21,13 @@ pub struct IndexDescription {
 }
 
 impl IndexDescription {
-    /// The defaults of the settings that are not explicit, for `include_defaults`.
+    /// Returns the defaults of unset settings, for `include_defaults`.
     pub fn defaults(&self) -> Settings {
         super::defaults::of(of_index(), Settings::new(), &[&self.settings])
     }
 }
 
-/// Describes the indices that the expression names, in the order of their names.
+/// Describes the matching indices, sorted by name.
 ///
 /// # Errors
 /// `index_not_found_exception`.
@@ -46,7 +46,7 @@ fn describe(index: &IndexMetadata) -> IndexDescription {
     }
 }
 
-/// The mappings of single fields, by index: those that are named or fit a pattern.
+/// Returns, for each index, the mappings of the fields that match the names or patterns in `fields`.
 ///
 /// # Errors
 /// `index_not_found_exception`.
@@ -65,7 +65,7 @@ pub async fn field_mappings(
 /// Whether every index of the expression exists.
 ///
 /// # Errors
-/// An expression that cannot be one.
+/// The index expression is invalid.
 #[tandem_common::boxed]
 pub async fn exists(services: &Services, _context: &Context, indices: IndexNames) -> Result<bool> {
     match resolve::indices(&services.cluster.state(), &indices, Purpose::Metadata) {

@@ -14,8 +14,7 @@ use tandem_common::settings::catalogue::{
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_engine::analysis::AnalyzerRegistry;
 
-/// Changes settings of every index that the expression names. `body` is as it was sent (bare, or in `settings`, with or
-/// without `index.`).
+/// Updates the settings of every matching index. `body` is the request body; the `settings` wrapper and the `index.` prefix are optional.
 ///
 /// # Errors
 /// No such index; a block; unknown, static or final settings; bad values.
@@ -60,7 +59,7 @@ pub async fn execute(
     Ok(Acknowledged { acknowledged: true })
 }
 
-/// Refuses what would leave an index without analyzers that can be made, or without one that its mapping names: it could not open.
+/// Rejects changes that make an analyzer invalid or remove one that the mapping uses, because the index could then not be opened.
 fn check_analysis(index: &IndexMetadata, changes: &Settings, preserve_existing: bool) -> Result<()> {
     let (base, over) = if preserve_existing { (changes, &*index.settings) } else { (&*index.settings, changes) };
     let mut changed = base.clone();
@@ -69,7 +68,7 @@ fn check_analysis(index: &IndexMetadata, changes: &Settings, preserve_existing: 
     Mapping::parse(&index.mapping.to_json(), &MappingRules::from_settings(&changed)).map(drop)
 }
 
-/// Whether a change does nothing but lift, or set, one of the blocks that stand in the way of changes: that must always be possible.
+/// Whether the update only sets or clears one of the blocks that forbid settings updates. Such an update must bypass those blocks.
 fn lifts_blocks(changes: &Settings) -> bool {
     let blocks = [BLOCKS_METADATA.key, BLOCKS_READ_ONLY.key, BLOCKS_READ_ONLY_ALLOW_DELETE.key];
     changes.len() == 1 && changes.iter().all(|(key, _)| blocks.contains(&key))

@@ -1,4 +1,4 @@
-//! `cluster:admin/reroute`: what operators do with single copies by hand.
+//! `cluster:admin/reroute`: manual allocation of shard copies.
 
 use crate::action::Services;
 use crate::action::ask::{FIGURES_LIMIT, ask};
@@ -10,39 +10,39 @@ use tandem_cluster::{ClusterState, Command};
 use tandem_common::env::{clock, rng};
 use tandem_common::{Backoff, Context, Error, NodeId, Result};
 
-/// The waits for a node that is joining double from here …
+/// The initial backoff for requests to a joining node. It doubles with each retry.
 const JOINING_FIRST: Duration = Duration::from_millis(20);
-/// … up to here.
+/// The maximum backoff.
 const JOINING_MAX: Duration = Duration::from_millis(500);
-/// Up to this much is added to each.
+/// The maximum jitter added to each backoff.
 const JOINING_SPREAD: Duration = Duration::from_millis(20);
 
-/// What is asked for.
+/// A reroute request.
 #[derive(Clone, Debug, Default)]
 pub struct RerouteRequest {
-    /// In order.
+    /// The commands, applied in order.
     pub commands: Vec<RerouteCommand>,
-    /// Only show what would come of it.
+    /// Whether to compute the result without applying it.
     pub dry_run: bool,
-    /// Say what the rules say; what they refuse is passed over.
+    /// Whether to explain the allocation decisions. Rejected commands are then skipped instead of failing the request.
     pub explain: bool,
-    /// Copies that failed too often are tried again.
+    /// Whether to retry copies whose allocation failed too often.
     pub retry_failed: bool,
 }
 
-/// What came of it, or would.
+/// The result of a reroute or a dry run.
 #[derive(Clone, Debug)]
 pub struct RerouteResponse {
-    /// The state afterwards.
+    /// The resulting cluster state.
     pub state: Arc<ClusterState>,
-    /// One for each command.
+    /// One explanation per command.
     pub explanations: Vec<RerouteExplanation>,
 }
 
-/// Does it, or shows what would come of it.
+/// Applies the commands, or simulates them for a dry run.
 ///
 /// # Errors
-/// A command that is refused, unless it is to be explained; data that is not there.
+/// A command is rejected and `explain` is not set; the node chosen for a stale primary has no data for the shard.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: RerouteRequest) -> Result<RerouteResponse> {
     let state = services.cluster.state();
@@ -77,7 +77,7 @@ pub async fn execute(services: &Services, context: &Context, request: RerouteReq
     Ok(RerouteResponse { state, explanations })
 }
 
-/// Data that is to be opened must be there.
+/// Checks that the target node of `allocate_stale_primary` has data for the shard.
 async fn check_data(services: &Services, context: &Context, state: &ClusterState, command: &RerouteCommand) -> Result<()> {
     let RerouteCommand::AllocateStalePrimary { index, shard, node, accept_data_loss: true } = command else { return Ok(()) };
     let Some(metadata) = state.indices.get(index).filter(|metadata| *shard < metadata.number_of_shards()) else { return Ok(()) };
@@ -92,8 +92,8 @@ async fn check_data(services: &Services, context: &Context, state: &ClusterState
     }
 }
 
-/// Asks a node that may have come back a moment ago: the state names it before it knows so itself, and until then it answers
-/// nothing.
+/// Sends a request, with retries, to a node that may have just rejoined. The cluster state lists a node before the node knows that it has
+/// joined, and until then the node rejects requests.
 async fn ask_joining(services: &Services, context: &Context, node: &NodeId, question: NodeQuestion) -> Result<NodeAnswer> {
     let mut backoff = Backoff::new(JOINING_FIRST, JOINING_MAX, JOINING_SPREAD);
     let asked = async {

@@ -1,4 +1,4 @@
-//! The bodies of template requests, read as OpenSearch reads them.
+//! Parses the bodies of template requests as OpenSearch does.
 
 use super::aliases;
 use serde_json::Value;
@@ -8,13 +8,13 @@ use tandem_cluster::state::{AliasMetadata, ComponentTemplate, IndexTemplate, Leg
 use tandem_common::json::{self, Location, Node, NodeValue};
 use tandem_common::{Error, Result, Settings};
 
-/// The name under which the errors of a parser go.
+/// The parser name that appears in error messages.
 type Parser = &'static str;
 
-/// Reads the body of a component template.
+/// Parses the body of a component template.
 ///
 /// # Errors
-/// `x_content_parse_exception` with the place, `illegal_argument_exception` for a part that is missing.
+/// `x_content_parse_exception` with line and column; `illegal_argument_exception` if a required field is missing.
 pub fn component(body: &[u8]) -> Result<ComponentTemplate> {
     let parser = "component_template";
     let (mut template, mut version, mut meta) = (None, None, None);
@@ -31,7 +31,7 @@ pub fn component(body: &[u8]) -> Result<ComponentTemplate> {
     Ok(ComponentTemplate { template, version, meta })
 }
 
-/// Reads the body of a composable template.
+/// Parses the body of a composable template.
 ///
 /// # Errors
 /// As [`component`].
@@ -58,7 +58,7 @@ pub fn composable(body: &[u8]) -> Result<IndexTemplate> {
     Ok(read)
 }
 
-/// Reads the body of a legacy template; `order` is what it has when the body does not say.
+/// Parses the body of a legacy template. `order` is the default if the body has none.
 ///
 /// # Errors
 /// Unknown keys, values of the wrong shape.
@@ -115,7 +115,7 @@ fn parts(node: &Node<'_>) -> Result<TemplateParts> {
             "settings" => parts.settings = Some(Settings::from_json(&node.to_value()?)?.with_index_prefix()),
             "mappings" => {
                 let mappings = node.to_value()?;
-                // A mapping may come under the name that types once had.
+                // The mapping may be nested under the legacy type name `_doc`.
                 let inner = mappings.get("_doc").filter(|inner| inner.is_object()).cloned();
                 parts.mappings = Some(inner.unwrap_or(mappings)).filter(Value::is_object);
             }
@@ -151,7 +151,7 @@ fn unknown_field(parser: Parser, name: &str, node: &Node<'_>) -> Error {
     Error::XContentParse { reason: format!("[{line}:{column}] [{parser}] unknown field [{name}]"), cause: None }
 }
 
-/// Wraps what went wrong with the shape of a field; what is wrong with its meaning stays as it is.
+/// Wraps a parse error in a "failed to parse field" error. Validation errors pass through unchanged.
 fn within<T>(parser: Parser, name: &str, node: &Node<'_>, read: Result<T>) -> Result<T> {
     read.map_err(|error| match error {
         error @ (Error::XContentParse { .. } | Error::NumberFormat { .. }) => {
@@ -169,7 +169,7 @@ fn within<T>(parser: Parser, name: &str, node: &Node<'_>, read: Result<T>) -> Re
     })
 }
 
-/// Where OpenSearch's parser stands when a part of `node` is unknown to it: at the value of the unknown field.
+/// Returns the location that OpenSearch reports for an unknown field in `node`: that of the field's value.
 fn inner_place(node: &Node<'_>) -> Location {
     let known = ["settings", "mappings", "aliases"];
     node.fields().filter_map(Result::ok).find(|(name, _)| !known.contains(name)).map_or(node.place, |(_, value)| value.place)

@@ -1,4 +1,4 @@
-//! `indices:admin/index_template/*`, `cluster:admin/component_template/*`, `indices:admin/template/*`: what new indices are made of.
+//! `indices:admin/index_template/*`, `cluster:admin/component_template/*`, `indices:admin/template/*`: index templates.
 
 use super::{Acknowledged, template_body};
 use crate::action::{Services, resolve};
@@ -13,20 +13,20 @@ use tandem_common::settings::catalogue::{INDEX_HIDDEN, warnings};
 use tandem_common::{Context, Error, Result, Settings, pattern};
 use tandem_engine::analysis::AnalyzerRegistry;
 
-/// What an index would get from templates.
+/// The result of a template simulation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Simulated {
-    /// Its settings.
+    /// The resolved settings.
     pub settings: Settings,
-    /// Its mapping; `None` when no template has one.
+    /// The resolved mapping, or `None` if no template has one.
     pub mappings: Option<Value>,
-    /// Its aliases.
+    /// The resolved aliases.
     pub aliases: BTreeMap<String, AliasMetadata>,
-    /// Other templates for some of the same names, with their patterns.
+    /// The names and patterns of other templates whose index patterns overlap.
     pub overlapping: Vec<(String, Vec<String>)>,
 }
 
-/// The templates as they are.
+/// Returns the current templates.
 pub fn get(services: &Services) -> Arc<Templates> {
     Arc::clone(&services.cluster.state().templates)
 }
@@ -34,7 +34,7 @@ pub fn get(services: &Services) -> Arc<Templates> {
 /// Stores a component template.
 ///
 /// # Errors
-/// A bad name or content; one that is there, if it must be new.
+/// The name or content is invalid, or `create` is set and the template exists.
 #[tandem_common::boxed]
 pub async fn put_component(services: &Services, context: &Context, name: &str, body: &[u8], create: bool) -> Result<Acknowledged> {
     let template = template_body::component(body)?;
@@ -42,7 +42,7 @@ pub async fn put_component(services: &Services, context: &Context, name: &str, b
     let settings = template.template.settings.clone().unwrap_or_default();
     settings::check_create(&settings)?;
     Mapping::parse(template.template.mappings.as_ref().unwrap_or(&Value::Null), &MappingRules::from_settings(&settings))?;
-    // What it is part of must stay possible.
+    // The composable templates that use this component must remain valid.
     let mut changed = Templates::clone(&services.cluster.state().templates);
     changed.components.insert(name.to_owned(), Arc::new(template.clone()));
     for (user, composed) in changed.composable.iter().filter(|(_, composed)| composed.components().iter().any(|part| part == name)) {
@@ -59,8 +59,8 @@ pub async fn put_component(services: &Services, context: &Context, name: &str, b
 /// Stores a composable template.
 ///
 /// # Errors
-/// A bad name or content, components that are not there, a priority that another has for some of the same names; one that is
-/// there, if it must be new.
+/// The name or content is invalid, a component is missing, a template with overlapping patterns has the same priority, or `create` is set
+/// and the template exists.
 #[tandem_common::boxed]
 pub async fn put_composable(services: &Services, context: &Context, name: &str, body: &[u8], create: bool) -> Result<Acknowledged> {
     let command = new_composable(&services.cluster.state().templates, name, body, create)?;
@@ -93,7 +93,7 @@ fn new_composable(templates: &Templates, name: &str, body: &[u8], create: bool) 
 /// Stores a legacy template.
 ///
 /// # Errors
-/// A bad name or content; one that is there, if it must be new.
+/// The name or content is invalid, or `create` is set and the template exists.
 #[tandem_common::boxed]
 pub async fn put_legacy(
     services: &Services,
@@ -108,7 +108,7 @@ pub async fn put_legacy(
     put(services, context, PutTemplate { name: name.to_owned(), create, template: NewTemplate::Legacy(template) }).await
 }
 
-/// Checks the time settings that differ from the template that is replaced, and warns of settings without effect.
+/// Validates the time settings that differ from the replaced template, and warns about settings that have no effect.
 fn review_settings(context: &Context, present: &Templates, PutTemplate { name, template, .. }: &PutTemplate) -> Result<()> {
     let (new, old) = match template {
         NewTemplate::Component(new) => {
@@ -131,10 +131,10 @@ async fn put(services: &Services, context: &Context, command: PutTemplate) -> Re
     Ok(Acknowledged { acknowledged: true })
 }
 
-/// Removes the templates of one kind whose names fit a pattern.
+/// Deletes the templates of one kind whose names match `pattern`.
 ///
 /// # Errors
-/// None fits; a component that is in use.
+/// No template matches, or a component template is in use.
 #[tandem_common::boxed]
 pub async fn delete(services: &Services, context: &Context, kind: TemplateKind, pattern: &str) -> Result<Acknowledged> {
     resolve::refuse_read_only(&services.cluster.state())?;
@@ -143,13 +143,13 @@ pub async fn delete(services: &Services, context: &Context, kind: TemplateKind, 
     Ok(Acknowledged { acknowledged: true })
 }
 
-/// The names among `known` that fit `wanted`, a name or pattern; all for an empty one.
+/// Returns the entries of `known` that match `wanted`, a name or pattern. An empty `wanted` matches all.
 pub fn named<'a, T>(known: &'a BTreeMap<String, T>, wanted: &str) -> Vec<(&'a String, &'a T)> {
     known.iter().filter(|(name, _)| wanted.is_empty() || pattern::matches(wanted, name)).collect()
 }
 
-/// What a new index of this name would get, once a template from `body` (if there is one) is stored; `None` when no composable
-/// template is for it.
+/// Resolves the templates for a new index with this name, as if the template in `body`, if any, were stored. Returns `None` if no
+/// composable template matches.
 ///
 /// # Errors
 /// As [`put_composable`].
@@ -165,10 +165,10 @@ pub fn simulate_index(services: &Services, index: &str, body: Option<&[u8]>, cre
     }
 }
 
-/// What a template would contribute: the one in `body`, or the stored one of this name.
+/// Resolves the template in `body` or, without a body, the stored template `name`.
 ///
 /// # Errors
-/// Neither of them; as [`put_composable`].
+/// There is neither a body nor a stored template `name`; otherwise as [`put_composable`].
 pub fn simulate(services: &Services, name: &str, body: Option<&[u8]>, create: bool) -> Result<Simulated> {
     let mut templates = Templates::clone(&services.cluster.state().templates);
     let named = match (name, body) {
@@ -207,10 +207,10 @@ fn simulated(templates: &Templates, name: &str, template: &IndexTemplate) -> Res
     Ok(Simulated { settings: layers.settings, mappings, aliases: layers.aliases, overlapping })
 }
 
-/// The mapping of a new index: those of the templates and on top of them what its creator says.
+/// Returns the mapping of a new index: the template mappings, overridden by the request's `own` mapping.
 ///
 /// # Errors
-/// Layers that do not go together, a mapping that is none.
+/// The layers conflict, or a mapping is invalid.
 pub(crate) fn mapping_of(layers: &Layers, own: &Value) -> Result<Mapping> {
     let rules = MappingRules::from_settings(&layers.settings);
     if layers.mappings.is_empty() {
@@ -225,7 +225,7 @@ pub(crate) fn mapping_of(layers: &Layers, own: &Value) -> Result<Mapping> {
     }
     let mut merged = Map::new();
     for layer in layers.mappings.iter().chain([own]).filter_map(Value::as_object) {
-        // Each layer must be a mapping by itself, so that its mistakes are not hidden by those above it.
+        // Validate each layer separately, so that later layers cannot hide its errors.
         Mapping::parse(&Value::Object(layer.clone()), &rules)?;
         compose::lay_over(&mut merged, layer)?;
     }
@@ -245,7 +245,7 @@ fn invalid(name: &str, reasons: &[String]) -> Error {
     Error::InvalidIndexTemplate { name: name.to_owned(), detail: reasons.to_string() }
 }
 
-/// Refuses names and patterns that no template may have.
+/// Rejects invalid template names and index patterns.
 fn refuse_bad_names(name: &str, patterns: &[String]) -> Result<()> {
     let mut reasons = Vec::new();
     for (what, bad) in [("a space", ' '), ("a ','", ','), ("a '#'", '#')] {

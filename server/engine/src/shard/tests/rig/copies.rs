@@ -1,9 +1,8 @@
-//! Three copies of one shard in one process, under everything that can happen between them.
+//! A randomized fault simulation of three copies of one shard in one process.
 //!
-//! The test is the wire and the cluster manager. It moves what one copy has for another by hand: late, twice, or not at all. It
-//! takes power and processes away, promotes any copy in sync without asking the primary before, which goes on until it hears
-//! of it, and rebuilds copies from files. What was acknowledged is noted, and after every step each copy is held against that
-//! and against the others.
+//! The test acts as the network and the cluster manager. It delays, duplicates and drops messages, simulates power loss and process
+//! crashes, and rebuilds copies from files. It promotes any in-sync copy without telling the old primary, which keeps running until it
+//! learns of the new term. After every step, each copy is checked against the acknowledged writes and the other copies.
 
 use super::crash_states::cases_max;
 use super::long_model::Dice;
@@ -16,28 +15,28 @@ use tandem_common::AllocationId;
 use tandem_common::env::disk::Variant;
 use tokio::task::JoinHandle;
 
-/// One history of three copies each.
+/// One simulation run per seed.
 const SEEDS: std::ops::Range<u64> = 0..24;
 
-/// Steps of one history.
+/// Steps per run.
 const STEPS: usize = 160;
 
-/// Copies.
+/// The number of copies.
 const NODES: usize = 3;
 
-/// Documents.
+/// The number of distinct document ids.
 const IDS: u64 = 12;
 
-/// Messages on their way to one copy.
+/// The limit on in-flight messages per stream.
 const IN_FLIGHT_MAX: usize = 5;
 
-/// Writes that wait at the same time.
+/// The limit on concurrent pending writes.
 const WRITES_MAX: usize = 12;
 
-/// How a copy of the test is called.
+/// The index of a copy in `World::copies`.
 type Node = usize;
 
-/// What a copy believes to be.
+/// The role that a copy believes it has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Belief {
     Nothing,
@@ -62,7 +61,7 @@ struct Copy {
     belief: Belief,
 }
 
-/// Something a primary has sent.
+/// A replication request from a primary.
 #[derive(Clone, Debug)]
 struct Message {
     from: Node,
@@ -74,7 +73,7 @@ struct Message {
     global: SeqNo,
 }
 
-/// The question for the last shared operation, as it was asked at some time.
+/// A `match_log` request, which may be delivered again later.
 #[derive(Clone, Debug)]
 struct Question {
     to: Node,
@@ -88,7 +87,7 @@ struct Stream {
     sent: VecDeque<Message>,
 }
 
-/// What names an operation: its term, its document and its content.
+/// The identity of an operation: op term, document id and source.
 type Named = (u64, String, Option<Bytes>);
 
 struct Waiting {
@@ -96,7 +95,7 @@ struct Waiting {
     outcome: JoinHandle<Result<Vec<(SeqNo, Named)>>>,
 }
 
-/// How many of what there was.
+/// Event counts of a run.
 #[derive(Clone, Copy, Debug, Default)]
 struct Count {
     acknowledged: usize,
@@ -114,12 +113,12 @@ struct World {
     place: TestStore,
     copies: Vec<Copy>,
     dice: Dice,
-    /// What the cluster manager has decided.
+    /// The cluster manager's view: primary term, primary and in-sync set.
     primary_term: u64,
     primary: Node,
     in_sync: BTreeSet<Node>,
     streams: BTreeMap<(Node, Node), Stream>,
-    /// What was on its way when its stream ended.
+    /// Messages to deliver late: duplicates, and those in flight when their stream ended.
     late: Vec<Message>,
     asked: Vec<Question>,
     writes: Vec<Waiting>,
@@ -134,7 +133,7 @@ fn named(operation: &LoggedOperation) -> Named {
     (operation.op_term.0, id, source)
 }
 
-/// The log of a leader in another cluster: always the same, whoever asks.
+/// Returns the operation at `seq_no` of a simulated remote leader. Deterministic.
 fn of_leader(seq_no: i64) -> LoggedOperation {
     LoggedOperation {
         seq_no: SeqNo(seq_no),
@@ -199,7 +198,7 @@ impl World {
         self.copies[node].shard.clone()
     }
 
-    /// A copy that believes to be the primary: mostly the one that is.
+    /// Picks a copy that believes it is the primary, usually the real one.
     fn some_primary(&mut self) -> Option<(Node, u64)> {
         let node = if self.dice.below(4) == 0 { self.any() } else { self.primary };
         match self.copies[node].belief {
@@ -212,7 +211,7 @@ impl World {
         (node + 1 + self.dice.below(NODES as u64 - 1) as usize) % NODES
     }
 
-    /// Whatever was on its way from or to a copy comes late, if at all.
+    /// Ends the matching streams. Their in-flight messages arrive late or never.
     fn cut_streams(&mut self, touches: impl Fn(Node, Node) -> bool) {
         for (_, stream) in self.streams.extract_if(.., |(from, to), _| touches(*from, *to)) {
             self.late.extend(stream.sent);
@@ -263,7 +262,7 @@ impl World {
         }
     }
 
-    /// Takes in what was answered.
+    /// Records the results of finished writes.
     async fn note_answers(&mut self) -> Result<(), String> {
         for _ in 0..self.dice.below(8) {
             tokio::task::yield_now().await;
@@ -282,7 +281,7 @@ impl World {
                     }
                 }
                 Ok(Err(Error::ShardNotReady { .. } | Error::HistoryMismatch { .. })) => self.count.refused += 1,
-                // Several writes at once ask the leader for the same range.
+                // Concurrent writes fetch the same range from the leader.
                 Ok(Err(Error::IllegalState { .. })) if self.follows() => self.count.refused += 1,
                 other => return Err(format!("a write on copy {} ends with {other:?}", waiting.node)),
             }
@@ -290,7 +289,7 @@ impl World {
         Ok(())
     }
 
-    /// The cluster manager makes a copy in sync the primary. Nobody else hears of it yet.
+    /// Promotes an in-sync copy, as the cluster manager would. The other copies are not told yet.
     async fn promote(&mut self, node: Node) -> Result<(), String> {
         self.count.promotions += 1;
         self.primary_term += 1 + self.dice.below(2);
@@ -329,7 +328,7 @@ impl World {
         }
     }
 
-    /// A primary opens a stream to another copy, which hears of its term by that.
+    /// Opens a stream from a primary to another copy, which thereby learns the primary term.
     async fn connect(&mut self, from: Node, to: Node) -> Result<(), String> {
         let Belief::Primary(primary_term) = self.copies[from].belief else { return Ok(()) };
         self.cut_streams(|one, other| (one, other) == (from, to));
@@ -366,7 +365,7 @@ impl World {
         Ok(())
     }
 
-    /// One message arrives, and its answer, or not.
+    /// Delivers one message. The response may be lost.
     async fn deliver(&mut self, message: Message) -> Result<(), String> {
         let Message { from, to, name, primary_term, previous, operations, global } = message;
         if self.copies[to].name != name {
@@ -401,7 +400,7 @@ impl World {
                     return self.crash(to).await;
                 }
             }
-            // Something before it got lost, or its term is over, or the copy has to be matched again.
+            // An earlier message was lost, the term is stale, or the copy must be matched again.
             Err(Error::IllegalState { .. } | Error::ShardNotReady { .. }) => {
                 self.count.fenced += usize::from(belief.primary_term() > primary_term);
                 self.cut_streams(|one, other| (one, other) == (from, to));
@@ -411,7 +410,7 @@ impl World {
         Ok(())
     }
 
-    /// The next message of a stream, or one that is late, arrives; perhaps it arrives again later.
+    /// Delivers the next message of a stream, or a delayed one. May queue a duplicate for later.
     async fn receive(&mut self, from: Node, to: Node) -> Result<(), String> {
         let late = !self.late.is_empty() && self.dice.below(6) == 0;
         let message = if late {
@@ -427,7 +426,7 @@ impl World {
         self.deliver(message).await
     }
 
-    /// Everything that one copy has goes to another.
+    /// Sends and delivers several batches of operations from one copy to another.
     async fn pump(&mut self, from: Node, to: Node) -> Result<(), String> {
         for _ in 0..IN_FLIGHT_MAX {
             self.send(from, to).await?;
@@ -438,7 +437,7 @@ impl World {
         Ok(())
     }
 
-    /// The primary takes a copy into its set, and tells the cluster manager.
+    /// The primary marks a copy in sync and reports that to the cluster manager.
     async fn join(&mut self, node: Node) -> Result<(), String> {
         let Belief::Primary(primary_term) = self.copies[self.primary].belief else { return Ok(()) };
         if node == self.primary || primary_term != self.primary_term || !self.streams.contains_key(&(self.primary, node)) {
@@ -458,7 +457,7 @@ impl World {
         Ok(())
     }
 
-    /// The primary has the cluster manager take a copy out of the set.
+    /// The primary asks the cluster manager to remove a copy from the in-sync set.
     fn fail_copy(&mut self, node: Node) {
         let Belief::Primary(primary_term) = self.copies[self.primary].belief else { return };
         if node != self.primary && primary_term == self.primary_term {
@@ -467,7 +466,7 @@ impl World {
         }
     }
 
-    /// What happens to a copy that loses its process: nobody hears of its writes any more.
+    /// Simulates the death of a copy's process: its streams end and its pending writes get no response.
     async fn end_process(&mut self, node: Node) {
         self.cut_streams(|from, to| from == node || to == node);
         for waiting in self.writes.extract_if(.., |waiting| waiting.node == node).collect::<Vec<_>>() {
@@ -495,7 +494,7 @@ impl World {
         if node == self.primary { self.promote_any().await } else { Ok(()) }
     }
 
-    /// A copy that does not count is made anew, from the files and the whole log of the primary.
+    /// Rebuilds a copy that is not in sync from the primary's files and retained translog.
     async fn rebuild(&mut self, node: Node) -> Result<(), String> {
         if node == self.primary || self.in_sync.contains(&node) {
             return Ok(());
@@ -565,11 +564,11 @@ impl World {
         self.note_answers().await
     }
 
-    /// What holds of one copy at any moment.
+    /// Checks the invariants of a single copy.
     fn check_copy(&self, node: Node) -> Result<(), String> {
         let shard = &self.copies[node].shard;
         must!(shard.failure().is_none(), "copy {node} has failed: {:?}", shard.failure());
-        // Each is read after what must not be above it.
+        // Read the checkpoints from lowest to highest, so that concurrent progress cannot fail the comparisons.
         let refreshed = shard.searcher().checkpoint;
         let (local, global) = {
             let progress = shard.inner.progress.borrow();
@@ -610,7 +609,7 @@ impl World {
         Ok(())
     }
 
-    /// Nothing more goes wrong: everybody hears of the primary, and all become equal.
+    /// Connects all copies to the primary and replicates until they converge, then checks that they are equal.
     async fn heal(&mut self) -> Result<(), String> {
         let primary = self.primary;
         let deadline = soon();
@@ -627,7 +626,7 @@ impl World {
                 self.join(*node).await?;
             }
             if self.primary != primary {
-                // One of the answers was followed by a crash after all.
+                // `deliver` can still inject a crash after a response.
                 return Box::pin(self.heal()).await;
             }
             self.note_answers().await?;
@@ -655,7 +654,7 @@ impl World {
     }
 }
 
-/// One history of three copies; what went wrong in it, if something did.
+/// Runs one simulation. Returns its event counts or the first violation.
 async fn live(seed: u64, steps: usize) -> Result<Count, String> {
     let mut world = World::begin(seed).await?;
     for step in 0..steps {
@@ -667,7 +666,7 @@ async fn live(seed: u64, steps: usize) -> Result<Count, String> {
     Ok(world.count)
 }
 
-/// Some histories; the first thing that went wrong.
+/// Runs one simulation per seed and returns the first violation.
 pub(super) async fn search(seeds: std::ops::Range<u64>) -> Result<(), String> {
     let mut total = Count::default();
     for seed in seeds {

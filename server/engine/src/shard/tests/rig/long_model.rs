@@ -1,21 +1,21 @@
-//! A shard against a map under many random operations, crashes of the process and of the machine among them.
+//! Compares a shard with an in-memory model over many random operations, process crashes and power losses.
 //!
-//! Every call has returned when the crash comes, so the map says exactly what must be there: nothing less, nothing more.
+//! No call is in flight during a crash, so the shard must match the model exactly.
 
 use super::crash_states::cases_max;
 use super::*;
 use tandem_common::env::disk::Variant;
 
-/// One life of a store each.
+/// One run per seed.
 const SEEDS: std::ops::Range<u64> = 0..20;
 
-/// Operations of one life.
+/// Operations per run.
 const OPERATIONS: usize = 5_100;
 
-/// Documents.
+/// The number of distinct document ids.
 const IDS: u64 = 60;
 
-/// Small numbers that look random.
+/// A seeded pseudo-random number generator.
 pub(super) struct Dice(pub(super) u64);
 
 impl Dice {
@@ -36,18 +36,18 @@ struct State {
     source: Option<Bytes>,
 }
 
-/// What must be there.
+/// The expected state of the shard.
 struct Model {
     states: BTreeMap<String, State>,
     /// (id, source) by sequence number.
     log: Vec<(String, Option<Bytes>)>,
     leases: BTreeMap<String, i64>,
     primary_term: u64,
-    /// Deletions are forgotten, so that a version can begin anew.
+    /// Whether tombstones expire at once, so that a version can restart at 1.
     forgetful: bool,
 }
 
-/// How many of what there was.
+/// Event counts of a run.
 #[derive(Clone, Copy, Debug, Default)]
 struct Count {
     operations: usize,
@@ -140,7 +140,7 @@ impl Life {
         }
     }
 
-    /// The machine loses its power, and the store goes on in what is left.
+    /// Simulates a power loss and reopens the store from the surviving files.
     async fn crash(&mut self) {
         self.count.crashes += 1;
         self.shard = None;
@@ -244,11 +244,11 @@ impl Life {
 }
 
 impl Model {
-    /// Holds a result against what is known, and takes it in.
+    /// Checks a result against the model, then updates the model.
     fn take(&mut self, operation: &WriteOperation, result: Result<WriteResult>) {
         let known = self.states.get(&operation.id);
         let live = known.filter(|state| state.source.is_some());
-        // A forgotten deletion looks as if the document had never been there.
+        // Once its tombstone expires, a document looks as if it never existed.
         let unsure = self.forgetful && known.is_some() && live.is_none();
         let refused = match (&operation.kind, operation.condition) {
             (WriteKind::Create { .. }, _) => live.is_some(),

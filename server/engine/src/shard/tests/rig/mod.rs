@@ -1,13 +1,14 @@
-//! The crash rig: scripts over a recorded disk, the states that a crash may leave, and faults at every call.
+//! The crash rig: runs scripts on a recording disk, enumerates possible crash states, and injects faults at every I/O call.
 //!
-//! *What it is*: a [`Rig`] runs a script of writes, flushes, leases and changes of role on a shard whose folder is a disk
-//! under test, and keeps in a [`Journal`] what was acknowledged and when. Any folder that a crash may leave is then opened
-//! and held against the journal. · *Types to know*: [`Rig`], [`Journal`], `scripts::SCRIPTS`. · **Invariants**: something
-//! counts as acknowledged from the position of the record at which the call had returned, never earlier; checks know the
-//! journal only, not how the shard works. · *How it fails*: with the script, the position, the variant and the difference. ·
-//! *How it is tested*: by the bugs planted in `shard/planted`, each of which a test here must find.
+//! - *What it is*: a [`Rig`] runs a script of writes, flushes, lease changes and role changes on a shard on a test disk. A [`Journal`]
+//!   records what was acknowledged and when. Each state that a crash may leave is then opened and checked against the journal.
+//! - *Types to know*: [`Rig`], [`Journal`], `scripts::SCRIPTS`.
+//! - **Invariants**: a call counts as acknowledged from the position in the disk recording at which it returned, never earlier. Checks rely
+//!   only on the journal, not on how the shard works.
+//! - *How it fails*: it reports the script, the position, the crash variant and the difference.
+//! - *How it is tested*: each bug planted in `shard/planted` must be found by a test here.
 
-/// Ends a check with what is wrong.
+/// Returns the formatted message as an error unless the condition holds.
 macro_rules! must {
     ($holds:expr, $($text:tt)*) => {
         if !$holds {
@@ -30,7 +31,7 @@ use crate::shard::planted::switch;
 use std::collections::BTreeMap;
 use tandem_common::env::disk::TestDisk;
 
-/// An operation as somebody asked for it.
+/// A requested operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Asked {
     id: String,
@@ -44,11 +45,11 @@ struct Acknowledged {
     asked: Asked,
     version: i64,
     op_term: u64,
-    /// When the call had returned.
+    /// The position in the disk recording when the call returned.
     position: usize,
 }
 
-/// Something that is in force from some moment on, such as the leases.
+/// A value, such as the lease set, with the positions at which the change to it began and was acknowledged.
 #[derive(Clone, Debug)]
 struct Stage<T> {
     value: T,
@@ -56,7 +57,7 @@ struct Stage<T> {
     acknowledged: Option<usize>,
 }
 
-/// What was asked for and what was promised.
+/// The requests and acknowledgements of a run.
 #[derive(Clone, Debug, Default)]
 pub(in crate::shard) struct Journal {
     asked: Vec<Asked>,
@@ -64,16 +65,16 @@ pub(in crate::shard) struct Journal {
     leases: Vec<Stage<BTreeMap<String, i64>>>,
     terms: Vec<Stage<u64>>,
     histories: Vec<Stage<String>>,
-    /// Whether an acknowledgement promises only what was synced later.
+    /// Whether durability is `async`, so that an acknowledged write is guaranteed only after a later sync.
     asynchronous: bool,
-    /// (position, last operation) of what was synced then.
+    /// (position, last synced operation) of each sync.
     synced: Vec<(usize, i64)>,
-    /// What was cut off the log, durably from a position on.
+    /// Truncated operations, each with the position from which its truncation is durable.
     cut: Vec<(usize, Asked)>,
 }
 
 impl<T: Clone + PartialEq> Stage<T> {
-    /// What may be in force after a crash at `position`: what was acknowledged last, or something begun after.
+    /// Returns the values allowed after a crash at `position`: the last acknowledged one, and any whose change had begun since.
     fn possible(stages: &[Stage<T>], position: usize) -> Vec<T> {
         let last = stages.iter().rposition(|stage| stage.acknowledged.is_some_and(|at| at <= position)).unwrap_or(0);
         stages
@@ -85,7 +86,7 @@ impl<T: Clone + PartialEq> Stage<T> {
     }
 }
 
-/// A shard on a disk under test.
+/// A shard on a test disk.
 pub(in crate::shard) struct Rig {
     pub(super) place: TestStore,
     pub(super) disk: TestDisk,
@@ -97,11 +98,11 @@ pub(in crate::shard) struct Rig {
     mapping: Arc<Mapping>,
 }
 
-/// Names the term under which checks activate a copy.
+/// The primary term under which checks activate a copy.
 const CHECK_TERM: u64 = 1 << 40;
 
 impl Rig {
-    /// An empty folder; nothing is created yet.
+    /// Creates a rig with an empty folder and no store.
     pub(in crate::shard) fn new(settings: &[(&str, &str)]) -> Rig {
         let place = settings.iter().fold(TestStore::new(), |place, (key, value)| place.with(key, value));
         let disk = TestDisk::install(place.path()).unwrap();
@@ -130,7 +131,7 @@ impl Rig {
         self.shard.clone().ok_or_else(|| Error::ShardNotReady { reason: "not open".into() })
     }
 
-    /// Creates the store; acknowledged as an empty history under `history`.
+    /// Creates an empty store with the history id `history`.
     pub(super) async fn create(&mut self) -> Result<()> {
         self.shard = Some(IndexShard::create(self.open_at(self.place.path()), HistoryId("history".into())).await?);
         Ok(())
@@ -210,7 +211,7 @@ impl Rig {
         Ok(())
     }
 
-    /// Appends operations of a leader, whose log is `from..to`.
+    /// Appends operations from a leader.
     pub(super) async fn replicate(&mut self, operations: Vec<LoggedOperation>) -> Result<()> {
         let shard = self.shard()?;
         self.journal.asked.extend(operations.iter().map(Asked::logged));
@@ -224,7 +225,7 @@ impl Rig {
         Ok(())
     }
 
-    /// A change of the leases and what they are after it.
+    /// Adds or renews a lease, or removes it if `retaining` is `None`. Records the resulting lease set.
     pub(super) async fn lease(&mut self, id: &str, retaining: Option<i64>) -> Result<()> {
         let shard = self.shard()?;
         let mut value = self.journal.leases.last().unwrap().value.clone();
@@ -259,7 +260,7 @@ impl Rig {
         self.shard()?.trim_history().await
     }
 
-    /// Ends the shard as a crash of the process would, and opens it again.
+    /// Drops the shard as in a process crash, and reopens it.
     pub(super) async fn restart(&mut self) -> Result<()> {
         self.shard = None;
         let deadline = soon();
@@ -272,7 +273,7 @@ impl Rig {
         Ok(())
     }
 
-    /// Cuts the log above what is committed, as a copy does whose new primary went another way.
+    /// Truncates the translog above the global checkpoint, as a copy does when it diverges from a new primary.
     pub(super) async fn truncate(&mut self) -> Result<()> {
         let shard = self.shard()?;
         let committed = shard.history().global_checkpoint;
@@ -283,7 +284,7 @@ impl Rig {
         Ok(())
     }
 
-    /// Takes everything that the log shows for promised, also what was never acknowledged because of a fault.
+    /// Treats every readable operation as acknowledged, including those whose write failed because of a fault.
     pub(super) async fn note_shown(&mut self) -> Result<()> {
         let shard = self.shard()?;
         let operations = shard.operations(shard.history().lowest_retained, usize::MAX).await?;
@@ -300,7 +301,7 @@ impl Rig {
         self.shard()?.close().await
     }
 
-    /// Opens a folder that a crash at `position` left, and holds it against the journal.
+    /// Opens the folder left by a crash at `position`, and checks it against the journal.
     pub(in crate::shard) async fn check(&self, folder: &Path, position: usize) -> Result<(), String> {
         switch::cover(folder);
         let shard = match IndexShard::open(self.open_at(folder)).await {
@@ -330,25 +331,25 @@ impl Asked {
 }
 
 impl Journal {
-    /// Everything up to `last` was shown by then: nobody may lose it any more.
+    /// Records that operations up to `last` were visible at `position`, so they must survive any later crash.
     fn shown_until(&mut self, position: usize, last: i64) {
         self.synced.push((position, last));
     }
 
-    /// Under asynchronous durability: everything acknowledged so far is promised from here on.
+    /// For `async` durability: records that all operations acknowledged so far are durable from `position` on.
     fn synced_until(&mut self, position: usize) {
         let last = self.acknowledged.keys().next_back().copied();
         self.synced.extend(last.map(|last| (position, last)));
     }
 
-    /// The last operation that must be there after a crash at `position`.
+    /// Returns the last operation that must survive a crash at `position`.
     fn promised(&self, position: usize) -> Option<i64> {
         let synced = self.synced.iter().filter(|(at, _)| *at <= position).map(|(_, last)| *last).max();
         let acknowledged = self.acknowledged.iter().filter(|(_, operation)| operation.position <= position && !self.asynchronous);
         synced.max(acknowledged.map(|(seq_no, _)| *seq_no).max())
     }
 
-    /// How much was acknowledged by then: at the same number, the same folder is as good as before.
+    /// Counts the acknowledgements up to `position`. An identical crash state with the same count needs no second check.
     fn promises(&self, position: usize) -> usize {
         fn count<T>(stages: &[Stage<T>], position: usize) -> usize {
             stages.iter().filter(|stage| stage.acknowledged.is_some_and(|at| at <= position)).count()
@@ -358,13 +359,13 @@ impl Journal {
         operations + synced + count(&self.leases, position) + count(&self.terms, position) + count(&self.histories, position)
     }
 
-    /// What a check writes, for a check after it.
+    /// Returns the operations that `check` itself may write, so that a later check can accept them.
     fn after_a_check(&self) -> Vec<Asked> {
         let ids = self.asked.iter().map(|asked| asked.id.clone()).chain(["first".to_owned()]);
         ids.map(|id| Asked { id, source: Some(source("after the crash")) }).collect()
     }
 
-    /// What a shard that was opened after a crash at `position` must hold.
+    /// Checks a shard that was opened after a crash at `position`.
     async fn check(&self, shard: &IndexShard, position: usize) -> Result<(), String> {
         let failed = |error: Error| format!("it answers with an error: {error}");
         let last = self.promised(position);
@@ -402,7 +403,8 @@ impl Journal {
                 must!(operation.seq_no.0 == next, "the log has [{}] where [{next}] should be", operation.seq_no);
                 let asked = Asked::logged(&operation);
                 match self.acknowledged.get(&next) {
-                    // What was acknowledged later may have had another in its place, which was cut off.
+                    // Ignore later acknowledgements: at `position`, this sequence number may have held an operation that was then
+                    // truncated.
                     Some(expected) if expected.position <= position => {
                         let same = expected.asked == asked && expected.version == operation.version;
                         must!(same && expected.op_term == operation.op_term.0, "[{next}] is {operation:?}, expected {expected:?}");
@@ -427,7 +429,7 @@ impl Journal {
         }
         let live = states.values().filter(|state| state.3.is_some()).count() as u64;
         must!(shard.stats().docs == live, "the index has [{}] documents, expected [{live}]", shard.stats().docs);
-        // Life goes on, and a deleted document's version with it, as long as its tombstone is remembered.
+        // The shard must accept new writes. The version of a deleted document continues as long as its tombstone is retained.
         let (id, before) = states.iter().next().map_or(("first", 0), |(id, state)| (id.as_str(), state.0));
         let written = shard.one(index(id, "after the crash")).await.map_err(failed)?;
         must!(written.seq_no.0 == end + 1, "the next operation is [{}], not [{}]", written.seq_no, end + 1);

@@ -9,26 +9,26 @@ use super::*;
 use crate::shard::planted::{Bug, switch};
 use tandem_common::env::disk::Failure;
 
-/// How a bug is looked for: what the test named in the table does, with fewer cases.
+/// How to search for a bug: like the test named in the table, but with fewer cases.
 #[derive(Clone, Copy, Debug)]
 enum Search {
     Crashes(&'static str),
-    /// As `Crashes`, in every state: only few of them show it.
+    /// Like `Crashes`, but tries every crash state, because only a few expose the bug.
     EveryCrash(&'static str),
     Device(&'static str),
     NoSpace(&'static str),
     Flips(&'static str),
-    /// Histories of three copies.
+    /// The simulation of three copies.
     Copies,
 }
 
-/// No more states, or failing calls, are tried than this.
+/// The limit on crash states or injected faults per search.
 const CASES_MAX: usize = 1_000;
 
-/// One byte in so many is flipped.
+/// The distance between flipped bytes.
 const FLIP_STEP: usize = 3;
 
-/// So many histories of three copies.
+/// The number of runs of the three-copy simulation.
 const HISTORIES: u64 = 24;
 
 const EXPECTED: &[(Bug, Search)] = &[
@@ -72,7 +72,7 @@ async fn search(search: Search) -> Result<(), String> {
     }
 }
 
-/// What the search says; `None` when it finds nothing. A panic is a finding too.
+/// Runs the search with `bug` enabled and returns the failure it finds, if any. A panic counts as a failure.
 fn finding(bug: Bug, how: Search) -> Option<String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let searched = switch::with(bug, || std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| runtime.block_on(search(how)))));

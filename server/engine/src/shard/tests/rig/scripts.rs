@@ -1,4 +1,4 @@
-//! What the rig does to a shard: each script is short and aims at one part.
+//! The scripts that the rig runs. Each is short and targets one part of the shard.
 
 use super::*;
 
@@ -29,13 +29,13 @@ enum Steps {
     Truncations,
 }
 
-/// No deletion is remembered, so that a flush trims the log at once.
+/// Tombstones expire at once, so that a flush trims the translog immediately.
 const TRIMMING: (&str, &str) = ("index.gc_deletes", "0s");
 
-/// Small files, so that the log is rolled by size.
+/// Small files, so that the translog rolls by size.
 const SMALL_FILES: (&str, &str) = ("index.translog.generation_threshold_size", "600b");
 
-/// Nothing is refreshed unless asked for, so that a record is the same at every run.
+/// No automatic refresh, so that the disk recording is the same in every run.
 const QUIET: (&str, &str) = ("index.refresh_interval", "-1");
 
 /// Every script.
@@ -65,12 +65,12 @@ pub(in crate::shard) const SCRIPTS: &[Script] = &[
     Script { name: "restarts", settings: &[QUIET, SMALL_FILES], kind: Steps::Restarts },
 ];
 
-/// The script of that name.
+/// Returns the script with this name.
 pub(in crate::shard) fn script(name: &str) -> &'static Script {
     SCRIPTS.iter().find(|script| script.name == name).expect("the name is in the list")
 }
 
-/// One operation as a leader has logged it.
+/// Builds an operation from a leader's translog.
 pub(in crate::shard) fn logged(seq_no: i64, op_term: u64, id: &str, text: Option<&str>) -> LoggedOperation {
     LoggedOperation {
         seq_no: SeqNo(seq_no),
@@ -86,7 +86,7 @@ pub(in crate::shard) fn logged(seq_no: i64, op_term: u64, id: &str, text: Option
 }
 
 impl Script {
-    /// Creates the store and does everything, until something fails.
+    /// Creates the store and runs the script, stopping at the first error.
     pub(in crate::shard) async fn run(&self, rig: &mut Rig) -> Result<()> {
         self.begin(rig).await?;
         self.go_on(rig).await
@@ -163,7 +163,7 @@ async fn flushes(rig: &mut Rig) -> Result<()> {
     rig.close().await
 }
 
-/// Writers, a flush and a refresh at once. The order is not the same at every run; the checks hold for each.
+/// Concurrent writes, a flush and a refresh. The interleaving varies between runs, and the checks must hold for any.
 async fn racing(rig: &mut Rig) -> Result<()> {
     rig.primary().await?;
     let shard = rig.shard()?;
@@ -324,7 +324,7 @@ async fn follower(rig: &mut Rig) -> Result<()> {
     rig.refresh().await
 }
 
-/// A copy that starts from the files of another.
+/// Pins a commit, as the source of a file-based recovery does, across a merge and a flush.
 async fn files(rig: &mut Rig) -> Result<()> {
     rig.primary().await?;
     for id in ["1", "2", "3"] {
@@ -355,7 +355,7 @@ async fn restarts(rig: &mut Rig) -> Result<()> {
     rig.flush().await
 }
 
-/// A copy gives up what was never committed, and goes on where the new primary does.
+/// A copy rolls back uncommitted operations and continues under a new primary term.
 async fn truncations(rig: &mut Rig) -> Result<()> {
     for round in 0..3 {
         rig.primary().await?;
