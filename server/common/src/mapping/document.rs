@@ -55,8 +55,7 @@ impl Mapping {
         self.parse_document_within(id, source, mode, DocumentLimits::default())
     }
 
-    /// Parses a document. Exceeding `limits` is an error only under [`ParseMode::Strict`]. Other modes ignore the limit on nested documents
-    /// and skip content beyond the depth limit.
+    /// Parses a document. `limits` apply only under [`ParseMode::Strict`].
     ///
     /// # Errors
     /// Only under [`ParseMode::Strict`]: the source is not a JSON object, or a value does not match the mapping.
@@ -158,7 +157,8 @@ struct ObjectContext<'p> {
 impl<'m> Reader<'m> {
     fn new(mapping: &'m Mapping, id: &'m str, source: &'m [u8], mode: ParseMode, limits: DocumentLimits) -> Self {
         // A logged operation already passed the limit in force when it was written.
-        let limits = if mode == ParseMode::Strict { limits } else { DocumentLimits { nested_objects: usize::MAX, ..limits } };
+        let limits =
+            if mode == ParseMode::Strict { limits } else { DocumentLimits { depth: crate::json::DEPTH_MAX, nested_objects: usize::MAX } };
         Reader {
             mapping,
             id,

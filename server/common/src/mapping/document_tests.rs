@@ -334,3 +334,12 @@ fn a_text_that_is_searched_while_it_is_typed_has_fields_that_nobody_said() {
     assert_eq!(mapping.parse_document("1", br#"{"s":"a b"}"#, ParseMode::Strict).unwrap().values.len(), 3);
     assert!(mapping.merge(&body, &MappingRules::default()).is_ok_and(|again| again == mapping));
 }
+
+#[test]
+fn a_replay_indexes_fields_below_the_default_depth_limit() {
+    let path = ["a"; 30].join(".");
+    let rules = MappingRules { depth_max: 50, ..MappingRules::default() };
+    let mapping = Mapping::parse(&json!({"properties": {&path: {"type": "long"}}}), &rules).unwrap();
+    let source = format!("{}1{}", r#"{"a":"#.repeat(30), "}".repeat(30));
+    assert_eq!(values(&mapping, &source, ParseMode::Total(9)).0, [long(&path, 1)]);
+}
