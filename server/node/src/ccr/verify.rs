@@ -131,7 +131,7 @@ struct Held<'a>(&'a FollowProgress);
 
 impl<'a> Held<'a> {
     fn new(progress: &'a FollowProgress) -> Option<Self> {
-        progress.hold().then_some(Self(progress))
+        progress.hold().then(|| Self(progress))
     }
 
     fn go_on_to(&self, checkpoint: SeqNo) {
@@ -253,5 +253,13 @@ mod tests {
             assert!(difference.to - difference.from < NAMED_RANGE);
             assert!(difference.leader_documents > difference.follower_documents);
         }
+    }
+
+    #[test]
+    fn a_second_verification_leaves_the_first_one_its_hold() {
+        let progress = FollowProgress::default();
+        let _first = Held::new(&progress).unwrap();
+        assert!(Held::new(&progress).is_none());
+        assert!(!progress.hold());
     }
 }

@@ -156,6 +156,7 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
             before = Some(state);
             indices.deltas.expire();
             indices.pinned.expire();
+            indices.searchers.expire();
             tokio::select! {
                 changed = states.changed() => if changed.is_err() { return },
                 changed = changes.changed() => if changed.is_err() { return },
