@@ -29,9 +29,9 @@ pub(super) async fn come(task: &ShardTask, entry: &ReplicationEntry, shard: Arc<
     let (indices, state) = (&task.services.indices, task.services.cluster.state());
     let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
     let delta = Delta { index: Arc::clone(index), key: (entry.follower_uuid.clone(), task.number), id };
-    let switching = Context::with_timeout(Subject::Node, ACTION, SWITCH_LIMIT);
+    let switching = || Context::with_timeout(Subject::Node, ACTION, SWITCH_LIMIT);
     if let Some(made) = shard.applied_delta().await?.filter(|made| made.id == id) {
-        return indices.report_switched(&switching, &delta, &shard, &made).await;
+        return indices.report_switched(&switching(), &delta, &shard, &made).await;
     }
     tracing::info!(index = task.index, shard = task.number, "a shard comes to its leader's state by a delta");
     let progress = indices.recovery_progress(&delta.key).unwrap_or_default();
@@ -41,7 +41,7 @@ pub(super) async fn come(task: &ShardTask, entry: &ReplicationEntry, shard: Arc<
     let state = task.services.cluster.state();
     let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
     let delta = Delta { index: Arc::clone(index), ..delta };
-    indices.switch_generation(&switching, delta, shard, prepared).await
+    indices.switch_generation(&switching(), delta, shard, prepared).await
 }
 
 /// Schedules a delta resync if the leader's history has forked from the shard's. Returns `false` if it has not, or a resync is pending.
