@@ -330,7 +330,14 @@ impl Inner {
                 Some(version) => Present::Known(version),
                 None if sequencer.is_new(&operation) => Present::Missing,
                 None => match &fresh {
-                    Some(searcher) => Self::look_up_one(searcher, id)?,
+                    Some(searcher) => match Self::look_up_one(searcher, id) {
+                        Ok(present) => present,
+                        // Earlier operations have their sequence numbers, so they must still reach the translog.
+                        Err(error) => {
+                            batch.results.push(Err(error));
+                            continue;
+                        }
+                    },
                     None => lookups.found.get(id).copied().unwrap_or(Present::Missing),
                 },
             };
