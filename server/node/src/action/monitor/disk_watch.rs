@@ -5,12 +5,14 @@ use crate::action::Services;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::Command;
-use tandem_cluster::command::UpdateDisks;
+use tandem_cluster::command::{UpdateDisks, UpdateIndexSettings};
 use tandem_cluster::state::{DiskLevel, DiskPressure};
 use tandem_common::env::clock;
 use tandem_common::settings::SettingSource;
-use tandem_common::settings::catalogue::{DISK_CHECK_INTERVAL, DISK_FLOOD, DISK_HIGH, DISK_LOW, DISK_THRESHOLD};
-use tandem_common::{Action, Context, NodeId, Result, Setting, units};
+use tandem_common::settings::catalogue::{
+    BLOCKS_READ_ONLY_ALLOW_DELETE, DISK_CHECK_INTERVAL, DISK_FLOOD, DISK_HIGH, DISK_LOW, DISK_THRESHOLD,
+};
+use tandem_common::{Action, Context, NodeId, Result, Setting, Settings, units};
 
 /// The minimum polling interval, as in OpenSearch.
 const INTERVAL_MIN: Duration = Duration::from_secs(10);
@@ -66,7 +68,29 @@ async fn look(services: &Services) -> Result<()> {
     };
     if levels(&disks) != levels(&known) {
         tracing::info!(full = disks.len(), "disks have passed a watermark");
+        if known.values().any(|disk| disk.level == DiskLevel::High) {
+            release_blocks(services, &context, &disks).await?;
+        }
         services.cluster.submit(&context, Command::UpdateDisks(UpdateDisks { disks })).await?;
+    }
+    Ok(())
+}
+
+/// Releases the flood-stage block of indices whose disks are all below the high watermark.
+///
+/// [`UpdateDisks`] does so only when a disk comes straight from flood stage. It stays that way, because older nodes apply it too.
+async fn release_blocks(services: &Services, context: &Context, disks: &BTreeMap<NodeId, DiskPressure>) -> Result<()> {
+    let state = services.cluster.state();
+    let is_full = |node: &NodeId| disks.get(node).is_some_and(|disk| disk.level >= DiskLevel::High);
+    let blocked = state.indices.values().filter(|index| BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings));
+    let relieved = blocked.filter(|index| !state.shards(&index.uuid).iter().flatten().filter_map(|copy| copy.node.as_ref()).any(is_full));
+    let uuids: Vec<_> = relieved.map(|index| index.uuid.clone()).collect();
+    if !uuids.is_empty() {
+        let changes = Settings::from_json(&serde_json::json!({BLOCKS_READ_ONLY_ALLOW_DELETE.key: null}))?;
+        services
+            .cluster
+            .submit(context, Command::UpdateIndexSettings(UpdateIndexSettings { uuids, changes, preserve_existing: false }))
+            .await?;
     }
     Ok(())
 }
@@ -112,7 +136,6 @@ fn free_bytes(text: &str, key: &str, total: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tandem_common::Settings;
 
     #[test]
     fn a_disk_has_reached_the_highest_watermark_that_applies() {
