@@ -1,6 +1,6 @@
 about: Aliases of hidden indices, hidden aliases, and the forms in which clients send an alias.
 
-indices: [look-hidden, look-open, look-other]
+indices: [look-hidden, look-open, look-other, look-routed]
 
 before:
   - {do: PUT /look-hidden, body: {settings: {index.hidden: true}, aliases: {seen-a: {}}}, status: 200}
@@ -43,3 +43,9 @@ scenarios:
       - {do: GET /_alias/form-a, status: 200, match: {look-open.aliases.form-a: {index_routing: '5', search_routing: '5', is_write_index: true}}}
       - {do: POST /_aliases, body: {actions: [{add: {index: look-open, alias: form-b, indexRouting: 1, search_routing: 2, filter: {}}}]}, status: 200}
       - {do: GET /_alias/form-b, status: 200, match: {look-open.aliases.form-b: {index_routing: '1', search_routing: '2'}}}
+
+  - name: a wildcard that matches an alias without routing searches every shard
+    steps:
+      - {do: PUT /look-routed, body: {settings: {number_of_shards: 3}, aliases: {part-a: {routing: '1'}, part-b: {}}}, status: 200}
+      - {do: GET /part-a/_search, status: 200, match: {_shards.total: 1}}
+      - {do: GET /part-*/_search, status: 200, match: {_shards.total: 3}}

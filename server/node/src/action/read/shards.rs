@@ -81,8 +81,8 @@ fn alias_routing(names: &IndexNames, index: &IndexMetadata, given: Option<&str>)
     let mut values: Vec<&str> = Vec::new();
     for name in &names.names {
         let by_name = pattern::matches(name, &index.name) || name == "_all";
-        let mut aliases = index.aliases.iter().filter(|(alias, _)| pattern::matches(name, alias)).peekable();
-        if by_name || aliases.peek().is_some_and(|(_, metadata)| metadata.search_routing.is_none()) {
+        let aliases = index.aliases.iter().filter(|(alias, _)| pattern::matches(name, alias));
+        if by_name || aliases.clone().any(|(_, metadata)| metadata.search_routing.is_none()) {
             return given.map(str::to_owned);
         }
         values.extend(aliases.filter_map(|(_, metadata)| metadata.search_routing.as_deref()).flat_map(|routing| routing.split(',')));
