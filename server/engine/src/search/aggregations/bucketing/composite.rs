@@ -192,7 +192,10 @@ impl Source {
             },
             ValuesKind::Ip => Key::Ip(ip_of(value)?),
             ValuesKind::Double | ValuesKind::Scaled(_) => Key::Double(field.number_of(value, now_millis, None)?),
-            ValuesKind::Unsigned | ValuesKind::Point => Key::Unsigned(value.as_u64().unwrap_or_default()),
+            ValuesKind::Unsigned | ValuesKind::Point => Key::Unsigned(match value.as_u64().or_else(|| value.as_str()?.parse().ok()) {
+                Some(number) => number,
+                None => field.number_of(value, now_millis, None)? as u64,
+            }),
             _ => match value.as_i64() {
                 Some(number) => Key::Long(number),
                 None => Key::Long(field.number_of(value, now_millis, self.values.zone.as_deref())? as i64),

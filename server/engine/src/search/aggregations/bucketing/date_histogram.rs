@@ -13,7 +13,7 @@ use crate::search::aggregations::metrics::Unmapped;
 use crate::search::aggregations::order::{Order, by_key};
 use crate::search::aggregations::params::{Params, text_of};
 use crate::search::aggregations::partial::{Buckets, Key, Partial};
-use crate::search::aggregations::reading::Longs;
+use crate::search::aggregations::reading::{Longs, has_repeats};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesField, ValuesParams};
 use crate::search::filter::SegmentContext;
@@ -281,7 +281,7 @@ impl DateHistogramCollector<'_> {
         let Owning::One(owning) = batch.owning else { return Ok(false) };
         let values = &self.values.read.values;
         // The fast path needs exactly one value per document.
-        if values.len() != batch.docs.len() || self.values.read.at.last().is_none_or(|at| *at as usize + 1 != batch.docs.len()) {
+        if values.len() != batch.docs.len() || values.is_empty() || has_repeats(&self.values.read.at) {
             return Ok(false);
         }
         let (low, high) = values.iter().fold((i64::MAX, i64::MIN), |(low, high), value| (low.min(*value), high.max(*value)));
