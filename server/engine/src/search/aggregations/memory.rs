@@ -122,6 +122,16 @@ impl Memory {
     pub(super) fn limits(&self) -> &Limits {
         &self.limits
     }
+
+    /// Grows the per-bucket states of a metric to `length`.
+    ///
+    /// # Errors
+    /// The new states trip the circuit breaker.
+    pub(super) fn grow<T: Default>(&self, states: &mut Vec<T>, length: usize) -> Result<()> {
+        self.take((length - states.len()) * size_of::<T>())?;
+        states.resize_with(length, T::default);
+        Ok(())
+    }
 }
 
 impl Drop for Memory {

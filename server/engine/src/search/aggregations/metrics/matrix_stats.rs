@@ -7,6 +7,7 @@ use super::Unmapped;
 use crate::search::aggregations::answer::{Body, Metric};
 use crate::search::aggregations::collector::{Batch, Building, Collector};
 use crate::search::aggregations::format::number;
+use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::{Params, text_of};
 use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::ranking::map_order;
@@ -17,6 +18,7 @@ use crate::search::filter::SegmentContext;
 use crate::search::query::parsing_at;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
+use std::sync::Arc;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Error, Result};
 
@@ -46,6 +48,12 @@ impl Matrix {
         let fields = names.iter().map(|name| FieldMoments { name: name.clone(), ..FieldMoments::default() }).collect();
         let products = (1..=names.len()).map(|place| vec![0.0; names.len() - place]).collect();
         Matrix { count: 0, fields, products }
+    }
+
+    /// The approximate size of a matrix over these fields.
+    fn bytes(names: &[String]) -> usize {
+        let per_field = size_of::<FieldMoments>() + size_of::<Vec<f64>>() + names.len() / 2 * size_of::<f64>();
+        size_of::<Matrix>() + names.iter().map(|name| name.len() + per_field).sum::<usize>()
     }
 
     /// Adds a document with a value for each field.
@@ -253,7 +261,14 @@ impl Aggregation for MatrixStatsAggregation {
         if names.is_empty() {
             return Ok(Box::new(Unmapped));
         }
-        Ok(Box::new(MatrixCollector { mode: self.mode, names, values, read: Vec::new(), found: Vec::new() }))
+        Ok(Box::new(MatrixCollector {
+            mode: self.mode,
+            names,
+            values,
+            read: Vec::new(),
+            found: Vec::new(),
+            memory: Arc::clone(&building.memory),
+        }))
     }
 
     fn finish(&self, partial: Partial, _subs: &Tree, _reducing: &Reducing) -> Result<Body> {
@@ -278,6 +293,7 @@ struct MatrixCollector {
     read: Vec<Option<f64>>,
     /// Indexed by owning bucket.
     found: Vec<Matrix>,
+    memory: Arc<Memory>,
 }
 
 impl Collector for MatrixCollector {
@@ -308,6 +324,7 @@ impl Collector for MatrixCollector {
             let owning = batch.owning.of(at) as usize;
             if self.found.len() <= owning {
                 let names = &self.names;
+                self.memory.take((owning + 1 - self.found.len()) * Matrix::bytes(names))?;
                 self.found.resize_with(owning + 1, || Matrix::new(names));
             }
             if let Some(matrix) = self.found.get_mut(owning) {

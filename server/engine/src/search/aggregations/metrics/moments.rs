@@ -369,8 +369,7 @@ impl MomentsCollector {
     fn grow(&mut self, owning: u32) -> Result<()> {
         let length = owning as usize + 1;
         if self.found.len() < length {
-            self.memory.take((length - self.found.len()) * size_of::<Moments>())?;
-            self.found.resize_with(length, Moments::default);
+            self.memory.grow(&mut self.found, length)?;
         }
         Ok(())
     }

@@ -4,6 +4,7 @@ use super::Unmapped;
 use super::moments::Sum;
 use crate::search::aggregations::answer::{Body, Metric};
 use crate::search::aggregations::collector::{Batch, Building, Collector};
+use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::reading::Points;
@@ -12,6 +13,7 @@ use crate::search::aggregations::values::{Accepts, ValuesParams};
 use crate::search::filter::SegmentContext;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, json};
+use std::sync::Arc;
 use tandem_common::Result;
 use tandem_common::mapping::field_types::GeoPoint;
 
@@ -104,7 +106,9 @@ impl Aggregation for PlacesAggregation {
 
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
         match self.values.resolve(self.kind, Accepts::Points, &building.query)? {
-            Some(field) => Ok(Box::new(PlacesCollector { points: Points::new(field)?, found: Vec::new() })),
+            Some(field) => {
+                Ok(Box::new(PlacesCollector { points: Points::new(field)?, found: Vec::new(), memory: Arc::clone(&building.memory) }))
+            }
             None => Ok(Box::new(Unmapped)),
         }
     }
@@ -136,6 +140,7 @@ impl Aggregation for PlacesAggregation {
 struct PlacesCollector {
     points: Points,
     found: Vec<Places>,
+    memory: Arc<Memory>,
 }
 
 impl Collector for PlacesCollector {
@@ -148,7 +153,7 @@ impl Collector for PlacesCollector {
         for (at, place) in self.points.each() {
             let owning = batch.owning.of(at) as usize;
             if self.found.len() <= owning {
-                self.found.resize_with(owning + 1, Places::default);
+                self.memory.grow(&mut self.found, owning + 1)?;
             }
             if let Some(places) = self.found.get_mut(owning) {
                 places.add(place);

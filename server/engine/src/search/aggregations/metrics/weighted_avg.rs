@@ -5,6 +5,7 @@ use super::moments::Sum;
 use crate::search::aggregations::answer::{Body, Metric};
 use crate::search::aggregations::collector::{Batch, Building, Collector};
 use crate::search::aggregations::format::Format;
+use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::reading::Doubles;
@@ -12,6 +13,7 @@ use crate::search::aggregations::tree::{Aggregation, Reducing, Sorts, Tree};
 use crate::search::aggregations::values::{Accepts, ValuesParams};
 use crate::search::filter::SegmentContext;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 use tandem_common::{Error, Result};
 
 /// The numerator and denominator of a weighted mean.
@@ -70,7 +72,7 @@ impl Aggregation for WeightedAvgAggregation {
         let (Some(value), Some(weight)) = (resolve(&self.value)?, resolve(&self.weight)?) else { return Ok(Box::new(Unmapped)) };
         let (format, now_millis) = (value.format.clone(), building.query.now_millis);
         let (values, weights) = (Doubles::new(value, now_millis)?, Doubles::new(weight, now_millis)?);
-        Ok(Box::new(WeightedCollector { values, weights, format, found: Vec::new() }))
+        Ok(Box::new(WeightedCollector { values, weights, format, found: Vec::new(), memory: Arc::clone(&building.memory) }))
     }
 
     fn finish(&self, partial: Partial, _subs: &Tree, _reducing: &Reducing) -> Result<Body> {
@@ -95,6 +97,7 @@ struct WeightedCollector {
     weights: Doubles,
     format: Format,
     found: Vec<Weighted>,
+    memory: Arc<Memory>,
 }
 
 impl Collector for WeightedCollector {
@@ -123,7 +126,7 @@ impl Collector for WeightedCollector {
             let weight = weights.values.get(next).copied().unwrap_or_default();
             let owning = batch.owning.of(*at as usize) as usize;
             if self.found.len() <= owning {
-                self.found.resize_with(owning + 1, Weighted::default);
+                self.memory.grow(&mut self.found, owning + 1)?;
             }
             if let Some(weighted) = self.found.get_mut(owning) {
                 weighted.sum.add(value * weight);
