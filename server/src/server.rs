@@ -1,7 +1,7 @@
 //! A node with its doors.
 
 use crate::addresses::{listen, published};
-use crate::rest::{self, App, Door};
+use crate::rest::{self, App, Dispatcher};
 use crate::{container, grpc};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -53,7 +53,7 @@ impl Server {
             head_bytes_max: config.http_header_bytes_max(),
         };
         let counts = Arc::clone(&app.services.connections);
-        rest::serve(http, Door::new(app), counts, &doors);
+        rest::serve(http, Dispatcher::new(app), counts, &doors);
         Ok(Server { node, doors, config, http: http_bound, transport: transport_bound })
     }
 

@@ -8,7 +8,7 @@ use crate::command::{Command, NodeJoined};
 use crate::coordination::contacts::Contacts;
 use crate::coordination::lease::Lease;
 use crate::coordination::{discovery, duties, fault_detection, lease, quorum};
-use crate::raft::{Agreement, not_discovered};
+use crate::raft::{RaftNode, not_discovered};
 use crate::settings::{check_cluster, decided_by_manager};
 use crate::state::{ClusterState, DiscoveryNode};
 use crate::transport::Peers;
@@ -53,7 +53,7 @@ pub struct ClusterConfig {
 /// A handle on the cluster. Cheap to clone.
 #[derive(Clone)]
 pub struct ClusterService {
-    pub(crate) agreement: Agreement,
+    pub(crate) raft: RaftNode,
     pub(crate) node: Arc<DiscoveryNode>,
     pub(crate) cluster_name: Arc<str>,
     pub(crate) peers: Peers,
@@ -86,10 +86,10 @@ impl ClusterService {
         let configured = decided_by_manager(&config.settings);
         check_cluster(&configured, "node")?;
         let peers = Peers::new(&config.cluster_name);
-        let agreement = Agreement::open(&config.node.id, &config.folder, peers.clone()).await?;
+        let raft = RaftNode::open(&config.node.id, &config.folder, peers.clone()).await?;
         let (queue, waiting) = mpsc::channel(QUEUE_MAX);
         let service = Self {
-            agreement,
+            raft,
             queue,
             pending: Arc::default(),
             node: Arc::new(config.node),
@@ -151,12 +151,12 @@ impl ClusterService {
 
     /// Returns the locally applied cluster state.
     pub fn state(&self) -> Arc<ClusterState> {
-        self.agreement.state().borrow().clone()
+        self.raft.state().borrow().clone()
     }
 
     /// Returns a watch channel of the cluster state.
     pub fn watch(&self) -> watch::Receiver<Arc<ClusterState>> {
-        self.agreement.state().clone()
+        self.raft.state().clone()
     }
 
     /// This node.
@@ -176,17 +176,17 @@ impl ClusterService {
 
     /// Whether this node is the cluster manager.
     pub fn is_manager(&self) -> bool {
-        self.agreement.is_manager()
+        self.raft.is_manager()
     }
 
     /// Whether a cluster manager is known.
     pub fn manager_known(&self) -> bool {
-        self.agreement.leader().is_some_and(|leader| !leader.is_me || self.is_manager())
+        self.raft.leader().is_some_and(|leader| !leader.is_me || self.is_manager())
     }
 
     /// Returns the cluster manager, if one is known.
     pub fn manager(&self) -> Option<DiscoveryNode> {
-        let leader = self.agreement.leader()?;
+        let leader = self.raft.leader()?;
         self.state().nodes.values().find(|node| node.id.raft_id() == leader.id).cloned()
     }
 
@@ -199,9 +199,9 @@ impl ClusterService {
     pub fn coordination(&self) -> Coordination {
         let state = self.state();
         let named: BTreeMap<u64, &str> = state.nodes.keys().map(|id| (id.raft_id(), id.as_str())).collect();
-        let (voters, _) = self.agreement.members();
+        let (voters, _) = self.raft.members();
         let name = |id: u64| named.get(&id).map_or_else(|| format!("{id:016x}"), |id| (*id).to_owned());
-        Coordination { raft_term: self.agreement.raft_term(), voters: voters.into_iter().map(name).collect() }
+        Coordination { raft_term: self.raft.raft_term(), voters: voters.into_iter().map(name).collect() }
     }
 
     /// Waits until none of `nodes` is a voter.
@@ -210,11 +210,11 @@ impl ClusterService {
     /// [`Error::Timeout`] if one is still a voter at the context's deadline.
     #[tandem_common::boxed]
     pub async fn without_votes(&self, context: &Context, nodes: &[NodeId]) -> Result<()> {
-        let mut changes = self.agreement.changes();
+        let mut changes = self.raft.changes();
         let gone = async {
             loop {
                 changes.borrow_and_update();
-                let (voters, _) = self.agreement.members();
+                let (voters, _) = self.raft.members();
                 if !nodes.iter().any(|node| voters.contains(&node.raft_id())) || changes.changed().await.is_err() {
                     return;
                 }
@@ -266,7 +266,7 @@ impl ClusterService {
     /// # Errors
     /// No cluster manager is known.
     pub(crate) fn manager_address(&self) -> Result<Option<String>> {
-        let leader = self.agreement.leader().ok_or_else(not_discovered)?;
+        let leader = self.raft.leader().ok_or_else(not_discovered)?;
         if leader.is_me {
             return Ok(None);
         }
@@ -275,7 +275,7 @@ impl ClusterService {
 
     /// Returns the address that a node announced, or else its address in the Raft membership.
     pub(crate) fn address_of(&self, raft_id: u64) -> Option<String> {
-        self.peers.address_of(raft_id).or_else(|| self.agreement.members().1.remove(&raft_id))
+        self.peers.address_of(raft_id).or_else(|| self.raft.members().1.remove(&raft_id))
     }
 
     pub(crate) fn join_request(&self) -> Result<wire::JoinRequest> {
@@ -350,13 +350,13 @@ impl ClusterService {
     /// must not vote.
     #[tandem_common::boxed]
     pub async fn failed(&self) -> Error {
-        self.agreement.failed().await
+        self.raft.failed().await
     }
 
     /// Shuts Raft down.
     #[tandem_common::boxed]
     pub async fn stop(&self) {
-        self.agreement.stop().await;
+        self.raft.stop().await;
     }
 }
 
@@ -379,11 +379,11 @@ impl ClusterService {
         };
         Ok(wire::DiscoverResponse {
             node: to_bytes(&*self.node)?,
-            initialized: self.agreement.is_initialized().await?,
+            initialized: self.raft.is_initialized().await?,
             cluster_name: self.cluster_name.to_string(),
             cluster_uuid: self.state().cluster_uuid.clone(),
             manager_address: manager,
-            confirmed: self.agreement.confirmed_by(caller.id.raft_id()).map(|place| to_bytes(&place)).transpose()?.unwrap_or_default(),
+            confirmed: self.raft.confirmed_by(caller.id.raft_id()).map(|place| to_bytes(&place)).transpose()?.unwrap_or_default(),
         })
     }
 
@@ -414,7 +414,7 @@ impl ClusterService {
         state.check_feature_level(&node)?;
         let _turn = self.membership_turn.lock().await;
         self.peers.note_address(node.id.raft_id(), &node.transport_address);
-        self.agreement.add_member(node.id.raft_id(), &node.transport_address).await?;
+        self.raft.add_member(node.id.raft_id(), &node.transport_address).await?;
         let cluster_uuid_if_new = tandem_common::ids::random_text_id();
         let joined = NodeJoined { node, cluster_name: self.cluster_name.to_string(), cluster_uuid_if_new, full_restart };
         let context = Context::background(Action("internal:cluster/coordination/join"));
@@ -432,7 +432,7 @@ impl ClusterService {
             return Err(Error::IllegalState { reason: "the message is for another node, or from another cluster".into() });
         }
         let kind = wire::RaftKind::try_from(request.kind).map_err(|_| Error::illegal_argument("an unknown message of Raft"))?;
-        let message = self.agreement.answer(kind, &request.message, request.data.to_vec()).await?;
+        let message = self.raft.answer(kind, &request.message, request.data.to_vec()).await?;
         Ok(wire::RaftResponse { message: message.into() })
     }
 

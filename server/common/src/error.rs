@@ -856,7 +856,7 @@ impl Error {
     }
 
     /// Whether the peer was unreachable or timed out.
-    pub fn is_silence(&self) -> bool {
+    pub fn is_unreachable_or_timeout(&self) -> bool {
         matches!(self, Error::ConnectTransport { .. } | Error::Timeout { .. })
     }
 

@@ -7,7 +7,7 @@ mod verbatim;
 
 pub use comments::without_comments;
 pub(crate) use reader::parse_with_breaks;
-pub use reader::{parse as parse_tree, parse_open};
+pub use reader::{parse as parse_tree, parse_partial};
 pub use tree::{Fields, Location, Node, NodeValue, is_whole, java_double, line_column, location, location_text};
 
 use crate::error::{Error, Result};

@@ -129,7 +129,7 @@ impl Node {
                 return;
             }
             // Only after the join is the cluster state recent enough to tell which indices were deleted.
-            if let Err(error) = services.indices.remove_strangers(&services.cluster.state()).await {
+            if let Err(error) = services.indices.remove_deleted_indices(&services.cluster.state()).await {
                 tracing::warn!(%error, "the data of deleted indices was not removed");
             }
             indices::reconcile::start(&services.indices, &services.tasks);

@@ -13,7 +13,7 @@ use tokio_stream::Stream;
 use tonic::{Request, Response, Status};
 
 /// Serves the cluster coordination requests to this node.
-pub(super) struct ClusterDoor {
+pub(super) struct ClusterHandlers {
     pub(super) services: CcrServices,
     /// Cancelled at shutdown. This ends the heartbeat streams, so watching nodes notice at once.
     pub(super) stopping: CancellationToken,
@@ -22,7 +22,7 @@ pub(super) struct ClusterDoor {
 type RpcResult<T> = Result<Response<T>, Status>;
 
 #[tonic::async_trait]
-impl Cluster for ClusterDoor {
+impl Cluster for ClusterHandlers {
     async fn discover(&self, request: Request<wire::DiscoverRequest>) -> RpcResult<wire::DiscoverResponse> {
         let context = context_of(&request, Action("internal:discovery/request_peers"))?;
         answer(self.services.cluster.answer_discover(&context, request.into_inner()).await)

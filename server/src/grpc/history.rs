@@ -11,7 +11,7 @@ use tandem_proto::history::history_server::History;
 use tonic::{Request, Response, Status};
 
 /// Serves the history of the shards of this node.
-pub(super) struct HistoryService {
+pub(super) struct HistoryHandlers {
     pub(super) services: CcrServices,
     /// Cancelled at shutdown, so that long polls do not delay it.
     pub(super) stopping: CancellationToken,
@@ -20,7 +20,7 @@ pub(super) struct HistoryService {
 type RpcResult<T> = Result<Response<T>, Status>;
 
 #[tonic::async_trait]
-impl History for HistoryService {
+impl History for HistoryHandlers {
     async fn describe_index(&self, request: Request<wire::DescribeIndexRequest>) -> RpcResult<wire::DescribeIndexResponse> {
         let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
         answer(leader::describe(&self.services, &context, request.into_inner()).await)

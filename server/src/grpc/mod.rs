@@ -44,15 +44,15 @@ const STREAMS_MAX: u32 = 1_024;
 /// The listener fails.
 pub async fn serve(listener: TcpListener, services: CcrServices, stopping: CancellationToken) -> Result<()> {
     let members = services.cluster.clone();
-    let history = HistoryServer::new(history::HistoryService { services: services.clone(), stopping: stopping.clone() })
+    let history = HistoryServer::new(history::HistoryHandlers { services: services.clone(), stopping: stopping.clone() })
         // Applies only to clients that accept gzip.
         .send_compressed(CompressionEncoding::Gzip)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
-    let shard = ShardServer::new(shard::ShardDoor { services: services.clone() })
+    let shard = ShardServer::new(shard::ShardHandlers { services: services.clone() })
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
-    let cluster = ClusterServer::new(cluster::ClusterDoor { services, stopping: stopping.clone() })
+    let cluster = ClusterServer::new(cluster::ClusterHandlers { services, stopping: stopping.clone() })
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     Server::builder()

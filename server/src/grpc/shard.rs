@@ -14,14 +14,14 @@ use tandem_proto::shard::shard_server::Shard;
 use tonic::{Request, Response, Status};
 
 /// Serves the shard copies of this node.
-pub(super) struct ShardDoor {
+pub(super) struct ShardHandlers {
     pub(super) services: CcrServices,
 }
 
 type RpcResult<T> = Result<Response<T>, Status>;
 
 #[tonic::async_trait]
-impl Shard for ShardDoor {
+impl Shard for ShardHandlers {
     async fn write(&self, request: Request<wire::WriteRequest>) -> RpcResult<wire::WriteResponse> {
         let context = context_of(&request, Action("indices:data/write/bulk[s][p]"))?;
         answer(route::answer(&self.services, &context, request.into_inner()).await)

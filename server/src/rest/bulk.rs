@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde::ser::{SerializeMap as _, Serializer};
 use serde_json::Value;
 use tandem_common::env::clock;
-use tandem_common::json::{NodeValue, parse_open, token_name};
+use tandem_common::json::{NodeValue, parse_partial, token_name};
 use tandem_common::mapping::field_types::dated_names;
 use tandem_common::{Action, Error, Result};
 use tandem_engine::search::SourceFilter;
@@ -215,7 +215,7 @@ fn metadata(line: &[u8], number: usize) -> Result<Option<Metadata>> {
         return Err(malformed("START_OBJECT or END_OBJECT", token_name(&value)));
     };
     let mut fields = Fields::default();
-    let (written, _) = parse_open(line.get(colon + 1..).unwrap_or_default());
+    let (written, _) = parse_partial(line.get(colon + 1..).unwrap_or_default());
     for (name, value) in values {
         let value = match written.get(&name).map(|node| &node.value) {
             // A numeric id keeps the exact text that the client sent.

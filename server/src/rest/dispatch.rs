@@ -28,12 +28,12 @@ const EMPTY_SEGMENT: &str = "%";
 
 /// The REST dispatcher, which serves all routes of one node. Cheap to clone.
 #[derive(Clone)]
-pub struct Door {
+pub struct Dispatcher {
     router: Router,
     head_bytes_max: usize,
 }
 
-impl Door {
+impl Dispatcher {
     /// Builds the router for `app`.
     pub fn new(app: App) -> Self {
         Self { router: router(&app, super::routes()), head_bytes_max: app.head_bytes_max }
@@ -148,7 +148,7 @@ mod tests {
         node.join().await;
         let app = App { services: node.services().clone(), content_bytes_max: 1 << 20, head_bytes_max: 16 << 10 };
         let routes = vec![Route::new(&[Method::GET], "/do/{what}", Action("test"), &[], careless)];
-        let door = Door { router: router(&app, routes), ..Door::new(app) };
+        let door = Dispatcher { router: router(&app, routes), ..Dispatcher::new(app) };
         for (path, status, text) in [("/do/panic", 500, "the request failed unexpectedly"), ("/do/a%2Fb/", 200, "a/b")] {
             let response = door.handle(Request::get(path).body(Full::<Bytes>::default()).unwrap()).await;
             assert_eq!(response.status(), status, "{path}");

@@ -10,7 +10,7 @@ use super::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_common::{Action, Context, Error, Result};
-use tandem_node::action::admin::broadcast::{self, Order};
+use tandem_node::action::admin::broadcast::{self, BroadcastAction};
 use tandem_node::action::admin::create_index::{self, CreateIndexRequest};
 use tandem_node::action::admin::get_index::{self, IndexDescription};
 use tandem_node::action::admin::{delete_index, open_close, put_mapping};
@@ -166,14 +166,14 @@ async fn change_mapping(app: App, call: Call) -> Result<Answer> {
 }
 
 async fn refresh_indices(app: App, call: Call) -> Result<Answer> {
-    order(app, call, Order::Refresh).await
+    order(app, call, BroadcastAction::Refresh).await
 }
 
 async fn flush_indices(app: App, call: Call) -> Result<Answer> {
     if call.params.bool("force", false)? && !call.params.bool("wait_if_ongoing", true)? {
         return Err(Error::invalid_request("wait_if_ongoing must be true for a force flush"));
     }
-    order(app, call, Order::Flush).await
+    order(app, call, BroadcastAction::Flush).await
 }
 
 async fn force_merge(app: App, call: Call) -> Result<Answer> {
@@ -182,7 +182,7 @@ async fn force_merge(app: App, call: Call) -> Result<Answer> {
     let only_primaries = call.params.bool("primary_only", false)?;
     let max_segments = call.params.int("max_num_segments")?.and_then(|number| usize::try_from(number).ok()).filter(|number| *number > 0);
     let max_segments = max_segments.filter(|_| !only_deletes);
-    let order_to_merge = Order::ForceMerge { max_segments, only_primaries };
+    let order_to_merge = BroadcastAction::ForceMerge { max_segments, only_primaries };
     let flush = call.params.bool("flush", true)?;
     let asked = call.params.int("max_num_segments")?.unwrap_or(-1);
     let description = format!(
@@ -214,7 +214,7 @@ fn detached<F: Future<Output = Result<Value>> + Send + 'static>(
     Answer::ok(&json!({"task": format!("{}:{id}", app.services.cluster.local_node().id)}))
 }
 
-async fn order(app: App, call: Call, order: Order) -> Result<Answer> {
+async fn order(app: App, call: Call, order: BroadcastAction) -> Result<Answer> {
     let indices = call.indices(IndicesOptions::default())?;
     let shards = broadcast::execute(&app.services, &call.context, indices, order).await?;
     Answer::ok(&json!({"_shards": CopiesJson(&shards)}))

@@ -1,6 +1,6 @@
 //! The listener: connections with limits in number, in silence and in slow heads, and an orderly end.
 
-use super::dispatch::Door;
+use super::dispatch::Dispatcher;
 use super::request_target::TargetRepair;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -33,7 +33,7 @@ const READ_BYTES_MIN: usize = 64 << 10;
 const STREAMS_MAX: u32 = 200;
 
 /// Serves `door` on `listener`, and counts who is connected, until `tasks` are stopped; requests in flight are finished then.
-pub fn serve(listener: TcpListener, door: Door, counts: Arc<ConnectionCounts>, tasks: &Tasks) {
+pub fn serve(listener: TcpListener, door: Dispatcher, counts: Arc<ConnectionCounts>, tasks: &Tasks) {
     let head_bytes_max = door.head_bytes_max();
     let spawner = tasks.clone();
     tasks.spawn_graceful("rest listener", async move {
@@ -58,7 +58,7 @@ pub fn serve(listener: TcpListener, door: Door, counts: Arc<ConnectionCounts>, t
     });
 }
 
-async fn serve_connection(stream: TcpStream, door: Door, head_bytes_max: usize, tasks: Tasks, stopping: impl Future<Output = ()>) {
+async fn serve_connection(stream: TcpStream, door: Dispatcher, head_bytes_max: usize, tasks: Tasks, stopping: impl Future<Output = ()>) {
     if stream.set_nodelay(true).is_err() {
         return;
     }

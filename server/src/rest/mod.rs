@@ -1,7 +1,7 @@
 //! The REST API.
 //!
 //! - *What it is*: the list of routes, the axum router built from it, and the listener.
-//! - *Types to know*: [`Door`] (wraps the router: limits, body, parameters, panics, response), [`App`], [`Route`], `Call` (the extractor
+//! - *Types to know*: [`Dispatcher`] (wraps the router: limits, body, parameters, panics, response), [`App`], [`Route`], `Call` (the extractor
 //!   of every handler), `Answer`.
 //! - **Invariants**: a handler parses, calls one action and renders. Every route declares its action and its parameters. Nothing here
 //!   retries or knows where a shard is. No body is buffered beyond its limit.
@@ -50,7 +50,7 @@ mod thread_pools;
 mod update;
 
 pub(crate) use call::Call;
-pub use dispatch::Door;
+pub use dispatch::Dispatcher;
 pub use listen::serve;
 pub use root::VERSION;
 pub use routes::Route;

@@ -3,7 +3,7 @@
 use tandem_cluster::command::RerouteCommand;
 use tandem_common::json::{Node, NodeValue, parse_tree};
 use tandem_common::{Error, Result};
-use tandem_node::action::monitor::allocation_explain::Meant;
+use tandem_node::action::monitor::allocation_explain::CopySelector;
 
 const REROUTE: &str = "cluster_reroute";
 const EXPLAIN: &str = "cluster/allocation/explain";
@@ -20,7 +20,7 @@ fn fields<'a, 'b>(node: &'b Node<'a>, parser: &str) -> Result<impl Iterator<Item
 }
 
 /// Which copy is to be explained.
-pub(super) fn meant(body: &[u8]) -> Result<Meant> {
+pub(super) fn meant(body: &[u8]) -> Result<CopySelector> {
     let (mut index, mut shard, mut primary, mut current_node) = (None, None, None, None);
     let tree = parse_tree(body)?;
     for (name, node) in fields(&tree, EXPLAIN)? {
@@ -34,7 +34,7 @@ pub(super) fn meant(body: &[u8]) -> Result<Meant> {
         }
     }
     match (index, shard, primary) {
-        (Some(index), Some(shard), Some(primary)) => Ok(Meant { index, shard, primary, current_node }),
+        (Some(index), Some(shard), Some(primary)) => Ok(CopySelector { index, shard, primary, current_node }),
         (index, shard, primary) => {
             let missing = [("index", index.is_none()), ("shard", shard.is_none()), ("primary", primary.is_none())];
             let reasons = missing.into_iter().filter(|(_, missing)| *missing).map(|(name, _)| format!("{name} must be specified"));

@@ -175,7 +175,7 @@ fn count_source(body: &[u8]) -> Result<SearchSource> {
         }
         cause => cause,
     };
-    let (root, _) = json::parse_open(body);
+    let (root, _) = json::parse_partial(body);
     if let NodeValue::Broken(error) = root.value {
         return Err(failed(*error));
     }
@@ -189,7 +189,7 @@ fn count_source(body: &[u8]) -> Result<SearchSource> {
             let place = node.key_place;
             return Err(Error::Parsing { reason: format!("request does not support [{key}]"), position: Some(place), cause: None });
         }
-        source.take_query(node).map_err(failed)?;
+        source.parse_query(node).map_err(failed)?;
     }
     Ok(source)
 }

@@ -6,10 +6,10 @@ use http_body_util::{BodyExt as _, Full};
 use serde_json::Value;
 use tandem_common::config::Config;
 use tandem_node::{Addresses, Node};
-use tandem_search::rest::{App, Door};
+use tandem_search::rest::{App, Dispatcher};
 
 pub(crate) struct TestDoor {
-    pub(crate) door: Door,
+    pub(crate) door: Dispatcher,
     pub(crate) node: Node,
     _folder: tempfile::TempDir,
 }
@@ -48,7 +48,7 @@ impl TestDoor {
         let node = Node::open(config, addresses).await.unwrap();
         node.join().await;
         let app = App { services: node.services().clone(), content_bytes_max: 1 << 20, head_bytes_max: 16 << 10 };
-        Self { door: Door::new(app), node, _folder: folder }
+        Self { door: Dispatcher::new(app), node, _folder: folder }
     }
 
     pub(crate) async fn send(&self, method: &str, uri: &str, body: impl Into<Bytes>, headers: &[(&str, &str)]) -> Got {

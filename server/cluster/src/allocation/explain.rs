@@ -89,7 +89,7 @@ pub struct NodeDecision {
 
 /// Selects the copy to explain.
 #[derive(Clone, Debug)]
-pub struct Meant {
+pub struct CopySelector {
     /// The index name.
     pub index: String,
     /// The shard number.
@@ -104,7 +104,7 @@ pub struct Meant {
 ///
 /// # Errors
 /// `index_not_found_exception`; no such shard or copy; no unassigned copy.
-pub fn explain(state: &ClusterState, meant: Option<&Meant>, include_yes: bool, now_millis: i64) -> Result<Explanation> {
+pub fn explain(state: &ClusterState, meant: Option<&CopySelector>, include_yes: bool, now_millis: i64) -> Result<Explanation> {
     let (index, shard, position) = match meant {
         Some(meant) => find(state, meant)?,
         None => first_unassigned(state).ok_or_else(|| {
@@ -170,7 +170,7 @@ fn state_word(state: CopyState) -> &'static str {
 
 type CopyPosition = (Arc<IndexMetadata>, u32, usize);
 
-fn find(state: &ClusterState, meant: &Meant) -> Result<CopyPosition> {
+fn find(state: &ClusterState, meant: &CopySelector) -> Result<CopyPosition> {
     let index = state.indices.get(&meant.index).ok_or_else(|| Error::IndexNotFound { index: meant.index.clone() })?;
     if meant.shard >= index.number_of_shards() {
         return Err(Error::ShardNotFound { index: index.name.clone(), uuid: index.uuid.clone(), shard: meant.shard });

@@ -67,7 +67,7 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
                     tracing::debug!(%error, "no cluster yet");
                     service.contacts.warn();
                     // Retry soon: the other nodes may be starting and need this one for a quorum.
-                    if !service.agreement.takes_part() {
+                    if !service.raft.takes_part() {
                         pause = pause.min(RECALL_PAUSE_MAX);
                     }
                 }
@@ -88,13 +88,13 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
 
 /// Resolves when this process has become a member, or learns of a cluster manager that it did not know.
 async fn news(service: &ClusterService) {
-    let (mut states, mut changes) = (service.watch(), service.agreement.changes());
-    let known = service.agreement.leader();
+    let (mut states, mut changes) = (service.watch(), service.raft.changes());
+    let known = service.raft.leader();
     loop {
         // Mark as seen before checking, so that a change between the check and the wait is not missed.
         states.borrow_and_update();
         changes.borrow_and_update();
-        if service.is_member() || service.agreement.leader().is_some_and(|leader| Some(leader) != known) {
+        if service.is_member() || service.raft.leader().is_some_and(|leader| Some(leader) != known) {
             return;
         }
         let ended = tokio::select! {
@@ -128,19 +128,19 @@ pub(crate) fn is_member(state: &ClusterState, node: &DiscoveryNode) -> bool {
 
 /// Runs one discovery round: probes the peers, bootstraps if this node should, finds the cluster manager and asks to join.
 async fn look_around(service: &ClusterService, config: &DiscoveryConfig, was_member: bool) -> Result<()> {
-    if !service.agreement.takes_part() {
+    if !service.raft.takes_part() {
         rollback_check::take_part(service, config).await?;
     }
     let me = Found {
         name: service.node.name.clone(),
         raft_id: service.node.id.raft_id(),
         address: service.node.transport_address.clone(),
-        initialized: service.agreement.is_initialized().await?,
+        initialized: service.raft.is_initialized().await?,
         manager_eligible: service.node.is_manager_eligible(),
         member: false,
     };
     if config.alone && !me.initialized {
-        service.agreement.begin_cluster(BTreeMap::from([(me.raft_id, me.address.clone())])).await?;
+        service.raft.begin_cluster(BTreeMap::from([(me.raft_id, me.address.clone())])).await?;
     }
     let answers: Vec<_> = ask_everybody(service, config).collect().await;
     let found: Vec<Found> = answers.iter().map(|(found, _)| found.clone()).collect();
@@ -148,7 +148,7 @@ async fn look_around(service: &ClusterService, config: &DiscoveryConfig, was_mem
         && let Some(voters) = voters_to_begin_with(&me, &config.initial_nodes, &found)
     {
         tracing::info!(voters = voters.len(), "a new cluster begins");
-        service.agreement.begin_cluster(voters).await?;
+        service.raft.begin_cluster(voters).await?;
     }
     let mine = service.state().cluster_uuid.clone();
     let (theirs, ours): (Vec<_>, Vec<_>) =
@@ -189,7 +189,7 @@ async fn look_around(service: &ClusterService, config: &DiscoveryConfig, was_mem
 pub(super) fn ask_everybody(service: &ClusterService, config: &DiscoveryConfig) -> impl Stream<Item = (Found, wire::DiscoverResponse)> {
     let mut addresses: BTreeSet<String> = config.seed_hosts.iter().map(|host| with_port(host)).collect();
     addresses.extend(service.peers.addresses());
-    addresses.extend(service.agreement.members().1.into_values());
+    addresses.extend(service.raft.members().1.into_values());
     addresses.remove(&service.node.transport_address);
     let asked = addresses.into_iter().map(|address| async move {
         let answer = ask(service, &address).await.transpose()?;

@@ -21,7 +21,7 @@ const ACTION: Action = Action("internal:cluster/coordination/duties");
 pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     let service = service.clone();
     tasks.spawn("cluster-manager-duties", async move {
-        let (mut states, mut changes) = (service.watch(), service.agreement.changes());
+        let (mut states, mut changes) = (service.watch(), service.raft.changes());
         loop {
             states.borrow_and_update();
             changes.borrow_and_update();
@@ -48,18 +48,18 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 
 async fn look(service: &ClusterService) -> Result<()> {
     // A change of the voters has two steps, and whoever made the first may be gone.
-    if let [_, .., new] = service.agreement.voting_configurations().as_slice() {
+    if let [_, .., new] = service.raft.voting_configurations().as_slice() {
         tracing::info!(voters = new.len(), "completing an interrupted change of the voters");
-        return service.agreement.set_voters(new.clone()).await;
+        return service.raft.set_voters(new.clone()).await;
     }
     let state = service.state();
-    let (current, members) = service.agreement.members();
+    let (current, members) = service.raft.members();
     let live: BTreeSet<u64> = state.nodes.values().filter(|node| node.is_manager_eligible()).map(|node| node.id.raft_id()).collect();
     let excluded = excluded_voters(&state);
     let wanted = voters::wanted(&current, &live, &excluded);
     if wanted != current && wanted.iter().all(|id| members.contains_key(id)) {
         tracing::info!(from = current.len(), to = wanted.len(), "the voters change");
-        service.agreement.set_voters(wanted.clone()).await?;
+        service.raft.set_voters(wanted.clone()).await?;
     }
     // A node that is being let in is known to Raft first. So strangers are looked for while nobody is being let in.
     if let Ok(_turn) = service.membership_turn.try_lock() {
@@ -81,17 +81,17 @@ async fn look(service: &ClusterService) -> Result<()> {
 
 /// Has Raft know the members of the cluster, and nobody else.
 async fn keep_members(service: &ClusterService) -> Result<()> {
-    let (_, known) = service.agreement.members();
+    let (_, known) = service.raft.members();
     // A cluster manager that was replaced while it let a node in may have had it agreed on after this one took the node for a
     // stranger.
     if let Some(missing) = service.state().nodes.values().find(|node| !known.contains_key(&node.id.raft_id())) {
-        service.agreement.add_member(missing.id.raft_id(), &missing.transport_address).await?;
+        service.raft.add_member(missing.id.raft_id(), &missing.transport_address).await?;
     }
     if stranger(service).is_some() {
         // Who was just elected may not have applied yet what makes a member of the stranger.
-        service.agreement.confirm_leadership().await?;
+        service.raft.confirm_leadership().await?;
         if let Some(stranger) = stranger(service) {
-            service.agreement.remove_member(stranger).await?;
+            service.raft.remove_member(stranger).await?;
         }
     }
     Ok(())
@@ -99,7 +99,7 @@ async fn keep_members(service: &ClusterService) -> Result<()> {
 
 /// A member of Raft without a vote that is no member of the cluster.
 fn stranger(service: &ClusterService) -> Option<u64> {
-    let (voters, members) = service.agreement.members();
+    let (voters, members) = service.raft.members();
     let known: BTreeSet<u64> = service.state().nodes.values().map(|node| node.id.raft_id()).collect();
     members.into_keys().find(|id| !known.contains(id) && !voters.contains(id))
 }

@@ -118,7 +118,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 /// Runs one follower check per other member while this node is the cluster manager.
 async fn watch_members(service: ClusterService, tasks: Tasks) {
     let mut watched: BTreeMap<(NodeId, SessionId), tandem_common::tasks::CancellationToken> = BTreeMap::new();
-    let (mut states, mut changes) = (service.watch(), service.agreement.changes());
+    let (mut states, mut changes) = (service.watch(), service.raft.changes());
     loop {
         let state = states.borrow_and_update().clone();
         changes.borrow_and_update();
@@ -166,9 +166,9 @@ async fn watch_member(service: ClusterService, node: DiscoveryNode, ends: tandem
 
 /// Checks the cluster manager while it is another node, and starts an election when it fails.
 async fn watch_manager(service: ClusterService) {
-    let mut changes = service.agreement.changes();
+    let mut changes = service.raft.changes();
     loop {
-        let leader = service.agreement.leader();
+        let leader = service.raft.leader();
         changes.borrow_and_update();
         let address = leader.filter(|leader| !leader.is_me).and_then(|leader| service.address_of(leader.id));
         let (Some(leader), Some(address)) = (leader, address) else {
@@ -178,7 +178,7 @@ async fn watch_manager(service: ClusterService) {
             continue;
         };
         let other_leader = async {
-            while service.agreement.leader() == Some(leader) {
+            while service.raft.leader() == Some(leader) {
                 if changes.changed().await.is_err() {
                     return;
                 }
@@ -199,16 +199,16 @@ async fn watch_manager(service: ClusterService) {
 async fn succeed(service: &ClusterService, gone: Leader) {
     let mut spread = ELECT_SPREAD;
     while service.node.is_manager_eligible() {
-        let voted = service.agreement.voted_for_another();
+        let voted = service.raft.voted_for_another();
         clock::sleep(Duration::from_millis(ELECT_PAUSE + rng::below(spread))).await;
-        if service.agreement.leader().is_some_and(|now| now != gone) {
+        if service.raft.leader().is_some_and(|now| now != gone) {
             return;
         }
         spread = (spread + ELECT_SPREAD).min(ELECT_SPREAD_MAX);
         // Do not preempt a candidate that this node has just voted for: it may be about to win.
-        let vote = service.agreement.voted_for_another();
+        let vote = service.raft.voted_for_another();
         if vote.is_none() || vote == voted {
-            service.agreement.elect().await;
+            service.raft.elect().await;
         }
     }
 }

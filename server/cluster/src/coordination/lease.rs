@@ -83,7 +83,7 @@ pub(crate) async fn renew(service: &ClusterService) -> Result<()> {
 
 /// Grants a lease to a member. Returns the cluster state version that the member must apply first.
 pub(crate) async fn grant(service: &ClusterService, request: &wire::LeaseRequest) -> Result<u64> {
-    service.agreement.confirm_leadership().await?;
+    service.raft.confirm_leadership().await?;
     let state = service.state();
     let member = state.nodes.values().any(|node| node.id.as_str() == request.node_id && node.session.0 == request.session);
     if member { Ok(state.version) } else { Err(crate::raft::not_discovered()) }

@@ -21,11 +21,11 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     let service = service.clone();
     tasks.spawn("check-quorum", async move {
         loop {
-            let muted = match service.agreement.term_without_quorum() {
-                Some(_) if !is_reachable(&service).await => service.agreement.term_without_quorum(),
+            let muted = match service.raft.term_without_quorum() {
+                Some(_) if !is_reachable(&service).await => service.raft.term_without_quorum(),
                 _ => None,
             };
-            service.agreement.mute(muted);
+            service.raft.mute(muted);
             clock::sleep(CHECK_INTERVAL).await;
         }
     });
@@ -33,7 +33,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 
 /// Whether a quorum answers a probe.
 async fn is_reachable(service: &ClusterService) -> bool {
-    let (configurations, (voters, _)) = (service.agreement.voting_configurations(), service.agreement.members());
+    let (configurations, (voters, _)) = (service.raft.voting_configurations(), service.raft.members());
     let mut heard = BTreeSet::from([service.node.id.raft_id()]);
     let probe = |id| async move { fault_detection::ask(service, &service.address_of(id)?, PROBE_LIMIT).await };
     let mut probes: FuturesUnordered<_> = voters.difference(&heard).copied().map(probe).collect();

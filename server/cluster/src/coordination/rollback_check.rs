@@ -21,8 +21,8 @@ const LAST_WAIT: Duration = Duration::from_millis(300);
 /// # Errors
 /// No quorum answers yet; `illegal_state_exception` for a rollback, unless `discovery.accept_old_metadata` is set.
 pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig) -> Result<()> {
-    let (voters, _) = service.agreement.members();
-    let (remembered, cluster_uuid) = (service.agreement.remembered(), service.state().cluster_uuid.clone());
+    let (voters, _) = service.raft.members();
+    let (remembered, cluster_uuid) = (service.raft.remembered(), service.state().cluster_uuid.clone());
     let mut heard = BTreeSet::from([service.node.id.raft_id()]);
     let mut confirmed = None;
     // The voters may have changed, so a peer that has a cluster manager counts as a quorum.
@@ -54,7 +54,7 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
         }
         tracing::warn!(%forgotten, "this node takes part all the same, as it is told to");
     }
-    service.agreement.take_part(!managed, owed).await;
+    service.raft.take_part(!managed, owed).await;
     Ok(())
 }
 

@@ -1,6 +1,6 @@
 //! Consensus on the cluster state: openraft behind a small interface.
 //!
-//! - *What it is*: [`Agreement`].
+//! - *What it is*: [`RaftNode`].
 //! - *Types to know*: [`log_store::LogStore`], [`state_machine::StateMachine`].
 //! - **Invariants**: no openraft type leaves this module. Log entries and the vote are synced before they are acknowledged. Waiting
 //!   commands are batched into one entry.
@@ -102,7 +102,7 @@ async fn once_there_is_space<T, A: Future<Output = Result<T>>>(what: &str, mut a
 
 /// This node's Raft instance.
 #[derive(Clone)]
-pub(crate) struct Agreement {
+pub(crate) struct RaftNode {
     raft: Raft<TypeConfig>,
     state: watch::Receiver<Arc<ClusterState>>,
     confirmed: watch::Receiver<Confirmed>,
@@ -123,7 +123,7 @@ pub(crate) struct Leader {
     pub(crate) is_me: bool,
 }
 
-impl Agreement {
+impl RaftNode {
     /// Opens the log under `folder`. A node with existing Raft state stays silent until [`Self::take_part`] is called.
     pub(crate) async fn open(node: &NodeId, folder: &Path, peers: Peers) -> Result<Self> {
         let (publish, state) = watch::channel(Arc::new(ClusterState::default()));
@@ -152,11 +152,11 @@ impl Agreement {
         let part = Arc::new(Participation::silent());
         let network = network::Network { peers, part: Arc::clone(&part), state: state.clone() };
         let raft = Raft::new(me, config, network, log, machine).await.map_err(fatal)?;
-        let agreement = Self { raft, state, confirmed, part, remembered, led, me };
-        if !agreement.is_initialized().await? {
-            agreement.take_part(false, None).await;
+        let raft = Self { raft, state, confirmed, part, remembered, led, me };
+        if !raft.is_initialized().await? {
+            raft.take_part(false, None).await;
         }
-        Ok(agreement)
+        Ok(raft)
     }
 
     /// Where the log of this node ended when it started.

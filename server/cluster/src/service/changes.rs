@@ -198,9 +198,9 @@ async fn agree(service: &ClusterService, submissions: &[Submission]) -> Result<V
 
 /// Waits until the cluster manager changes.
 async fn another_manager(service: &ClusterService) {
-    let mut changes = service.agreement.changes();
-    let now = service.agreement.leader();
-    while service.agreement.leader() == now {
+    let mut changes = service.raft.changes();
+    let now = service.raft.leader();
+    while service.raft.leader() == now {
         if changes.changed().await.is_err() {
             return std::future::pending().await;
         }
@@ -208,7 +208,7 @@ async fn another_manager(service: &ClusterService) {
 }
 
 async fn propose(service: &ClusterService, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
-    let outcome = service.agreement.propose(submissions.to_vec()).await?;
+    let outcome = service.raft.propose(submissions.to_vec()).await?;
     let version = outcome.version;
     Ok(outcome.outcomes.into_iter().map(|outcome| outcome.map(|()| version)).collect())
 }

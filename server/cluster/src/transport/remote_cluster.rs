@@ -328,7 +328,7 @@ impl RemoteCluster {
 
     /// Passes an outcome on; a node that could not be reached, or was silent, is not asked again next time.
     pub async fn noted<A>(&self, calls: &HistoryCalls, outcome: Result<A>) -> Result<A> {
-        if let Some(error) = outcome.as_ref().err().filter(|error| error.is_silence()) {
+        if let Some(error) = outcome.as_ref().err().filter(|error| error.is_unreachable_or_timeout()) {
             self.forget(calls.address(), error).await;
         }
         outcome

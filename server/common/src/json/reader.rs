@@ -21,7 +21,7 @@ pub fn parse(source: &[u8]) -> Result<Node<'_>> {
 
 /// Parses the first value and the one after it, if any, up to the first syntax error. The error is stored in the tree as
 /// [`NodeValue::Broken`] at its position, so a caller that walks the tree reports earlier errors first.
-pub fn parse_open(source: &[u8]) -> (Node<'_>, Option<Node<'_>>) {
+pub fn parse_partial(source: &[u8]) -> (Node<'_>, Option<Node<'_>>) {
     let mut reader = match utf8(source) {
         Ok(text) => Reader::new(text),
         Err(error) => return (Node::broken(error, (1, 1)), None),

@@ -26,7 +26,7 @@ fn errors_name_the_place() {
 #[test]
 fn a_broken_text_is_read_up_to_its_break() {
     for text in [r#"{"a":1,"b":[2,{"c":"#, r#"{"a":1,"b":[2,{"c":tru"#, r#"{"a":1,"b":[2,{"c":3 5"#] {
-        let (root, extra) = parse_open(text.as_bytes());
+        let (root, extra) = parse_partial(text.as_bytes());
         assert!(extra.is_none());
         let fields: Vec<_> = root.fields().collect::<Result<_>>().unwrap();
         assert_eq!(fields.iter().map(|(key, _)| *key).collect::<Vec<_>>(), ["a", "b"]);
@@ -34,9 +34,9 @@ fn a_broken_text_is_read_up_to_its_break() {
         assert!(items[1].fields().any(|field| field.is_err()), "{text}");
         assert_eq!(root.to_value().unwrap_err(), parse(text.as_bytes()).unwrap_err());
     }
-    assert!(parse_open(b"{\"a\":1,").0.fields().nth(1).unwrap().is_err());
-    assert!(parse_open(b"{} x").1.unwrap().unbroken().is_err());
-    assert_eq!(parse_open(b"{} []").1.unwrap().place, (1, 4));
+    assert!(parse_partial(b"{\"a\":1,").0.fields().nth(1).unwrap().is_err());
+    assert!(parse_partial(b"{} x").1.unwrap().unbroken().is_err());
+    assert_eq!(parse_partial(b"{} []").1.unwrap().place, (1, 4));
 }
 
 #[test]

@@ -46,7 +46,7 @@ pub enum NodeValue<'a> {
     Array(Vec<Node<'a>>),
     /// `{…}`, in source order.
     Object(Fields<'a>),
-    /// A syntax error. Always the last node that [`super::parse_open`] produces.
+    /// A syntax error. Always the last node that [`super::parse_partial`] produces.
     Broken(Box<Error>),
 }
 

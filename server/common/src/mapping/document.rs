@@ -180,7 +180,7 @@ impl<'m> Reader<'m> {
     fn is_known(&self, since_version: u64) -> bool {
         match self.mode {
             ParseMode::Strict | ParseMode::Stored => true,
-            ParseMode::Total(version) => since_version <= version,
+            ParseMode::Replay(version) => since_version <= version,
         }
     }
 

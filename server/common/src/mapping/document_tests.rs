@@ -145,11 +145,11 @@ fn a_total_reading_never_fails_and_knows_the_version() {
     let before = mapping();
     let after = before.merge(&json!({"properties": {"new": {"type": "long"}, "n.x": {"type": "long"}}}), &MappingRules::default()).unwrap();
     let source = r#"{"l":"abc","new":1,"n":{"x":2},"o":5,"_id":1,"k":"v","":1,"a..b":2}"#;
-    assert_eq!(values(&after, source, ParseMode::Total(1)), (vec![text("k", "v")], vec!["l".to_owned()]));
-    let (found, _) = values(&after, source, ParseMode::Total(2));
+    assert_eq!(values(&after, source, ParseMode::Replay(1)), (vec![text("k", "v")], vec!["l".to_owned()]));
+    let (found, _) = values(&after, source, ParseMode::Replay(2));
     assert_eq!(found, vec![long("new", 1), long("n.x", 2), text("k", "v")]);
     for broken in ["", "{", "[]", "{\"a\":1,\"a\":2}", "\u{0}"] {
-        assert_eq!(values(&after, broken, ParseMode::Total(2)), (vec![], vec![]));
+        assert_eq!(values(&after, broken, ParseMode::Replay(2)), (vec![], vec![]));
     }
 }
 
@@ -231,7 +231,7 @@ fn names_with_many_dots_are_refused_and_not_followed() {
     let name = ["a"; 20_000].join(".");
     let source = format!(r#"{{"{name}":1}}"#);
     assert!(Mapping::default().parse_document("1", source.as_bytes(), ParseMode::Strict).is_err());
-    assert_eq!(values(&mapping(), &source, ParseMode::Total(9)), (vec![], vec![]));
+    assert_eq!(values(&mapping(), &source, ParseMode::Replay(9)), (vec![], vec![]));
     assert!(Mapping::parse(&json!({"properties": {name: {"type": "long"}}}), &MappingRules::default()).is_err());
     let mut deep = json!(1);
     for _ in 0..450 {
@@ -250,7 +250,7 @@ proptest::proptest! {
     fn whatever_is_sent_is_read_or_refused(source in r#"[\[\]{}",:a-bilfdkto.0-9 \\eE+-]{0,60}"#) {
         let mapping = mapping();
         let _ = mapping.parse_document("1", source.as_bytes(), ParseMode::Strict);
-        proptest::prop_assert!(mapping.parse_document("1", source.as_bytes(), ParseMode::Total(1)).is_ok());
+        proptest::prop_assert!(mapping.parse_document("1", source.as_bytes(), ParseMode::Replay(1)).is_ok());
     }
 
     #[test]
@@ -262,7 +262,7 @@ proptest::proptest! {
         let source = format!(r#"{{"{field}":{value}}}"#);
         let _ = Mapping::default().parse_document("1", source.as_bytes(), ParseMode::Strict);
         let strict = mapping.parse_document("1", source.as_bytes(), ParseMode::Strict);
-        let total = mapping.parse_document("1", source.as_bytes(), ParseMode::Total(1)).unwrap();
+        let total = mapping.parse_document("1", source.as_bytes(), ParseMode::Replay(1)).unwrap();
         // Where reading strictly succeeds, both read the same.
         if let Ok(strict) = strict {
             proptest::prop_assert_eq!(strict, total);
@@ -317,7 +317,7 @@ fn an_index_may_leave_out_whatever_does_not_fit() {
         (r#"{"b":"x"}"#, 0, vec![]),
         (r#"{"n":{"a":1}}"#, 0, vec![]),
     ] {
-        for mode in [ParseMode::Strict, ParseMode::Total(1)] {
+        for mode in [ParseMode::Strict, ParseMode::Replay(1)] {
             let parsed = mapping.parse_document("1", source.as_bytes(), mode).unwrap();
             assert_eq!((parsed.values.len(), parsed.ignored), (values, ignored.iter().map(|&path| path.to_owned()).collect()), "{source}");
         }
@@ -341,5 +341,5 @@ fn a_replay_indexes_fields_below_the_default_depth_limit() {
     let rules = MappingRules { depth_max: 50, ..MappingRules::default() };
     let mapping = Mapping::parse(&json!({"properties": {&path: {"type": "long"}}}), &rules).unwrap();
     let source = format!("{}1{}", r#"{"a":"#.repeat(30), "}".repeat(30));
-    assert_eq!(values(&mapping, &source, ParseMode::Total(9)).0, [long(&path, 1)]);
+    assert_eq!(values(&mapping, &source, ParseMode::Replay(9)).0, [long(&path, 1)]);
 }

@@ -154,7 +154,7 @@ pub enum ParseMode {
     Strict,
     /// For applying a translog operation under the mapping version recorded with it. Never fails: invalid values are skipped and listed as
     /// ignored, and fields newer than that version count as unmapped.
-    Total(u64),
+    Replay(u64),
     /// For stored fields. Like `Total`, but all mapped fields count, and values keep their original precision.
     Stored,
 }
@@ -300,7 +300,7 @@ impl Mapping {
     }
 
     /// Returns the target of an alias, or else the leaf itself.
-    pub fn behind<'m>(&'m self, leaf: &'m LeafField) -> Option<&'m LeafField> {
+    pub fn resolve_alias<'m>(&'m self, leaf: &'m LeafField) -> Option<&'m LeafField> {
         match leaf.alias_target() {
             None => Some(leaf),
             Some(target) => self.field(target).map(|(_, leaf)| leaf),

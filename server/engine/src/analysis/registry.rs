@@ -175,7 +175,7 @@ impl AnalyzerRegistry {
     }
 
     /// Registers the analyzers of the mapping's `search_as_you_type` sub-fields.
-    pub fn register_typed(&self, mapping: &Mapping, tokenizers: &TokenizerManager) {
+    pub fn register_search_as_you_type(&self, mapping: &Mapping, tokenizers: &TokenizerManager) {
         for leaf in mapping.leaves().iter().filter(|leaf| leaf.field_type.is_implied()) {
             let options = leaf.options();
             for name in [&options.analyzer, &options.search_analyzer] {

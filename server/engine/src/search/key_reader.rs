@@ -257,7 +257,7 @@ pub(super) struct BlockKeys<'r> {
 enum KeyOf<'r> {
     Number(&'r Numbers),
     /// The raw value is a segment-local ordinal.
-    SegmentContext,
+    Ordinal,
 }
 
 impl<'r> BlockKeys<'r> {
@@ -266,10 +266,10 @@ impl<'r> BlockKeys<'r> {
         let (column, of, mode, missing) = match reader {
             KeyReader::Number(numbers) => (numbers.column.as_deref(), KeyOf::Number(numbers), numbers.mode, numbers.missing),
             KeyReader::Text { texts, mode, missing, entries: None } => {
-                (texts.as_ref().map(|(column, _)| &**column), KeyOf::SegmentContext, *mode, missing.key)
+                (texts.as_ref().map(|(column, _)| &**column), KeyOf::Ordinal, *mode, missing.key)
             }
-            KeyReader::Ip { column, mode, missing } => (column.as_deref(), KeyOf::SegmentContext, *mode, *missing),
-            KeyReader::Same(_) => (None, KeyOf::SegmentContext, SortMode::Min, SAME),
+            KeyReader::Ip { column, mode, missing } => (column.as_deref(), KeyOf::Ordinal, *mode, *missing),
+            KeyReader::Same(_) => (None, KeyOf::Ordinal, SortMode::Min, SAME),
             _ => return None,
         };
         let is_end = matches!(mode, SortMode::Min | SortMode::Max);
@@ -288,7 +288,7 @@ impl<'r> BlockKeys<'r> {
     fn key_of(&self, number: u64) -> u64 {
         self.turned(match self.of {
             KeyOf::Number(numbers) => numbers.key_of(number),
-            KeyOf::SegmentContext => Spot::At(number).key(Ordering::Equal),
+            KeyOf::Ordinal => Spot::At(number).key(Ordering::Equal),
         })
     }
 
@@ -321,7 +321,7 @@ impl<'r> BlockKeys<'r> {
         keys.fill(0);
         let present = column.read_documents(block, keys);
         match self.of {
-            KeyOf::Number(Numbers { kind: NumberKind::Scaled { .. } | NumberKind::Bool, .. }) | KeyOf::SegmentContext => {
+            KeyOf::Number(Numbers { kind: NumberKind::Scaled { .. } | NumberKind::Bool, .. }) | KeyOf::Ordinal => {
                 keys.iter_mut().for_each(|key| *key = self.key_of(*key));
             }
             KeyOf::Number(_) if self.is_ascending => {}

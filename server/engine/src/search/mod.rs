@@ -50,7 +50,7 @@ pub use fetch::{Hit, fetch_phase};
 pub use index_sort::check_index_sort;
 pub use patience::Wanted;
 pub use query::Query;
-pub use query_phase::{QueryResult, TopDoc, TotalRelation, count, query_phase, query_phase_while};
+pub use query_phase::{QueryResult, TopDoc, TotalRelation, count, query_phase, query_phase_cancellable};
 pub use reduce::{Reduced, reduce};
 pub use sort::{SortOrder, SortSpec, SortValue, check_sort_types};
 pub use source::{Awaited, SearchSource, TRACK_TOTAL_HITS_DEFAULT, TrackTotalHits};

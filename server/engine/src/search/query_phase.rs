@@ -109,14 +109,14 @@ impl QueryResult {
 /// # Errors
 /// A window that is too large, and queries or sorts that do not fit the mapping.
 pub fn query_phase(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, settings: &Settings) -> Result<QueryResult> {
-    query_phase_while(shard, source, now_millis, settings, (&Limits::usual(), &Wanted::default()))
+    query_phase_cancellable(shard, source, now_millis, settings, (&Limits::usual(), &Wanted::default()))
 }
 
 /// As `query_phase`, with aggregation limits and cancellation through `wanted`. The result of a cancelled search must not be used.
 ///
 /// # Errors
 /// As [`query_phase`].
-pub fn query_phase_while(
+pub fn query_phase_cancellable(
     shard: &ShardSearcher,
     source: &SearchSource,
     now_millis: i64,

@@ -180,7 +180,7 @@ impl SearchSource {
         if body.iter().all(u8::is_ascii_whitespace) {
             return Ok(source);
         }
-        let (root, extra) = json::parse_open(body);
+        let (root, extra) = json::parse_partial(body);
         if let NodeValue::Broken(error) = root.value {
             return Err(*error);
         }
@@ -207,7 +207,7 @@ impl SearchSource {
     ///
     /// # Errors
     /// An unknown or malformed query.
-    pub fn take_query(&mut self, node: &Node<'_>) -> Result<()> {
+    pub fn parse_query(&mut self, node: &Node<'_>) -> Result<()> {
         self.query = Some(Query::read(node)?);
         Ok(())
     }

@@ -5,7 +5,7 @@ use super::ask::{FIGURES_LIMIT, Question, ask};
 use super::monitor::hot_threads::{self, BusyThreads};
 use super::monitor::node_stats::{NodeFigures, local_figures};
 use super::monitor::stores::{self, Store};
-use super::monitor::tasks::{self, Task, TaskInfo, TasksOrder};
+use super::monitor::tasks::{self, NodeTasksRequest, Task, TaskInfo};
 use crate::indices::recovery::progress::Numbers;
 use crate::indices::{Role, ShardKey};
 use futures::future::BoxFuture;
@@ -45,7 +45,7 @@ pub enum NodeQuestion {
     /// Samples the node's threads for this interval.
     HotThreads(Duration),
     /// Lists or cancels the node's tasks.
-    Tasks(TasksOrder),
+    Tasks(NodeTasksRequest),
     /// Gets one running or completed task, optionally waiting this long for it to complete.
     Task(u64, Option<Duration>),
     /// The stores of the copies of these indices.
@@ -177,7 +177,7 @@ async fn answer(services: &Services, context: &Context, question: NodeQuestion) 
             services.indices.serving(context, &(uuid, shard)).await?.force_merge(segments).await?;
         }
         NodeQuestion::ActiveSince(uuid, shard, primary_term) => {
-            services.indices.active_since(context, &(uuid, shard), primary_term).await?
+            services.indices.wait_for_primary_term(context, &(uuid, shard), primary_term).await?
         }
         NodeQuestion::Figures(uuids) => {
             let open = services.indices.open_copies(&uuids);

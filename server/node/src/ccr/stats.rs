@@ -197,7 +197,7 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
                 write_millis: known.write_millis,
                 bytes_behind: if behind { known.bytes_behind } else { 0 },
                 seconds_behind: known.seconds_behind().max(still),
-                unheard: u64::from(progress.failure().is_some_and(|(error, _)| error.is_silence())),
+                unheard: u64::from(progress.failure().is_some_and(|(error, _)| error.is_unreachable_or_timeout())),
             };
             found.push((name.clone(), figures));
         }

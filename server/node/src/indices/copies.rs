@@ -240,7 +240,7 @@ impl Stream {
         }
         let history = self.shard.history();
         let in_the_way = self.shard.copies_in_sync().contains(&self.id) && history.global_checkpoint < history.max_seq_no;
-        let patience = match self.shard.began_with().filter(|_| !was_heard) {
+        let patience = match self.shard.recovered_max_seq_no().filter(|_| !was_heard) {
             Some(began) if began >= history.max_seq_no => RETURN_WAIT,
             None if self.routing().is_none() => Duration::ZERO,
             _ => SILENCE_MAX,
@@ -291,13 +291,13 @@ impl Stream {
         let calls = self.calls()?;
         let history = self.shard.history();
         let lineage = to_bytes(&history.lineage)?;
-        let began_with = self.shard.began_with().filter(|_| self.may_take_over()).map(|began| began.0);
-        let request = wire::MatchRequest { copy: Some(self.copy_ref()), lineage, end: history.max_seq_no.0, began_with };
+        let recovered_max_seq_no = self.shard.recovered_max_seq_no().filter(|_| self.may_take_over()).map(|began| began.0);
+        let request = wire::MatchRequest { copy: Some(self.copy_ref()), lineage, end: history.max_seq_no.0, recovered_max_seq_no };
         let matched = self.while_routed(Box::pin(calls.r#match(request, MATCH_LIMIT))).await?;
         let session = SessionId(matched.session);
         let mut sent = SeqNo(matched.last);
         self.shard.track_copy(&self.id, sent);
-        self.shard.note_copy(&self.id, sent);
+        self.shard.update_copy_checkpoint(&self.id, sent);
         let mut known_global = SeqNo::NONE;
         let mut known_leases = None;
         let mut reported = false;
@@ -341,7 +341,7 @@ impl Stream {
             let answer = self.while_routed(Box::pin(calls.replicate(request, REPLICATE_LIMIT))).await?;
             *spoke = true;
             (sent, known_global, known_leases) = (last, global, Some(leases_version));
-            self.shard.note_copy(&self.id, SeqNo(answer.local_checkpoint));
+            self.shard.update_copy_checkpoint(&self.id, SeqNo(answer.local_checkpoint));
             complete = (answer.local_checkpoint >= sent.0).then(clock::now);
             if let Some(outcome) = report.as_mut().and_then(|report| report.try_recv().ok()) {
                 (report, reported) = (None, outcome?);
@@ -468,7 +468,7 @@ pub async fn match_copy(indices: &IndicesService, _context: &Context, request: w
         .map_err(|error| Error::illegal_argument(format!("the lineage of a primary cannot be read: {error}")))?;
     shard.activate_replica(primary_term).await?;
     indices.note_replica(&key, &id, primary_term);
-    if let Some(began) = request.began_with.filter(|began| shard.has_more_than(primary_term, &lineage, SeqNo(*began))) {
+    if let Some(began) = request.recovered_max_seq_no.filter(|began| shard.has_more_than(primary_term, &lineage, SeqNo(*began))) {
         let detail = format!("this copy goes up to [{}], the log of the primary to [{began}]", shard.history().max_seq_no);
         return Err(Error::HistoryMismatch { seq_no: began, detail });
     }

@@ -61,7 +61,7 @@ impl IndicesService {
             let _ = tell.send(outcome);
         });
         told.await.map_err(|_| Error::ShardNotReady { reason: "the node is stopping".into() })??;
-        self.active_since(context, &key, PrimaryTerm(primary_term.0 + 1)).await
+        self.wait_for_primary_term(context, &key, PrimaryTerm(primary_term.0 + 1)).await
     }
 
     /// Reports an earlier switch that was completed but never reported.
@@ -73,7 +73,7 @@ impl IndicesService {
         let primary_term = self.active_primary(&delta.key)?.1;
         let by = self.claim(&delta.key, primary_term)?;
         self.report_delta(delta, shard, made, by).await?;
-        self.active_since(context, &delta.key, PrimaryTerm(primary_term.0 + 1)).await
+        self.wait_for_primary_term(context, &delta.key, PrimaryTerm(primary_term.0 + 1)).await
     }
 
     fn claim(&self, key: &ShardKey, primary_term: PrimaryTerm) -> Result<PrimaryClaim> {

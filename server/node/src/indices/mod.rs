@@ -46,7 +46,7 @@ pub struct IndicesService {
     deltas: history::deltas::PinnedDeltas,
     leader_reads: history::reads::LeaderReads,
     /// Throttles the recoveries onto this node.
-    pace: recovery::pace::Pace,
+    pace: recovery::pace::RecoveryThrottle,
     /// The indexing buffer shared by all shards of this node.
     buffer: IndexBuffer,
     /// The replication streams from the local primaries to their replicas.
@@ -97,7 +97,7 @@ impl Role {
 impl IndicesService {
     /// Creates the service without shards. The reconciler opens them.
     pub fn new(folder: PathBuf, cluster: ClusterService, remotes: RemoteClusters, tasks: Tasks, buffer: IndexBuffer) -> Arc<Self> {
-        let pace = recovery::pace::Pace::new(cluster.clone());
+        let pace = recovery::pace::RecoveryThrottle::new(cluster.clone());
         Arc::new(Self {
             folder,
             pace,
@@ -229,7 +229,7 @@ impl IndicesService {
     /// # Errors
     /// The context's deadline passes first.
     #[tandem_common::boxed]
-    pub async fn active_since(&self, context: &Context, key: &ShardKey, primary_term: PrimaryTerm) -> Result<()> {
+    pub async fn wait_for_primary_term(&self, context: &Context, key: &ShardKey, primary_term: PrimaryTerm) -> Result<()> {
         let mut changes = self.changes.subscribe();
         let search = async {
             loop {
@@ -326,7 +326,7 @@ impl IndicesService {
     /// # Errors
     /// A folder that cannot be listed or removed.
     #[tandem_common::boxed]
-    pub async fn remove_strangers(&self, state: &ClusterState) -> Result<()> {
+    pub async fn remove_deleted_indices(&self, state: &ClusterState) -> Result<()> {
         let folder = self.folder.clone();
         let known: Vec<String> = state.indices.values().map(|index| index.uuid.to_string()).collect();
         blocking::run(move || {

@@ -1,6 +1,6 @@
 //! Bucket ordinals: dense numbers that identify an (owning bucket, key) pair. Doc counts and sub-aggregation state are indexed by them.
 
-use super::collector::{Batch, Building};
+use super::collector::{Batch, CollectorContext};
 use super::memory::Memory;
 use foldhash::fast::RandomState;
 use std::collections::HashMap;
@@ -31,7 +31,7 @@ pub(super) struct BucketTable {
 impl BucketTable {
     /// Creates a table for an aggregation that returns every bucket with `min_doc_count` documents. If no bucket can be pruned later,
     /// `search.max_buckets` is enforced during collection.
-    pub(super) fn limited(building: &Building<'_>, min_doc_count: u64) -> Self {
+    pub(super) fn limited(building: &CollectorContext<'_>, min_doc_count: u64) -> Self {
         let all_shown = !building.is_cut && min_doc_count <= 1;
         let limit = if all_shown { building.memory.buckets_max() } else { usize::MAX };
         BucketTable { limit, ..Self::new(&building.memory) }

@@ -102,7 +102,7 @@ pub(super) fn each_list(docs: Range<DocId>, take: &mut dyn FnMut(&[DocId]) -> Re
 
 /// The context for creating a collector.
 #[derive(Clone)]
-pub(in crate::search) struct Building<'s> {
+pub(in crate::search) struct CollectorContext<'s> {
     pub(super) query: QueryContext<'s>,
     pub(super) memory: Arc<Memory>,
     /// Whether an ancestor aggregation may prune buckets.
@@ -119,16 +119,16 @@ pub(in crate::search) struct Building<'s> {
     pub(super) has_weights: bool,
 }
 
-impl<'s> Building<'s> {
+impl<'s> CollectorContext<'s> {
     /// Returns the context for the sub-aggregation `entry`.
-    fn below(&self, entry: &'s Entry) -> Building<'s> {
+    fn below(&self, entry: &'s Entry) -> CollectorContext<'s> {
         let is_single = self.is_single && self.entry.is_none_or(|parent| parent.aggregation.sorts() == Sorts::Single);
-        Building { name: &entry.name, parent: self.entry, entry: Some(entry), is_single, ..self.clone() }
+        CollectorContext { name: &entry.name, parent: self.entry, entry: Some(entry), is_single, ..self.clone() }
     }
 
     /// Returns the context for the sub-aggregations of buckets that may be pruned.
-    pub(super) fn cut(&self) -> Building<'s> {
-        Building { is_cut: true, ..self.clone() }
+    pub(super) fn cut(&self) -> CollectorContext<'s> {
+        CollectorContext { is_cut: true, ..self.clone() }
     }
 }
 
@@ -141,7 +141,7 @@ pub(in crate::search) struct Subs<'s> {
 impl<'s> Subs<'s> {
     /// # Errors
     /// Parameters that do not fit the mapping.
-    pub(super) fn new(tree: &'s Tree, building: &Building<'s>) -> Result<Self> {
+    pub(super) fn new(tree: &'s Tree, building: &CollectorContext<'s>) -> Result<Self> {
         let collectors = tree.entries.iter().map(|entry| entry.aggregation.collector(&entry.subs, &building.below(entry)));
         Ok(Subs { collectors: collectors.collect::<Result<_>>()?, memory: Arc::clone(&building.memory) })
     }
@@ -243,7 +243,7 @@ impl<'s> Aggregating<'s> {
         };
         let has_weights = SegmentContext::all(query.shard).map(has_counts).collect::<Result<Vec<_>>>()?.contains(&true);
         let memory = Memory::new(limits);
-        let building = Building {
+        let building = CollectorContext {
             query,
             memory: Arc::clone(&memory),
             is_cut: false,

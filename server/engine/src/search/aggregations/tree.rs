@@ -2,7 +2,7 @@
 
 use super::answer::{AggregationResult, Body};
 use super::catalogue;
-use super::collector::{Building, Collector};
+use super::collector::{Collector, CollectorContext};
 use super::memory::{Held, Limits, Memory};
 use super::order::invalid_path;
 use super::partial::{Partial, different_types};
@@ -37,7 +37,7 @@ pub(in crate::search) trait Aggregation: Debug + Send + Sync {
     ///
     /// # Errors
     /// Parameters that do not fit the mapping.
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>>;
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>>;
 
     /// Merges another shard's result into `into`.
     ///

@@ -148,5 +148,5 @@ pub(super) fn words(context: &QueryContext<'_>, query: &str, analyzer: &str, tex
 pub(super) fn fields_matching<'m>(mapping: &'m Mapping, pattern: &str) -> impl Iterator<Item = &'m LeafField> {
     let regex = regex::Regex::new(&format!("^{}$", regex::escape(pattern).replace("\\*", ".*"))).ok();
     let matching = mapping.leaves().iter().filter(move |leaf| regex.as_ref().is_some_and(|regex| regex.is_match(&leaf.path)));
-    matching.filter_map(|leaf| mapping.behind(leaf))
+    matching.filter_map(|leaf| mapping.resolve_alias(leaf))
 }

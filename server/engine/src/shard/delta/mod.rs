@@ -24,7 +24,7 @@ pub use digest::Digest;
 pub use messages::{DeltaBegin, DeltaDocument, DeltaPeer, DeltaRequest, DocumentChunk, LiveChunk, Tombstone, TombstoneChunk};
 pub use seq_no_set::SeqNoSet;
 pub use source::DeltaSource;
-pub use target::{DeltaOrder, DeltaReport, PreparedGeneration};
+pub use target::{DeltaOptions, DeltaReport, PreparedGeneration};
 
 /// One answer of the source takes about this many bytes.
 const ANSWER_BYTES: usize = 1 << 20;

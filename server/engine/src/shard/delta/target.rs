@@ -34,7 +34,7 @@ const READ_STEP_BYTES: usize = 4 << 20;
 
 /// The parameters of a delta resync that come from the caller rather than from the source.
 #[derive(Clone, Debug)]
-pub struct DeltaOrder {
+pub struct DeltaOptions {
     /// Identifies the resync, so that a generation can be matched to it.
     pub id: u64,
     /// The source's mapping, at the version that the source reports or later.
@@ -112,8 +112,8 @@ fn untrue(detail: impl std::fmt::Display) -> Error {
 
 impl Work {
     /// Links the files of the durable commit and opens them as the next generation.
-    fn open(inner: &Inner, begin: DeltaBegin, order: DeltaOrder, files: &FilesLease) -> Result<Work> {
-        let DeltaOrder { id, mapping, saved, whole_log } = order;
+    fn open(inner: &Inner, begin: DeltaBegin, order: DeltaOptions, files: &FilesLease) -> Result<Work> {
+        let DeltaOptions { id, mapping, saved, whole_log } = order;
         let base = inner.base.clone();
         let abandoned: Option<PreparedGeneration> = generation::waiting(&base)?;
         generation::discard_next(&base)?;
@@ -340,7 +340,7 @@ impl IndexShard {
     ///
     /// # Cancel safety
     /// Dropping the call ends the attempt; the next one starts over.
-    pub async fn prepare_delta(&self, begin: DeltaBegin, peer: &impl DeltaPeer, order: DeltaOrder) -> Result<PreparedGeneration> {
+    pub async fn prepare_delta(&self, begin: DeltaBegin, peer: &impl DeltaPeer, order: DeltaOptions) -> Result<PreparedGeneration> {
         let inner = &self.inner;
         let replaces = inner.settle().await?;
         let shared = inner.log.lineage().last_shared(replaces, &begin.lineage, begin.checkpoint);

@@ -69,8 +69,8 @@ async fn pair(here: &TestStore, there: &TestStore, documents: usize) -> (Arc<Ind
     (leader, follower)
 }
 
-fn order(target: &IndexShard, mapping: Arc<Mapping>) -> DeltaOrder {
-    DeltaOrder { id: 7, mapping, saved: target.inner.base.join("saved").join("saved.ndjson"), whole_log: false }
+fn order(target: &IndexShard, mapping: Arc<Mapping>) -> DeltaOptions {
+    DeltaOptions { id: 7, mapping, saved: target.inner.base.join("saved").join("saved.ndjson"), whole_log: false }
 }
 
 async fn delta(target: &IndexShard, source: &IndexShard) -> (Arc<DeltaSource>, PreparedGeneration) {
@@ -204,7 +204,7 @@ async fn a_copy_that_takes_over_the_log_as_well_owes_followers_nothing() {
     let pinned = primary.begin_delta(request).await.unwrap();
     let retaining: Vec<SeqNo> = primary.leases().iter().map(|lease| lease.retaining_seq_no).collect();
     assert_eq!(retaining, [history.lowest_retained, history.lowest_retained]);
-    let order = DeltaOrder { whole_log: true, ..order(&copy, copy.mapping()) };
+    let order = DeltaOptions { whole_log: true, ..order(&copy, copy.mapping()) };
     let without = copy.prepare_delta(pinned.begin().clone(), &pinned, order.clone()).await;
     assert!(matches!(without, Err(Error::IllegalState { .. })), "{without:?}");
     let lineage = &pinned.begin().lineage;

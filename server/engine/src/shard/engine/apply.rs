@@ -29,7 +29,7 @@ impl Engine {
                     Some(document) => document,
                     None => schema
                         .mapping()
-                        .parse_document(&operation.id, source, ParseMode::Total(operation.mapping_version))
+                        .parse_document(&operation.id, source, ParseMode::Replay(operation.mapping_version))
                         .unwrap_or_default(),
                 };
                 let meta = DocumentMeta {
@@ -134,7 +134,7 @@ impl Engine {
     pub(in crate::shard) fn insert_document(&mut self, document: &DeltaDocument, mapping_version: u64) -> Result<()> {
         self.begin()?;
         let DeltaDocument { id, routing, seq_no, op_term, version, source } = document;
-        let parsed = self.schema.mapping().parse_document(id, source, ParseMode::Total(mapping_version)).unwrap_or_default();
+        let parsed = self.schema.mapping().parse_document(id, source, ParseMode::Replay(mapping_version)).unwrap_or_default();
         let (seq_no, op_term, version) = (*seq_no, *op_term, *version);
         let meta = DocumentMeta { id, routing: routing.as_deref(), seq_no, op_term, version, source: source.clone() };
         self.add_document(parsed, meta)?;

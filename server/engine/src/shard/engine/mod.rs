@@ -495,7 +495,7 @@ fn open_index(directory: &NrtDirectory, schema: &ShardSchema, analysis: &Analyze
     let index = Index::open(directory.clone()).map_err(failed)?;
     analysis.register(index.tokenizers());
     analysis.register(index.fast_field_tokenizer());
-    analysis.register_typed(schema.mapping(), index.tokenizers());
+    analysis.register_search_as_you_type(schema.mapping(), index.tokenizers());
     let reader: IndexReader = index
         .reader_builder()
         .reload_policy(ReloadPolicy::Manual)

@@ -39,7 +39,7 @@ impl IndexShard {
 
     /// Records that a copy is durable up to `local_checkpoint`, advances the global checkpoint and wakes its waiters. Ignores an untracked
     /// copy.
-    pub fn note_copy(&self, copy: &AllocationId, local_checkpoint: SeqNo) {
+    pub fn update_copy_checkpoint(&self, copy: &AllocationId, local_checkpoint: SeqNo) {
         // A copy cannot be ahead of the primary's translog.
         let held = local_checkpoint.min(self.inner.log.max_seq_no());
         self.inner.with_tracker(|tracker| tracker.update_local_checkpoint(copy.as_str(), held));

@@ -58,8 +58,8 @@ impl Inner {
             let end = sequencer.last;
             self.progress.send_modify(|progress| progress.promoted = end);
             match sequencer.role {
-                Role::Replica(_) if sequencer.matched => sequencer.began_with = None,
-                Role::Inactive | Role::Replica(_) => sequencer.began_with = Some(end),
+                Role::Replica(_) if sequencer.matched => sequencer.recovered_max_seq_no = None,
+                Role::Inactive | Role::Replica(_) => sequencer.recovered_max_seq_no = Some(end),
                 Role::Primary(_) | Role::Follower(_) | Role::Closed => {}
             }
             sequencer.role = role;
@@ -120,7 +120,7 @@ impl IndexShard {
     /// Makes this copy the primary under `primary_term`. New writes are sequenced after its whole existing translog.
     ///
     /// A write is committed once `others_in_sync` have it too. Their local checkpoints are initially unknown, so the global checkpoint does
-    /// not advance until each has reported ([`Self::note_copy`]) or is removed. Without other copies, the whole translog is committed and
+    /// not advance until each has reported ([`Self::update_copy_checkpoint`]) or is removed. Without other copies, the whole translog is committed and
     /// searchable at once. The call waits only for the local translog.
     ///
     /// A second call under the same term does nothing, even with different `others_in_sync`. After activation, the in-sync set changes one
@@ -138,8 +138,8 @@ impl IndexShard {
     ///
     /// Returns `None` for a promoted replica that had matched its previous primary: any extra operations on other copies were never
     /// acknowledged.
-    pub fn began_with(&self) -> Option<SeqNo> {
-        let began = self.inner.sequencer.lock().began_with;
+    pub fn recovered_max_seq_no(&self) -> Option<SeqNo> {
+        let began = self.inner.sequencer.lock().recovered_max_seq_no;
         began.filter(|began| self.inner.global() <= *began)
     }
 

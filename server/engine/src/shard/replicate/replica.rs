@@ -164,15 +164,15 @@ impl IndexShard {
 
     /// Whether this copy has all operations that its primary recovered from disk, and more. Call this before the translogs are matched:
     /// after the match, any extra operations came from that primary.
-    pub fn has_more_than(&self, primary_term: PrimaryTerm, primary: &Lineage, began_with: SeqNo) -> bool {
+    pub fn has_more_than(&self, primary_term: PrimaryTerm, primary: &Lineage, recovered_max_seq_no: SeqNo) -> bool {
         let log = &self.inner.log;
         let (lineage, end) = log.identity();
-        // A peer may send any `began_with`. Checking it against `end` first keeps `next()` from overflowing.
-        if log.matched_term() == Some(primary_term) || end <= began_with {
+        // A peer may send any `recovered_max_seq_no`. Checking it against `end` first keeps `next()` from overflowing.
+        if log.matched_term() == Some(primary_term) || end <= recovered_max_seq_no {
             return false;
         }
-        let same_history = lineage.history_at(began_with.next()) == primary.history_at(began_with.next());
-        same_history && lineage.last_shared(began_with, primary, began_with) == Some(began_with)
+        let same_history = lineage.history_at(recovered_max_seq_no.next()) == primary.history_at(recovered_max_seq_no.next());
+        same_history && lineage.last_shared(recovered_max_seq_no, primary, recovered_max_seq_no) == Some(recovered_max_seq_no)
     }
 
     /// Returns the last operation that this copy shares with the primary, and durably truncates the translog above it. `primary` and

@@ -58,7 +58,7 @@ async fn pump(primary: &IndexShard, copy: &str, shard: &IndexShard) -> CopyProgr
         let done = operations.is_empty();
         let global = primary.history().global_checkpoint;
         let progress = shard.append_as_replica(primary_term, previous, operations, global, soon()).await.unwrap();
-        primary.note_copy(&name(copy), progress.local_checkpoint);
+        primary.update_copy_checkpoint(&name(copy), progress.local_checkpoint);
         if done {
             let global = primary.history().global_checkpoint;
             return shard.append_as_replica(primary_term, previous, Vec::new(), global, soon()).await.unwrap();
@@ -111,7 +111,7 @@ async fn a_refresh_of_a_replica_shows_what_was_acknowledged_before_it_heard_of_t
     durable(&primary, 0).await;
     let operations = primary.operations_for_copy(SeqNo(0), 1000).await.unwrap();
     let progress = b.append_as_replica(PrimaryTerm(1), SeqNo::NONE, operations, SeqNo::NONE, soon()).await.unwrap();
-    primary.note_copy(&name("b"), progress.local_checkpoint);
+    primary.update_copy_checkpoint(&name("b"), progress.local_checkpoint);
     write.await.unwrap().unwrap();
     let early = b.refresh_acknowledged(clock::now() + PATIENCE).await;
     assert!(matches!(early, Err(Error::Timeout { .. })), "{early:?}");
@@ -248,7 +248,7 @@ async fn a_question_that_was_on_its_way_for_long_cuts_nothing_off() {
     let b = there.try_reopen().await.unwrap();
     b.activate_replica(PrimaryTerm(7)).await.unwrap();
     assert_eq!(b.match_log(PrimaryTerm(7), &old.lineage, old.max_seq_no).await.unwrap(), SeqNo(5), "also in its next life");
-    primary.note_copy(&name("b"), SeqNo(5));
+    primary.update_copy_checkpoint(&name("b"), SeqNo(5));
     assert_eq!(following.await.unwrap().unwrap(), SeqNo(5));
 }
 
@@ -261,7 +261,7 @@ async fn a_copy_says_whether_it_has_more_than_its_primary_came_with() {
     connect(&primary, "b", &b).await;
     pump(&primary, "b", &b).await;
     let lineage = primary.history().lineage;
-    // (`began_with`, primary term, expected). After a match under a term, extra operations came from that term's primary.
+    // (`recovered_max_seq_no`, primary term, expected). After a match under a term, extra operations came from that term's primary.
     for (began, primary_term, more) in [(1, 2, true), (3, 2, false), (i64::MAX, 2, false), (1, 1, false)] {
         assert_eq!(b.has_more_than(PrimaryTerm(primary_term), &lineage, SeqNo(began)), more, "[{began}] under [{primary_term}]");
     }
@@ -368,7 +368,7 @@ async fn news_for_a_copy_come_with_the_operation_and_not_with_its_sync() {
     let waiter = shard.clone();
     let waiting = in_background(async move { news(&waiter, 0, -1).await });
     tokio::task::yield_now().await;
-    shard.note_copy(&name("b"), SeqNo(7));
+    shard.update_copy_checkpoint(&name("b"), SeqNo(7));
     shard.refresh().await.unwrap();
     assert_eq!(waiting.await.unwrap(), (0, 0), "a copy has no more than there is");
     write.await.unwrap().unwrap();
@@ -431,7 +431,7 @@ async fn copies_learn_of_a_fork_when_they_are_matched() {
     assert!(!opening.is_finished(), "the copy has not got everything");
     let operations = primary.operations_for_copy(SeqNo(0), usize::MAX).await.unwrap();
     b.append_as_replica(PrimaryTerm(7), SeqNo::NONE, operations, SeqNo::NONE, soon()).await.unwrap();
-    primary.note_copy(&name("b"), SeqNo(1));
+    primary.update_copy_checkpoint(&name("b"), SeqNo(1));
     opening.await.unwrap().unwrap();
     following.await.unwrap().unwrap();
     assert_eq!(b.history().history, HistoryId("history".into()));
@@ -525,6 +525,6 @@ async fn a_new_primary_shows_what_its_log_held_once_that_is_committed_whatever_t
     let shard = place.try_reopen().await.unwrap();
     shard.activate_primary(PrimaryTerm(2), &names(&["b"])).await.unwrap();
     assert_eq!(shard.stats().refreshed_checkpoint, -1, "another copy may not have it");
-    shard.note_copy(&name("b"), SeqNo(0));
+    shard.update_copy_checkpoint(&name("b"), SeqNo(0));
     shard.inner.wait(soon(), "a refresh", |progress| progress.refreshed == SeqNo(0)).await.unwrap();
 }

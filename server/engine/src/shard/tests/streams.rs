@@ -42,7 +42,7 @@ async fn connection(primary: &IndexShard, primary_term: PrimaryTerm, to: usize, 
         let previous = end;
         end = operations.last().map_or(end, |last| last.seq_no);
         let progress = copy.append_as_replica(primary_term, previous, operations, global, soon()).await?;
-        primary.note_copy(&name(to), progress.local_checkpoint);
+        primary.update_copy_checkpoint(&name(to), progress.local_checkpoint);
     }
     Ok(())
 }

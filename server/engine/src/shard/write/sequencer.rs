@@ -39,7 +39,7 @@ pub(in crate::shard) struct Sequencer {
     /// Whether a replica's translog is known to be a prefix of its primary's.
     pub(in crate::shard) matched: bool,
     /// The end of the translog that a primary recovered from disk, unless another primary has replicated to this copy since.
-    pub(in crate::shard) began_with: Option<SeqNo>,
+    pub(in crate::shard) recovered_max_seq_no: Option<SeqNo>,
     pub(in crate::shard) versions: VersionMap,
     pub(in crate::shard) operation_ids: OperationIds,
     prepared: VecDeque<Prepared>,
@@ -52,7 +52,7 @@ impl Sequencer {
         Self {
             role: Role::Inactive,
             matched: false,
-            began_with: None,
+            recovered_max_seq_no: None,
             versions: VersionMap::default(),
             operation_ids: OperationIds::default(),
             prepared: VecDeque::new(),

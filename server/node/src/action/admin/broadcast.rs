@@ -12,7 +12,7 @@ use tandem_common::{Context, Error, NodeId, Result};
 
 /// The action to run on every copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Order {
+pub enum BroadcastAction {
     /// Make acknowledged writes searchable.
     Refresh,
     /// Make the index durable, so that a restart replays little.
@@ -31,14 +31,14 @@ pub enum Order {
 /// # Errors
 /// An index is missing, or blocked for a force merge. Failures of single copies are reported in the header.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, indices: IndexNames, order: Order) -> Result<ShardsHeader> {
+pub async fn execute(services: &Services, context: &Context, indices: IndexNames, order: BroadcastAction) -> Result<ShardsHeader> {
     let state = services.cluster.state();
     let found = resolve::indices(&state, &indices, Purpose::Open)?;
     let mut header = ShardsHeader::default();
     let mut running = Vec::new();
-    let only_primaries = matches!(order, Order::ForceMerge { only_primaries: true, .. });
+    let only_primaries = matches!(order, BroadcastAction::ForceMerge { only_primaries: true, .. });
     // OpenSearch treats a force merge as a change to the index, so blocks apply.
-    if matches!(order, Order::ForceMerge { .. }) {
+    if matches!(order, BroadcastAction::ForceMerge { .. }) {
         resolve::refuse_read_only(&state)?;
         found.iter().try_for_each(|index| resolve::refuse_blocked(&index.name, state.metadata_blocks(index)))?;
     }
@@ -72,13 +72,15 @@ async fn tell(
     index: Arc<IndexMetadata>,
     number: u32,
     copy: ShardRouting,
-    order: Order,
+    order: BroadcastAction,
 ) -> Result<(), ShardFailure> {
     let uuid = index.uuid.clone();
     let question = match order {
-        Order::Refresh => NodeQuestion::Refresh(uuid.clone(), number),
-        Order::Flush => NodeQuestion::Flush(uuid.clone(), number),
-        Order::ForceMerge { max_segments, .. } => NodeQuestion::ForceMerge(uuid.clone(), number, max_segments.unwrap_or(1).max(1)),
+        BroadcastAction::Refresh => NodeQuestion::Refresh(uuid.clone(), number),
+        BroadcastAction::Flush => NodeQuestion::Flush(uuid.clone(), number),
+        BroadcastAction::ForceMerge { max_segments, .. } => {
+            NodeQuestion::ForceMerge(uuid.clone(), number, max_segments.unwrap_or(1).max(1))
+        }
     };
     let told = async {
         let node = match (copy.is_started(), copy.node.clone()) {

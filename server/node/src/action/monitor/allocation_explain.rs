@@ -4,7 +4,7 @@ use super::node_stats::{self, Disk};
 use super::nodes::NodeDescription;
 use crate::action::Services;
 use tandem_cluster::allocation::explain;
-pub use tandem_cluster::allocation::explain::{Explanation, Meant, NodeDecision, Outlook};
+pub use tandem_cluster::allocation::explain::{CopySelector, Explanation, NodeDecision, Outlook};
 use tandem_common::env::clock;
 use tandem_common::{Context, Result};
 
@@ -12,7 +12,7 @@ use tandem_common::{Context, Result};
 #[derive(Clone, Debug, Default)]
 pub struct ExplainRequest {
     /// Which copy; any that has no node when it is not said.
-    pub meant: Option<Meant>,
+    pub meant: Option<CopySelector>,
     /// Also rules that have nothing against it.
     pub include_yes_decisions: bool,
     /// Also how full the disks are.

@@ -59,7 +59,7 @@ pub struct NodeTasks {
 
 /// A node-level request to list or cancel tasks.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct TasksOrder {
+pub struct NodeTasksRequest {
     /// Selects the tasks.
     pub filter: TaskFilter,
     /// Whether to cancel the cancellable ones.
@@ -87,7 +87,7 @@ async fn order(services: &Services, context: &Context, request: TasksRequest, ca
         return Vec::new();
     }
     let filter = TaskFilter { id: None, actions: request.actions, parent: request.parent.map(|parent| parent.id) };
-    let order = TasksOrder { filter, cancel, wait: request.wait, asker: asker(services, context) };
+    let order = NodeTasksRequest { filter, cancel, wait: request.wait, asker: asker(services, context) };
     let asked = nodes::pick(services, &request.nodes).into_iter().map(async |node| {
         let tasks = give(services, context, &node.id, &order).await;
         NodeTasks { node: Ok(node), tasks }
@@ -103,7 +103,7 @@ pub async fn cancel_one(services: &Services, context: &Context, task: &TaskId, w
         return NodeTasks { node: Err(task.node.clone()), tasks: Err(failure) };
     };
     let filter = TaskFilter { id: Some(task.id), ..TaskFilter::default() };
-    let order = TasksOrder { filter, cancel: true, wait, asker: asker(services, context) };
+    let order = NodeTasksRequest { filter, cancel: true, wait, asker: asker(services, context) };
     let tasks = give(services, context, &node.id, &order).await;
     NodeTasks { node: Ok(node), tasks }
 }
@@ -112,7 +112,7 @@ fn asker(services: &Services, context: &Context) -> (NodeId, u64) {
     (services.cluster.local_node().id.clone(), context.task)
 }
 
-async fn give(services: &Services, context: &Context, node: &NodeId, order: &TasksOrder) -> Result<Vec<TaskInfo>> {
+async fn give(services: &Services, context: &Context, node: &NodeId, order: &NodeTasksRequest) -> Result<Vec<TaskInfo>> {
     let limit = FIGURES_LIMIT + order.wait.unwrap_or_default();
     match ask(services, context, node, NodeQuestion::Tasks(order.clone()), limit).await? {
         NodeAnswer::Tasks(tasks) => Ok(tasks),
@@ -124,7 +124,7 @@ async fn give(services: &Services, context: &Context, node: &NodeId, order: &Tas
 ///
 /// # Errors
 /// A task to cancel by id is missing or not cancellable; a list request times out waiting for completion.
-pub(in crate::action) async fn obey(services: &Services, order: TasksOrder) -> Result<Vec<TaskInfo>> {
+pub(in crate::action) async fn obey(services: &Services, order: NodeTasksRequest) -> Result<Vec<TaskInfo>> {
     let manager = &services.task_manager;
     let local = &services.cluster.local_node().id;
     let mut tasks = manager.list(&order.filter);

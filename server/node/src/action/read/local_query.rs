@@ -11,8 +11,8 @@ use tandem_common::settings::catalogue::{
 };
 use tandem_common::{Checkpoint, Error, Result, Settings, blocking};
 use tandem_engine::search::{
-    AggregationLimits, Awaited, HeldMemory, Hit, QueryResult, SearchSource, Suggestion, Wanted, fetch_phase, query_phase_while, reduce,
-    suggest_phase, to_wire,
+    AggregationLimits, Awaited, HeldMemory, Hit, QueryResult, SearchSource, Suggestion, Wanted, fetch_phase, query_phase_cancellable,
+    reduce, suggest_phase, to_wire,
 };
 use tandem_engine::shard::{IndexShard, ShardSearcher};
 
@@ -99,7 +99,9 @@ impl LocalQuery {
         let began = clock::now();
         let mut result = match source.is_only_suggest() {
             true => QueryResult::nothing(),
-            false => self.cached(&searcher, || query_phase_while(&searcher, source, *now_millis, settings, (&self.limits, wanted)))?,
+            false => {
+                self.cached(&searcher, || query_phase_cancellable(&searcher, source, *now_millis, settings, (&self.limits, wanted)))?
+            }
         };
         if wanted.was_given_up() {
             return Err(Error::TaskCancelled { reason: "nobody waits for the search".to_owned() });

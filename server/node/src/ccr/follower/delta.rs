@@ -16,7 +16,7 @@ use tandem_cluster::command::FollowFork;
 use tandem_cluster::state::ReplicationEntry;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_engine::shard::IndexShard;
-use tandem_engine::shard::delta::{DeltaOrder, PreparedGeneration};
+use tandem_engine::shard::delta::{DeltaOptions, PreparedGeneration};
 
 /// The timeout for switching to the new generation. It starts before the generation is prepared.
 const SWITCH_LIMIT: Duration = Duration::from_secs(60);
@@ -90,6 +90,6 @@ async fn read(
     let state = task.services.cluster.state();
     let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
     let saved = task.services.indices.saved_file(&task.index, task.number);
-    let order = DeltaOrder { id, mapping: Arc::clone(&index.mapping), saved, whole_log: false };
+    let order = DeltaOptions { id, mapping: Arc::clone(&index.mapping), saved, whole_log: false };
     shard.prepare_delta(begin, pinned, order).await
 }

@@ -135,7 +135,7 @@ impl ShardTask {
         let rest = wait.saturating_sub(RETRY_FIRST);
         let remote =
             self.entry().and_then(|(entry, _)| self.services.remotes.get(&self.services.cluster.state(), &entry.leader_alias).ok());
-        match remote.filter(|_| error.is_silence()) {
+        match remote.filter(|_| error.is_unreachable_or_timeout()) {
             Some(remote) => drop(clock::timeout(rest, remote.reachable()).await),
             None => clock::sleep(rest).await,
         }
@@ -232,7 +232,7 @@ impl ShardTask {
         let asked = clock::now();
         let answer = remote.read_operations(request, POLL_WAIT + POLL_GRACE).await.inspect_err(|error| {
             progress.count_failed_read(error);
-            if error.is_silence() {
+            if error.is_unreachable_or_timeout() {
                 self.batch_bytes.store((bytes_max / 2).max(BATCH_BYTES_MIN), Ordering::Relaxed);
             }
         })?;

@@ -1,7 +1,7 @@
 //! Bootstraps a follower shard: takes a retention lease on the leader, copies the files of a pinned commit, and opens the shard.
 
 use super::copy::Copying;
-use super::pace::Pace;
+use super::pace::RecoveryThrottle;
 use super::progress::RecoveryProgress;
 use std::sync::Arc;
 use std::time::Duration;
@@ -59,7 +59,7 @@ pub async fn copy(
     remotes: &RemoteClusters,
     source: &Source<'_>,
     open: &(dyn Fn() -> Result<OpenShard> + Sync),
-    (progress, pace): (&RecoveryProgress, &Pace),
+    (progress, pace): (&RecoveryProgress, &RecoveryThrottle),
 ) -> Result<Arc<IndexShard>> {
     let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
     let mut damaged = 0;
@@ -103,7 +103,7 @@ async fn attempt(
     remotes: &RemoteClusters,
     source: &Source<'_>,
     open: &(dyn Fn() -> Result<OpenShard> + Sync),
-    (progress, pace): (&RecoveryProgress, &Pace),
+    (progress, pace): (&RecoveryProgress, &RecoveryThrottle),
 ) -> Result<Arc<IndexShard>> {
     let state = cluster.state();
     let remote = remotes.get(&state, source.alias)?;

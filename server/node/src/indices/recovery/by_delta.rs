@@ -12,7 +12,7 @@ use tandem_cluster::ClusterService;
 use tandem_cluster::transport::HistoryCalls;
 use tandem_common::mapping::Mapping;
 use tandem_common::{Action, Context, Error, Result, blocking};
-use tandem_engine::shard::delta::{DeltaOrder, DeltaRequest, PreparedGeneration};
+use tandem_engine::shard::delta::{DeltaOptions, DeltaRequest, PreparedGeneration};
 use tandem_engine::shard::{CopiedLog, IndexShard, OpenShard};
 use tandem_proto::history as wire;
 
@@ -70,6 +70,6 @@ async fn prepare(
     let (folder, lineage, checkpoint) = ((replica.open)()?.path, begin.lineage.clone(), begin.checkpoint);
     let log = blocking::run(move || CopiedLog::beside(&folder, &lineage, lowest.min(checkpoint.next()), leases)).await?;
     copy_log(calls, shard, &begin.lineage.history, log, checkpoint).await?;
-    let order = DeltaOrder { id: DELTA_ID, mapping: Arc::clone(&mapping), saved: replica.saved.clone(), whole_log: true };
+    let order = DeltaOptions { id: DELTA_ID, mapping: Arc::clone(&mapping), saved: replica.saved.clone(), whole_log: true };
     Ok((own.prepare_delta(begin, pinned, order).await?, mapping))
 }

@@ -1,6 +1,6 @@
 //! A shard made of another copy's files: a pinned commit, its files in parts, and a shard opened on them.
 
-use super::pace::Pace;
+use super::pace::RecoveryThrottle;
 use super::progress::RecoveryProgress;
 use crate::indices::history::operations::from_wire;
 use futures::stream::{self, StreamExt, TryStreamExt};
@@ -36,7 +36,7 @@ pub(super) struct Copying<'a> {
     pub(super) shard: wire::ShardRef,
     pub(super) open: &'a (dyn Fn() -> Result<OpenShard> + Sync),
     pub(super) progress: &'a RecoveryProgress,
-    pub(super) pace: &'a Pace,
+    pub(super) pace: &'a RecoveryThrottle,
 }
 
 impl Copying<'_> {
@@ -141,7 +141,7 @@ impl Copying<'_> {
                     piece.fetch_min((wanted / 2).max(PIECE_MIN), Ordering::Relaxed);
                     continue;
                 }
-                Err(error) if error.is_silence() => {
+                Err(error) if error.is_unreachable_or_timeout() => {
                     let since = *interrupted.get_or_insert_with(clock::now);
                     if clock::now().saturating_duration_since(since) >= INTERRUPTION_MAX {
                         return Err(error);

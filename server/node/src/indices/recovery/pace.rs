@@ -11,7 +11,7 @@ use tokio::sync::Mutex;
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The throttle shared by all recoveries onto a node. It uses the current cluster settings.
-pub struct Pace {
+pub struct RecoveryThrottle {
     cluster: ClusterService,
     last: Mutex<Turn>,
 }
@@ -30,7 +30,7 @@ impl Turn {
     }
 }
 
-impl Pace {
+impl RecoveryThrottle {
     /// Creates the throttle. The rate is unlimited unless it is set explicitly.
     pub fn new(cluster: ClusterService) -> Self {
         Self { cluster, last: Mutex::new(Turn { began: clock::now(), bytes: 0 }) }

@@ -9,7 +9,7 @@
 
 use super::by_delta;
 use super::copy::Copying;
-use super::pace::Pace;
+use super::pace::RecoveryThrottle;
 use super::progress::RecoveryProgress;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -61,7 +61,7 @@ pub struct Replica<'a> {
     /// Where the recovery records its progress.
     pub progress: &'a RecoveryProgress,
     /// The recovery throttle.
-    pub pace: &'a Pace,
+    pub pace: &'a RecoveryThrottle,
     /// The file for saving documents that the primary does not have.
     pub saved: PathBuf,
 }

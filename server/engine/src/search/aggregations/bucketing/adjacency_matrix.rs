@@ -2,7 +2,7 @@
 
 use super::numbered::Numbered;
 use crate::search::aggregations::answer::{Body, BucketList, Row};
-use crate::search::aggregations::collector::{Batch, Building, Collector};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::filter::Filter;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::{Key, Partial};
@@ -63,7 +63,7 @@ impl AdjacencyMatrixAggregation {
 }
 
 impl Aggregation for AdjacencyMatrixAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let count = self.filters.len();
         if count > FILTERS_MAX {
             return Err(Error::illegal_argument(format!(

@@ -8,7 +8,7 @@ use super::histogram::finish_buckets;
 use super::wanted::whole;
 use crate::search::aggregations::answer::Body;
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::format::Format;
 use crate::search::aggregations::keys::code_of_long;
 use crate::search::aggregations::metrics::Unmapped;
@@ -172,7 +172,7 @@ impl Aggregation for AutoDateHistogramAggregation {
         Some(0)
     }
 
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         // The longest step of any unit but the coarsest.
         let steps = self.units.iter().rev().skip(1).map(|(unit, _)| unit.longest_step()).max().unwrap_or(1);
         let limit = building.memory.buckets_max() / steps;

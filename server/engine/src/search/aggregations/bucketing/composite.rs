@@ -4,7 +4,7 @@ use super::date_histogram::read_interval;
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
 use crate::search::aggregations::cells::Cells;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::combinations::{Combinations, Field, Part};
 use crate::search::aggregations::format::{Format, Printer};
 use crate::search::aggregations::keys::Keys;
@@ -218,7 +218,7 @@ pub(super) fn offset_millis(text: &str) -> Result<i64> {
 }
 
 impl Aggregation for CompositeAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let now_millis = building.query.now_millis;
         if let Some(parent) = building.parent.filter(|parent| parent.aggregation.sorts() != Sorts::Single) {
             let reason = format!("[composite] aggregation cannot be used with a parent aggregation of type: [{}]", parent.kind);

@@ -6,7 +6,7 @@ use super::histogram::{finish_buckets, min_doc_count};
 use super::range_histogram::{Intervals, Ranges};
 use crate::search::aggregations::answer::Body;
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Owning, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Owning, Subs};
 use crate::search::aggregations::format::Format;
 use crate::search::aggregations::keys::code_of_long;
 use crate::search::aggregations::metrics::Unmapped;
@@ -176,7 +176,7 @@ impl Aggregation for DateHistogramAggregation {
         Some(self.min_doc_count)
     }
 
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let rounding = self.rounding.as_ref().map_err(Error::illegal_argument)?;
         self.order.check(subs)?;
         let now_millis = building.query.now_millis;

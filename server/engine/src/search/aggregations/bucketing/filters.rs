@@ -2,7 +2,7 @@
 
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::filter::Filter;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::{Buckets, Key, Partial};
@@ -71,7 +71,7 @@ impl FiltersAggregation {
 }
 
 impl Aggregation for FiltersAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let filters = self.filters.iter().map(|(_, query)| Filter::new(query, &building.query));
         Ok(Box::new(FiltersCollector {
             filters: filters.collect::<Result<_>>()?,

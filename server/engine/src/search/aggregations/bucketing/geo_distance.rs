@@ -2,7 +2,7 @@
 
 use super::numbered::{Numbered, by_number};
 use crate::search::aggregations::answer::{Body, BucketList, Row};
-use crate::search::aggregations::collector::{Batch, Building, Collector};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::format::number;
 use crate::search::aggregations::params::{Params, double_of, text_of};
 use crate::search::aggregations::partial::{Key, Partial};
@@ -120,7 +120,7 @@ fn plane_distance(a: GeoPoint, b: GeoPoint) -> f64 {
 }
 
 impl Aggregation for GeoDistanceAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         if self.ranges.is_empty() {
             return Err(Error::illegal_argument(format!("No [ranges] specified for the [{}] aggregation", self.name)));
         }

@@ -4,7 +4,7 @@ use super::wanted::{positive, shard_size_of};
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
 use crate::search::aggregations::cells::Cells;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::metrics::Unmapped;
 use crate::search::aggregations::order::by_key;
 use crate::search::aggregations::params::{Params, double_of};
@@ -113,7 +113,7 @@ fn cell_of(bucket: &Bucket) -> u64 {
 }
 
 impl Aggregation for GeoGridAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let field = self.values.resolve(self.kind, Accepts::Points, &building.query)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         Ok(Box::new(GeoGridCollector {

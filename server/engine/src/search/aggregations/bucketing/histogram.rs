@@ -5,7 +5,7 @@ use super::range_histogram::{Intervals, Ranges};
 use super::terms::keyed_row;
 use crate::search::aggregations::answer::{Body, BucketList};
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::format::Format;
 use crate::search::aggregations::keys::code_of_long;
 use crate::search::aggregations::metrics::Unmapped;
@@ -105,7 +105,7 @@ impl Aggregation for HistogramAggregation {
         Some(self.min_doc_count)
     }
 
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         if self.interval <= 0.0 {
             return Err(Error::illegal_argument(format!("interval must be positive, got: {:?}", self.interval)));
         }

@@ -1,6 +1,6 @@
 //! `include` and `exclude` of `terms`: patterns, lists of values, or one of several equal parts.
 
-use crate::search::aggregations::collector::Building;
+use crate::search::aggregations::collector::CollectorContext;
 use crate::search::aggregations::hashes::{mix64, murmur3_32};
 use crate::search::aggregations::params::{Params, text_of};
 use crate::search::aggregations::partial::Key;
@@ -65,7 +65,7 @@ impl Include {
     ///
     /// # Errors
     /// A pattern for anything but texts, values that are none of the field's.
-    pub(super) fn resolve(&self, field: &ValuesField, building: &Building<'_>) -> Result<Option<Include>> {
+    pub(super) fn resolve(&self, field: &ValuesField, building: &CollectorContext<'_>) -> Result<Option<Include>> {
         if self.include.is_none() && self.exclude.is_none() {
             return Ok(None);
         }

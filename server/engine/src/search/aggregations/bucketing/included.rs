@@ -1,7 +1,7 @@
 //! `include` and `exclude` by the codes of values.
 
 use super::include::Include;
-use crate::search::aggregations::collector::Building;
+use crate::search::aggregations::collector::CollectorContext;
 use crate::search::aggregations::keys::Keys;
 use crate::search::aggregations::values::ValuesField;
 use tandem_common::{Error, Result};
@@ -16,7 +16,7 @@ pub(super) struct Included {
 impl Included {
     /// # Errors
     /// A pattern for anything but texts, values that are none of the field's.
-    pub(super) fn new(include: &Include, field: &ValuesField, building: &Building<'_>) -> Result<Self> {
+    pub(super) fn new(include: &Include, field: &ValuesField, building: &CollectorContext<'_>) -> Result<Self> {
         let include = include.resolve(field, building).map_err(|cause| match cause {
             Error::AggregationExecution { reason, .. } => Error::illegal_argument(reason),
             cause => cause,

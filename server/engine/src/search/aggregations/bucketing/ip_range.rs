@@ -2,7 +2,7 @@
 
 use super::numbered::{Numbered, by_number};
 use crate::search::aggregations::answer::{Body, BucketList, Row};
-use crate::search::aggregations::collector::{Batch, Building, Collector};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::keys::Keys;
 use crate::search::aggregations::params::{Params, text_of};
 use crate::search::aggregations::partial::{Key, Partial};
@@ -90,7 +90,7 @@ impl IpRangeAggregation {
 }
 
 impl Aggregation for IpRangeAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         if self.ranges.is_empty() {
             return Err(Error::illegal_argument(format!("No [ranges] specified for the [{}] aggregation", self.name)));
         }

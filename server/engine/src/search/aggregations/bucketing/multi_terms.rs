@@ -3,7 +3,7 @@
 use super::terms::{Thresholds, check_collect_mode, finish_terms};
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs, each_list};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs, each_list};
 use crate::search::aggregations::combinations::{Combinations, Field, Part};
 use crate::search::aggregations::format::{Format, Printer};
 use crate::search::aggregations::keys::Keys;
@@ -56,7 +56,7 @@ impl MultiTermsAggregation {
 }
 
 impl Aggregation for MultiTermsAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         self.order.check(subs)?;
         let (mut fields, mut formats) = (Vec::new(), Vec::new());
         for values in &self.terms {

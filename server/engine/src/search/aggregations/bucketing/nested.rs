@@ -3,7 +3,7 @@
 use super::single::finish_single;
 use crate::search::aggregations::answer::Body;
 use crate::search::aggregations::buckets::Counts;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::metrics::Unmapped;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::{Partial, Single};
@@ -50,7 +50,7 @@ impl NestedAggregation {
 }
 
 impl Aggregation for NestedAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let schema = &building.query.shard.schema;
         let path = match self {
             NestedAggregation::Outer(name, _) if building.query.scope.is_none() => {
@@ -81,9 +81,9 @@ impl Aggregation for NestedAggregation {
 }
 
 impl NestedAggregation {
-    fn level<'s>(&'s self, path: Option<&'s str>, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn level<'s>(&'s self, path: Option<&'s str>, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let Some(fields) = building.query.shard.schema.nested() else { return Ok(Box::new(Unmapped)) };
-        let inner = Building { query: QueryContext { scope: path, ..building.query.clone() }, ..building.clone() };
+        let inner = CollectorContext { query: QueryContext { scope: path, ..building.query.clone() }, ..building.clone() };
         let wanted = path.map(|path| Term::from_field_text(fields.path, path));
         let from = building.query.scope.map(|path| Term::from_field_text(fields.path, path));
         Ok(Box::new(NestedCollector {

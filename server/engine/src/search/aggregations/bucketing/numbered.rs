@@ -1,7 +1,7 @@
 //! Buckets that the request defines, such as ranges and filters. Shards and the coordinating node identify them by number.
 
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, CollectorContext, Subs};
 use crate::search::aggregations::partial::{Buckets, Key, Partial};
 use crate::search::aggregations::tree::Tree;
 use crate::search::filter::SegmentContext;
@@ -19,7 +19,7 @@ pub(super) struct Numbered<'s> {
 impl<'s> Numbered<'s> {
     /// # Errors
     /// A sub-aggregation fails.
-    pub(super) fn new(count: usize, subs: &'s Tree, building: &Building<'s>) -> Result<Self> {
+    pub(super) fn new(count: usize, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Self> {
         let table = BucketTable::new(&building.memory);
         Ok(Numbered { subs: Subs::new(subs, building)?, table, chosen: Chosen::default(), last: vec![0; count] })
     }

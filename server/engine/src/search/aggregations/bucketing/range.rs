@@ -2,7 +2,7 @@
 
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::decimal_format::DecimalFormat;
 use crate::search::aggregations::format::{Format, Printer, number};
 use crate::search::aggregations::params::Params;
@@ -88,7 +88,7 @@ fn read(params: &Params<'_>, node: &Node<'_>) -> Result<Interval> {
 }
 
 impl Aggregation for RangeAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         if self.ranges.is_empty() {
             return Err(Error::illegal_argument(format!("No [ranges] specified for the [{}] aggregation", self.name)));
         }

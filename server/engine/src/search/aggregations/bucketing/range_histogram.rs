@@ -1,7 +1,7 @@
 //! `histogram` and `date_histogram` over range fields: a document counts in every interval that one of its ranges overlaps.
 
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::keys::code_of_long;
 use crate::search::aggregations::order::by_key;
 use crate::search::aggregations::partial::{Buckets, Key, Partial};
@@ -61,7 +61,7 @@ impl Ranges {
         intervals: Intervals<'s>,
         bounds: Vec<Option<i64>>,
         subs: &'s Tree,
-        building: &Building<'s>,
+        building: &CollectorContext<'s>,
     ) -> Result<Box<dyn Collector + 's>> {
         let refuse = |reason: &str| Err(Error::illegal_argument(format!("{reason} [{}_range]", self.bound_type.name())));
         match (&intervals, self.bound_type) {

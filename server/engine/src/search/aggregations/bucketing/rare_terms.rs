@@ -8,7 +8,7 @@ use super::terms::keyed_row;
 use super::wanted::whole;
 use crate::search::aggregations::answer::{Body, BucketList};
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::format::Format;
 use crate::search::aggregations::keys::Keys;
 use crate::search::aggregations::metrics::Unmapped;
@@ -54,7 +54,7 @@ impl RareTermsAggregation {
 }
 
 impl Aggregation for RareTermsAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let now_millis = building.query.now_millis;
         let field = self.values.resolve("rare_terms", Accepts::Anything, &building.query)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };

@@ -3,7 +3,7 @@
 use super::single::finish_single;
 use super::wanted::not_negative;
 use crate::search::aggregations::answer::{Body, SingleBucket};
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::keys::Keys;
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::metrics::Unmapped;
@@ -79,7 +79,7 @@ impl SamplerAggregation {
 }
 
 impl Aggregation for SamplerAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let mut keys = None;
         if let Some(Diversity { values, execution_hint, .. }) = &self.diversity {
             let field = values.resolve("diversified_sampler", Accepts::Anything, &building.query)?;

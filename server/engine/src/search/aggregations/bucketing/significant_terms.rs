@@ -8,7 +8,7 @@ use super::terms::keyed_row;
 use super::wanted::{not_negative, positive, shard_size_of, whole};
 use crate::search::aggregations::answer::{Body, BucketList};
 use crate::search::aggregations::buckets::{BucketTable, Counts};
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::format::{Format, Printer, number};
 use crate::search::aggregations::keys::Keys;
 use crate::search::aggregations::metrics::Unmapped;
@@ -189,7 +189,7 @@ impl SignificantTermsAggregation {
 }
 
 impl Aggregation for SignificantTermsAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let now_millis = building.query.now_millis;
         let field = self.values.resolve("significant_terms", Accepts::Anything, &building.query)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };

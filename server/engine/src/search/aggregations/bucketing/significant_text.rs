@@ -8,7 +8,7 @@ use super::significant_terms::{Found, Significance};
 use crate::analysis::AnalyzerRegistry;
 use crate::search::aggregations::answer::Body;
 use crate::search::aggregations::buckets::{BucketTable, Counts};
-use crate::search::aggregations::collector::{Batch, Building, Collector};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::format::Format;
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::{Params, text_of};
@@ -56,7 +56,7 @@ impl SignificantTextAggregation {
 }
 
 impl Aggregation for SignificantTextAggregation {
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let context = &building.query;
         let Some((_, leaf)) = context.shard.schema.mapping().field(&self.field) else {
             return Err(Error::illegal_argument(format!("Field [{}] is not mapped, but significant_text needs an analyzer", self.field)));

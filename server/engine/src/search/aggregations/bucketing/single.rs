@@ -2,7 +2,7 @@
 
 use crate::search::aggregations::answer::{Body, SingleBucket};
 use crate::search::aggregations::buckets::Counts;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::filter::Filter;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::{Partial, Single};
@@ -66,7 +66,7 @@ pub(super) fn finish_single(typed: &'static str, partial: Partial, subs: &Tree, 
 }
 
 impl Aggregation for SingleAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let accepts = match self {
             SingleAggregation::Filter(query) => Accepting::Filter(Filter::new(query, &building.query)?),
             SingleAggregation::Missing(values) => match values.resolve("missing", Accepts::Anything, &building.query)? {

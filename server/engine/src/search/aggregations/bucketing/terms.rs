@@ -4,7 +4,7 @@ use super::include::Include;
 use super::top_keywords;
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Owning, Subs, each_list};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Owning, Subs, each_list};
 use crate::search::aggregations::format::Printer;
 use crate::search::aggregations::keys::Keys;
 use crate::search::aggregations::metrics::Unmapped;
@@ -119,7 +119,7 @@ impl TermsAggregation {
 }
 
 impl Aggregation for TermsAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         self.order.check(subs)?;
         let field = self.values.resolve("terms", Accepts::Anything, &building.query)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };

@@ -3,7 +3,7 @@
 //! Each segment counts by its own term ordinals and lists its top terms. A term that could be in the shard's top is looked up in the
 //! segments that did not list it. The lists grow until no unlisted term can reach the top.
 
-use crate::search::aggregations::collector::{Batch, Building, Collector, each_list};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext, each_list};
 use crate::search::aggregations::format::Format;
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::order::by_key;
@@ -31,7 +31,7 @@ pub(super) fn fits(field: &ValuesField) -> bool {
 }
 
 /// Creates a collector that returns the top `keep` terms. It supports only one owning bucket.
-pub(super) fn collector<'s>(field: ValuesField, keep: usize, building: &Building<'s>) -> Box<dyn Collector + 's> {
+pub(super) fn collector<'s>(field: ValuesField, keep: usize, building: &CollectorContext<'s>) -> Box<dyn Collector + 's> {
     let memory = Arc::clone(&building.memory);
     Box::new(TopKeywords {
         shard: building.query.shard,

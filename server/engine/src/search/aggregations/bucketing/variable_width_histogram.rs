@@ -3,7 +3,7 @@
 use super::wanted::whole;
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::clusters::Clusters;
-use crate::search::aggregations::collector::{Batch, Building, Chosen, Collector, Subs};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs};
 use crate::search::aggregations::format::{Format, Printer, number};
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::metrics::Unmapped;
@@ -166,7 +166,7 @@ fn nearest(list: &[Bucket], wanted: usize) -> Vec<bool> {
 }
 
 impl Aggregation for VariableWidthHistogramAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         if !building.is_single {
             let reason = "[variable_width_histogram] cannot be nested inside an aggregation that collects more than a single bucket.";
             return Err(Error::illegal_argument(reason));

@@ -4,7 +4,7 @@
 //! which needs no bias tables and has a relative error of about 1.04 / sqrt(2^precision).
 
 use crate::search::aggregations::answer::{Body, Metric};
-use crate::search::aggregations::collector::{Batch, Building, Collector};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::keys::Keys;
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::Params;
@@ -272,7 +272,7 @@ impl Aggregation for CardinalityAggregation {
         false
     }
 
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         if let Some(hint) = self.hint.as_deref().filter(|hint| !["direct", "ordinals"].contains(hint)) {
             return Err(Error::illegal_argument(format!("Unknown execution_hint: [{hint}], expected any of [direct, ordinals]")));
         }

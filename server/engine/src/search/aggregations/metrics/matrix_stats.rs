@@ -5,7 +5,7 @@
 
 use super::Unmapped;
 use crate::search::aggregations::answer::{Body, Metric};
-use crate::search::aggregations::collector::{Batch, Building, Collector};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::format::number;
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::{Params, text_of};
@@ -246,7 +246,7 @@ impl MatrixStatsAggregation {
 }
 
 impl Aggregation for MatrixStatsAggregation {
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let (mut names, mut values) = (Vec::new(), Vec::new());
         for params in &self.fields {
             let Some(field) = params.resolve("matrix_stats", Accepts::Anything, &building.query)? else { continue };

@@ -1,7 +1,7 @@
 //! `avg`, `sum`, `min`, `max`, `value_count`, `stats` and `extended_stats`: metrics derived from count, sums, minimum and maximum.
 
 use crate::search::aggregations::answer::{Body, Metric};
-use crate::search::aggregations::collector::{Batch, Building, Collector, Owning};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext, Owning};
 use crate::search::aggregations::format::{Format, Printer, number};
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::Params;
@@ -176,7 +176,7 @@ impl Aggregation for MomentsAggregation {
         false
     }
 
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let accepts = if self.shown == Shown::ValueCount { Accepts::Anything } else { Accepts::Numbers };
         let Some(field) = self.values.resolve(self.kind, accepts, &building.query)? else { return Ok(Box::new(Unmapped)) };
         let format = field.format.clone();

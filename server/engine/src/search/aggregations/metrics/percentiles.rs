@@ -4,7 +4,7 @@ use super::Unmapped;
 use super::hdr::Hdr;
 use super::tdigest::TDigest;
 use crate::search::aggregations::answer::{Body, Metric};
-use crate::search::aggregations::collector::{Batch, Building, Collector};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::format::{Format, Printer, number};
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::Params;
@@ -195,7 +195,7 @@ impl Aggregation for PercentilesAggregation {
         false
     }
 
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let field = self.values.resolve(self.kind, Accepts::Numbers, &building.query)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         if self.shown == Shown::MedianDeviation && matches!(field.kind, ValuesKind::Date | ValuesKind::Nanos | ValuesKind::Boolean) {

@@ -3,7 +3,7 @@
 use super::Unmapped;
 use super::moments::Sum;
 use crate::search::aggregations::answer::{Body, Metric};
-use crate::search::aggregations::collector::{Batch, Building, Collector};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::Partial;
@@ -104,7 +104,7 @@ impl Aggregation for PlacesAggregation {
         false
     }
 
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         match self.values.resolve(self.kind, Accepts::Points, &building.query)? {
             Some(field) => {
                 Ok(Box::new(PlacesCollector { points: Points::new(field)?, found: Vec::new(), memory: Arc::clone(&building.memory) }))

@@ -2,7 +2,7 @@
 
 use super::nested_hits::{Located, NestedHits};
 use crate::search::aggregations::answer::{Body, TopHits};
-use crate::search::aggregations::collector::{Batch, Building, Collector};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::Partial;
@@ -89,7 +89,7 @@ impl Aggregation for TopHitsAggregation {
         false
     }
 
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         if self.limit() == 0 {
             let reason = "numHits must be > 0; please use TotalHitCountCollectorManager if you just need the total hit count";
             return Err(Error::illegal_argument(reason));

@@ -2,7 +2,7 @@
 
 use super::moments::Moments;
 use crate::search::aggregations::buckets::Counts;
-use crate::search::aggregations::collector::{Batch, Building, Collector};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::presence::Presence;
 use crate::search::aggregations::values::ValuesField;
@@ -12,7 +12,7 @@ use tandem_common::Result;
 use tantivy::DocId;
 
 /// Creates a collector that counts a field's values.
-pub(super) fn collector<'s>(field: ValuesField, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+pub(super) fn collector<'s>(field: ValuesField, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
     Ok(Box::new(ValueCount { presence: Presence::new(field, &building.memory), counts: Counts::default() }))
 }
 

@@ -3,7 +3,7 @@
 use super::Unmapped;
 use super::moments::Sum;
 use crate::search::aggregations::answer::{Body, Metric};
-use crate::search::aggregations::collector::{Batch, Building, Collector};
+use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::format::Format;
 use crate::search::aggregations::memory::Memory;
 use crate::search::aggregations::params::Params;
@@ -67,7 +67,7 @@ impl Aggregation for WeightedAvgAggregation {
         false
     }
 
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &Building<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let resolve = |values: &ValuesParams| values.resolve("weighted_avg", Accepts::Numbers, &building.query);
         let (Some(value), Some(weight)) = (resolve(&self.value)?, resolve(&self.weight)?) else { return Ok(Box::new(Unmapped)) };
         let (format, now_millis) = (value.format.clone(), building.query.now_millis);

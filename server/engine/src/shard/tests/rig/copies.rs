@@ -394,7 +394,7 @@ impl World {
                 must!(belief == Belief::Replica(primary_term), "copy {to}, which is {belief:?}, obeys term {primary_term}");
                 must!(progress.local_checkpoint >= end, "copy {to} answers {progress:?} to operations up to [{end}]");
                 if self.copies[from].belief == Belief::Primary(primary_term) && self.dice.below(5) > 0 {
-                    self.shard(from).note_copy(&name, progress.local_checkpoint);
+                    self.shard(from).update_copy_checkpoint(&name, progress.local_checkpoint);
                 }
                 if self.dice.below(40) == 0 {
                     return self.crash(to).await;
