@@ -1,4 +1,4 @@
-//! A node with its doors.
+//! Starts and stops a node with its REST and gRPC listeners.
 
 use crate::addresses::{listen, published};
 use crate::rest::{self, App, Dispatcher};
@@ -13,7 +13,7 @@ use tandem_node::{Addresses, Node};
 
 /// How long requests in flight may take to finish when the server stops.
 const DRAIN_LIMIT: Duration = Duration::from_secs(2);
-/// How long the whole stop may take: whoever stops a process kills it soon after.
+/// The timeout of the whole shutdown. A supervisor that stops a process kills it soon afterwards.
 const STOP_LIMIT: Duration = Duration::from_millis(4_800);
 
 /// A [`Node`] with its listeners.
@@ -26,17 +26,17 @@ pub struct Server {
 }
 
 impl Server {
-    /// Takes the ports, then the data directory, and begins to serve.
+    /// Binds the ports, then opens the data directory and starts serving.
     ///
     /// # Errors
-    /// A port or directory that is taken, an address that needs `--insecure`, damaged data.
+    /// A port or the data directory is in use; an address needs `--insecure`; the data is corrupt.
     pub async fn start(config: Config) -> Result<Server> {
         let http = listen(&config.http_host(), config.http_ports()?, config.insecure).await?;
         let transport = listen(&config.transport_host(), config.transport_ports()?, config.insecure).await?;
         let (http_bound, transport_bound) = (http.local_addr()?, transport.local_addr()?);
         let addresses = Addresses { http: published(http_bound, &config).await?, transport: published(transport_bound, &config).await? };
         container::explain_loopback(&config, http_bound);
-        // After the ports, which may be privileged ones.
+        // Drop root only after binding, because the ports may be privileged.
         container::leave_root(&config).await?;
         let node = Node::open(config.clone(), addresses).await?;
         let doors = Tasks::new();
@@ -57,17 +57,17 @@ impl Server {
         Ok(Server { node, doors, config, http: http_bound, transport: transport_bound })
     }
 
-    /// Where REST listens.
+    /// Returns the address of the REST listener.
     pub fn http_address(&self) -> SocketAddr {
         self.http
     }
 
-    /// Where other nodes and clusters connect.
+    /// Returns the address of the gRPC listener, which serves other nodes and clusters.
     pub fn transport_address(&self) -> SocketAddr {
         self.transport
     }
 
-    /// The node behind the doors.
+    /// Returns the node that this server runs.
     pub fn node(&self) -> &Node {
         &self.node
     }
@@ -77,7 +77,7 @@ impl Server {
         self.node.services().cluster.failed().await
     }
 
-    /// What a person who started it wants to know, in plain words.
+    /// Returns the human-readable startup banner.
     pub fn banner(&self) -> String {
         format!(
             "Tandem {} (answers as OpenSearch {})\n  REST     http://{}\n  gRPC     {}\n  cluster  {}\n  node     {} ({})\n  data     {}\nTo stop it press Ctrl-C or send SIGTERM; requests in flight are finished first.\n",
@@ -92,7 +92,7 @@ impl Server {
         )
     }
 
-    /// Stops accepting, finishes requests in flight, flushes and closes everything.
+    /// Stops accepting connections, finishes requests in flight, then flushes and closes the node.
     pub async fn stop(self) {
         let orderly = async {
             self.doors.stop(DRAIN_LIMIT).await;

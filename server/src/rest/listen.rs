@@ -1,4 +1,4 @@
-//! The listener: connections with limits in number, in silence and in slow heads, and an orderly end.
+//! The HTTP listener: a connection limit, idle and header timeouts, and graceful shutdown.
 
 use super::dispatch::Dispatcher;
 use super::request_target::TargetRepair;
@@ -19,20 +19,20 @@ use tandem_node::action::ConnectionCounts;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Semaphore;
 
-/// Connections at once; more wait in the system's queue.
+/// The maximum number of open connections. Further ones wait in the accept backlog.
 const CONNECTIONS_MAX: usize = 10_000;
-/// A head that takes longer to arrive is an attack or a broken client.
+/// The timeout for receiving request headers. A slower client is malicious or broken.
 const HEAD_WAIT_MAX: Duration = Duration::from_secs(10);
-/// A connection without a request for so long is closed.
+/// A connection that is idle for this long is closed.
 const IDLE_MAX: Duration = Duration::from_secs(300);
-/// How often the two limits above are looked at.
+/// How often the header and idle timeouts are checked.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);
-/// The buffer for reading also carries bodies, which want more room than heads.
+/// The lowest cap on the read buffer. The buffer also carries bodies, which need more space than headers.
 const READ_BYTES_MIN: usize = 64 << 10;
-/// Requests at once on one HTTP/2 connection.
+/// The maximum number of concurrent requests on one HTTP/2 connection.
 const STREAMS_MAX: u32 = 200;
 
-/// Serves `door` on `listener`, and counts who is connected, until `tasks` are stopped; requests in flight are finished then.
+/// Dispatches requests from `listener` to `door` and counts connections, until `tasks` is stopped. Requests in flight then finish.
 pub fn serve(listener: TcpListener, door: Dispatcher, counts: Arc<ConnectionCounts>, tasks: &Tasks) {
     let head_bytes_max = door.head_bytes_max();
     let spawner = tasks.clone();
@@ -74,7 +74,7 @@ async fn serve_connection(stream: TcpStream, door: Dispatcher, head_bytes_max: u
         }
     });
     let mut builder = Builder::new(SpawnStreams(tasks));
-    // hyper's own head timer also runs between requests and would cut idle connections off; ours does not.
+    // hyper's header timeout also runs between requests and would close idle connections, so `Activity` enforces the short one.
     builder.http1().timer(TokioTimer::new()).header_read_timeout(IDLE_MAX).max_buf_size(head_bytes_max.max(READ_BYTES_MIN));
     builder
         .http2()
@@ -100,7 +100,7 @@ async fn serve_connection(stream: TcpStream, door: Dispatcher, head_bytes_max: u
             () = clock::sleep(WATCH_INTERVAL) => match activity.lock().verdict(clock::now()) {
                 Verdict::Fine => {}
                 Verdict::SlowHead => return,
-                // Asked to end long ago and still there: its client takes nothing any more.
+                // Still open and idle after a graceful shutdown began: the client has stopped reading.
                 Verdict::Idle if ending => return,
                 Verdict::Idle => {
                     ending = true;
@@ -111,7 +111,7 @@ async fn serve_connection(stream: TcpStream, door: Dispatcher, head_bytes_max: u
     }
 }
 
-/// Counts a connection while it lives.
+/// A guard that counts a connection as open until dropped.
 struct Counted(Arc<ConnectionCounts>);
 
 impl Counted {
@@ -128,10 +128,10 @@ impl Drop for Counted {
     }
 }
 
-/// What happens on one connection.
+/// Tracks the activity of one connection for the header and idle timeouts.
 struct Activity {
     in_flight: usize,
-    /// Since when a head is arriving; `None` between requests and on HTTP/2, whose frames need no request.
+    /// When the wait for the current headers began. `None` between requests, and on HTTP/2, where frames can arrive without a request.
     head_since: Option<Instant>,
     last: Instant,
     first_read: bool,
@@ -147,7 +147,7 @@ enum Verdict {
 
 impl Activity {
     fn new() -> Self {
-        // A connection that sends nothing at all counts as a slow head.
+        // The header timeout also applies to a connection that never sends anything.
         Self { in_flight: 0, head_since: Some(clock::now()), last: clock::now(), first_read: true, http2: false }
     }
 
@@ -172,7 +172,7 @@ impl Activity {
     }
 }
 
-/// Counts a request while it lives, also when it is dropped because the asker went away.
+/// A guard that counts a request as in flight until it completes or is cancelled by a client disconnect.
 struct Running(Arc<Mutex<Activity>>);
 
 impl Running {
@@ -193,7 +193,7 @@ impl Drop for Running {
     }
 }
 
-/// A stream that tells [`Activity`] when bytes come and go.
+/// A stream that records reads and writes in [`Activity`].
 struct Watched {
     stream: TcpStream,
     activity: Arc<Mutex<Activity>>,
@@ -218,7 +218,7 @@ impl AsyncRead for Watched {
     }
 }
 
-/// The connection as hyper sees it. The watch is below the repair, which holds incomplete heads back.
+/// The connection as hyper sees it. `Watched` sees the bytes first, because `TargetRepair` buffers incomplete headers.
 struct Socket {
     watched: Watched,
     repair: TargetRepair,
@@ -257,7 +257,7 @@ impl AsyncWrite for Socket {
     }
 }
 
-/// Lets hyper spawn the streams of an HTTP/2 connection as tasks of the door.
+/// Lets hyper spawn the streams of an HTTP/2 connection as tasks of the listener.
 #[derive(Clone)]
 struct SpawnStreams(Tasks);
 
@@ -283,7 +283,7 @@ mod tests {
         assert_eq!(activity.verdict(after(11)), Verdict::SlowHead);
         activity.read(b"GET / HT", after(1));
         assert_eq!(activity.verdict(after(12)), Verdict::SlowHead);
-        // The request has come and gone: the connection waits for the next one.
+        // The request has completed, and the connection waits for the next one.
         activity.head_since = None;
         assert_eq!(activity.verdict(after(200)), Verdict::Fine);
         assert_eq!(activity.verdict(after(400)), Verdict::Idle);

@@ -1,4 +1,4 @@
-//! The bodies of `_cluster/reroute` and `_cluster/allocation/explain`, with OpenSearch's words for their mistakes.
+//! Parses the request bodies of `_cluster/reroute` and `_cluster/allocation/explain`, with OpenSearch's error messages.
 
 use tandem_cluster::command::RerouteCommand;
 use tandem_common::json::{Node, NodeValue, parse_tree};
@@ -19,7 +19,7 @@ fn fields<'a, 'b>(node: &'b Node<'a>, parser: &str) -> Result<impl Iterator<Item
     }
 }
 
-/// Which copy is to be explained.
+/// Parses an allocation explain body, which selects the shard copy to explain.
 pub(super) fn meant(body: &[u8]) -> Result<CopySelector> {
     let (mut index, mut shard, mut primary, mut current_node) = (None, None, None, None);
     let tree = parse_tree(body)?;
@@ -43,7 +43,7 @@ pub(super) fn meant(body: &[u8]) -> Result<CopySelector> {
     }
 }
 
-/// What is to be done with copies.
+/// Parses the commands of a reroute body.
 pub(super) fn commands(body: &[u8]) -> Result<Vec<RerouteCommand>> {
     let mut commands = Vec::new();
     let tree = parse_tree(body)?;

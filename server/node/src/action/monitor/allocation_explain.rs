@@ -1,4 +1,4 @@
-//! `cluster:monitor/allocation/explain`: why a copy is where it is, or nowhere.
+//! `cluster:monitor/allocation/explain`: explains why a shard copy is on its node, or why it is unassigned.
 
 use super::node_stats::{self, Disk};
 use super::nodes::NodeDescription;
@@ -8,27 +8,27 @@ pub use tandem_cluster::allocation::explain::{CopySelector, Explanation, NodeDec
 use tandem_common::env::clock;
 use tandem_common::{Context, Result};
 
-/// What is asked for.
+/// An allocation explain request.
 #[derive(Clone, Debug, Default)]
 pub struct ExplainRequest {
-    /// Which copy; any that has no node when it is not said.
+    /// The shard copy to explain. `None` selects the first unassigned copy.
     pub meant: Option<CopySelector>,
-    /// Also rules that have nothing against it.
+    /// Whether to include the allocation deciders that returned `YES`.
     pub include_yes_decisions: bool,
-    /// Also how full the disks are.
+    /// Whether to include the disk usage of the data nodes.
     pub include_disk_info: bool,
 }
 
-/// The explanation.
+/// An allocation explain response.
 #[derive(Clone, Debug)]
 pub struct ExplainResponse {
-    /// Of the copy.
+    /// The explanation for the selected copy.
     pub explanation: Explanation,
-    /// The disks by node.
+    /// The disk usage of each data node that responded, if requested.
     pub disks: Option<Vec<(NodeDescription, Disk)>>,
 }
 
-/// Explains it.
+/// Explains the allocation of a shard copy.
 ///
 /// # Errors
 /// No such index, shard or copy.

@@ -1,4 +1,4 @@
-//! Searchers that are kept between two calls, by number: what the query phase found is fetched from the same.
+//! Reader contexts: searchers kept open under an id, so that the fetch phase uses the same searcher as the query phase.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -9,12 +9,12 @@ use tandem_common::env::rng;
 use tandem_common::{Error, Result};
 use tandem_engine::shard::{IndexShard, ShardSearcher};
 
-/// A searcher that nobody asks for is let go after this.
+/// How long an unused context stays valid.
 const KEEP: Duration = Duration::from_secs(60);
-/// How many are kept at most (OpenSearch's `search.max_open_scroll_context` allows as many).
+/// The maximum number of open contexts. Matches the default of OpenSearch's `search.max_open_scroll_context`.
 const KEPT_MAX: usize = 500;
 
-/// The searchers that this node keeps for others.
+/// The open reader contexts of this node.
 #[derive(Default)]
 pub struct ReaderContexts {
     kept: Mutex<BTreeMap<u64, Kept>>,
@@ -27,10 +27,10 @@ struct Kept {
 }
 
 impl ReaderContexts {
-    /// Keeps one.
+    /// Drops expired contexts, stores the searcher and returns its context id.
     ///
     /// # Errors
-    /// Too many are kept.
+    /// Too many contexts are open.
     pub(super) fn keep(&self, shard: Arc<IndexShard>, searcher: ShardSearcher) -> Result<u64> {
         let now = clock::now();
         let mut kept = self.kept.lock();
@@ -45,10 +45,10 @@ impl ReaderContexts {
         Ok(id)
     }
 
-    /// Takes one out.
+    /// Removes a context and returns its shard and searcher.
     ///
     /// # Errors
-    /// It is no longer kept.
+    /// The context is unknown or has expired.
     pub(super) fn take(&self, id: u64) -> Result<(Arc<IndexShard>, ShardSearcher)> {
         let found = self.kept.lock().remove(&id).filter(|kept| kept.until > clock::now());
         let found = found.ok_or_else(|| Error::ShardNotReady { reason: format!("No search context found for id [{id}]") })?;

@@ -1,4 +1,4 @@
-//! The source of a delta: a pinned state of a primary, for a copy of another cluster that shares most documents with it.
+//! The source side of a delta resync: serves a pinned state of a primary to a follower or replica that has most of its documents.
 
 use super::pins::{PinLimits, Pins};
 use super::{elsewhere, shard_of};
@@ -15,15 +15,15 @@ use tandem_engine::shard::{HistoryState, Lineage};
 use tandem_proto::history as wire;
 use wire::read_delta_request::Part;
 
-/// A pinned state that nobody reads from is let go after this: the target may be at work for a while between two questions.
+/// A pinned state is released after this long without a read. The target may be busy for a while between two requests.
 const IDLE_LIMIT: Duration = Duration::from_secs(300);
-/// How many states may be pinned at once: each keeps old files, and a little for each document that the target lacks.
+/// The maximum number of pinned states. Each retains old files, and a little memory per document that the target lacks.
 const PINNED_MAX: usize = 16;
 
-/// The states that are pinned on this node.
+/// The delta sources pinned on this node.
 pub type PinnedDeltas = Pins<Arc<DeltaSource>>;
 
-/// Room for states.
+/// Creates an empty registry of delta sources.
 pub(in crate::indices) fn pinned_deltas() -> PinnedDeltas {
     let (many, gone) = ("shards are the sources of deltas", "the state is no longer pinned");
     Pins::new(PinLimits { max: PINNED_MAX, idle: IDLE_LIMIT, many, gone })
@@ -33,7 +33,8 @@ fn read_lineage(bytes: &[u8]) -> Result<Lineage> {
     serde_json::from_slice(bytes).map_err(|error| Error::illegal_argument(format!("the lineage of a copy cannot be read: {error}")))
 }
 
-/// Says up to where a copy shares its history with a shard, whether it can go on by operations, and if not, whether a fork is why.
+/// Compares a copy's history with the primary's. Returns the last shared operation, whether the copy can catch up by replaying operations,
+/// and if not, whether a fork is the cause.
 ///
 /// # Errors
 /// The primary is not active.
@@ -47,7 +48,7 @@ pub async fn compare(services: &Services, context: &Context, request: wire::Comp
     Ok(compared(&shard.history(), &theirs, end))
 }
 
-/// What a log that ends at `end` has in common with the one here. Pure.
+/// Compares the local history with that of a copy whose translog ends at `end`. A pure function.
 fn compared(here: &HistoryState, theirs: &Lineage, end: SeqNo) -> wire::CompareHistoryResponse {
     let shared = here.lineage.last_shared(here.global_checkpoint, theirs, end);
     let (whole, alike) = (shared == Some(end), here.history == theirs.history);
@@ -59,10 +60,10 @@ fn compared(here: &HistoryState, theirs: &Lineage, end: SeqNo) -> wire::CompareH
     }
 }
 
-/// Leases the history above the present state, and pins that state.
+/// Pins the shard's current state and takes a retention lease on the operations after it.
 ///
 /// # Errors
-/// Nothing is shared, or too little; too many states are pinned; the primary is not active.
+/// The copies share too little history or none; too many states are pinned; the primary is not active.
 #[tandem_common::boxed]
 pub async fn begin(services: &Services, context: &Context, request: wire::BeginDeltaRequest) -> Result<wire::BeginDeltaResponse> {
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
@@ -72,7 +73,7 @@ pub async fn begin(services: &Services, context: &Context, request: wire::BeginD
     let pinned = services.indices.pinned_deltas();
     pinned.check_room()?;
     let lineage = read_lineage(&request.lineage)?;
-    // What an earlier attempt has leased is of no use: the target is not there yet, and may go another way.
+    // Discard the lease of an earlier attempt: the target has not reached that state, and may recover differently this time.
     if shard.leases().iter().any(|lease| lease.id == request.lease_id) {
         shard.remove_lease(&request.lease_id).await?;
     }
@@ -103,10 +104,10 @@ pub async fn begin(services: &Services, context: &Context, request: wire::BeginD
     Ok(wire::BeginDeltaResponse { pin_id: pinned.add(source)?, ..answer })
 }
 
-/// A part of a pinned state.
+/// Returns one chunk of a pinned state: live sequence numbers, documents or tombstones.
 ///
 /// # Errors
-/// The state is no longer pinned; a document that is not live was asked for.
+/// The state is no longer pinned; a requested document is not live.
 #[tandem_common::boxed]
 pub async fn read(services: &Services, context: &Context, request: wire::ReadDeltaRequest) -> Result<wire::DeltaPart> {
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
@@ -126,10 +127,10 @@ pub async fn read(services: &Services, context: &Context, request: wire::ReadDel
     .await
 }
 
-/// Lets a pinned state go.
+/// Releases a pinned state.
 ///
 /// # Errors
-/// The caller may not ask.
+/// The caller is not an allowed follower.
 #[tandem_common::boxed]
 pub async fn end(services: &Services, context: &Context, request: wire::EndDeltaRequest) -> Result<wire::EndDeltaResponse> {
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
@@ -139,7 +140,7 @@ pub async fn end(services: &Services, context: &Context, request: wire::EndDelta
     Ok(wire::EndDeltaResponse {})
 }
 
-/// What was pinned, as an answer tells it.
+/// Parses the description of the pinned state from a response.
 pub(super) fn begin_from_wire(answer: &wire::BeginDeltaResponse) -> Result<DeltaBegin> {
     let lineage = serde_json::from_slice(&answer.lineage)
         .map_err(|error| Error::Corrupt { reason: format!("the lineage of the source cannot be read: {error}") })?;
@@ -154,7 +155,7 @@ pub(super) fn begin_from_wire(answer: &wire::BeginDeltaResponse) -> Result<Delta
     })
 }
 
-/// The checksum of all that is in a part: what a delta brings goes into the index, and no log is compared with it later.
+/// Returns the checksum of a part's contents. Delta data goes straight into the index and is never checked against a translog.
 fn checksum(part: &wire::DeltaPart) -> u32 {
     let mut hasher = crc32fast::Hasher::new();
     let mut text = |bytes: &[u8]| {
@@ -180,7 +181,7 @@ fn sealed(part: wire::DeltaPart) -> wire::DeltaPart {
     wire::DeltaPart { crc32: checksum(&part), ..part }
 }
 
-/// A part as it was sent; [`Error::Corrupt`] when it is not.
+/// Returns the part if its checksum matches, and [`Error::Corrupt`] otherwise.
 pub(super) fn checked(part: wire::DeltaPart) -> Result<wire::DeltaPart> {
     if checksum(&part) == part.crc32 {
         return Ok(part);
@@ -193,7 +194,7 @@ fn live_to_wire(chunk: LiveChunk) -> wire::DeltaPart {
     sealed(wire::DeltaPart { next, live: Bytes::from(chunk.bits), ..wire::DeltaPart::default() })
 }
 
-/// The live set that a part carries.
+/// Extracts the live sequence numbers from a part.
 pub(super) fn live_from_wire(part: wire::DeltaPart) -> LiveChunk {
     LiveChunk { bits: part.live.to_vec(), next: part.next.map(SeqNo) }
 }
@@ -211,7 +212,7 @@ fn documents_to_wire(chunk: DocumentChunk) -> wire::DeltaPart {
     sealed(wire::DeltaPart { next: chunk.next.map(|next| next.0), documents, ..wire::DeltaPart::default() })
 }
 
-/// The documents that a part carries.
+/// Extracts the documents from a part.
 pub(super) fn documents_from_wire(part: wire::DeltaPart) -> DocumentChunk {
     let document = |document: wire::DeltaDocument| DeltaDocument {
         id: document.id,
@@ -235,7 +236,7 @@ fn tombstones_to_wire(chunk: TombstoneChunk) -> wire::DeltaPart {
     sealed(wire::DeltaPart { next: chunk.next.map(|next| next.0), tombstones, ..wire::DeltaPart::default() })
 }
 
-/// The tombstones that a part carries.
+/// Extracts the tombstones from a part.
 pub(super) fn tombstones_from_wire(part: wire::DeltaPart) -> TombstoneChunk {
     let tombstone = |tombstone: wire::DeltaTombstone| Tombstone {
         id: tombstone.id,
@@ -306,7 +307,7 @@ mod tests {
             (0, &lineage, 9, Some(9), true),
             (10, &lineage, 9, Some(9), true),
             (11, &lineage, 9, Some(9), false),
-            // What it holds above the checkpoint here is not known to be true.
+            // The copy's operations above the local global checkpoint are not known to be committed.
             (0, &lineage, 19, Some(18), false),
             (0, &forked, 12, Some(9), false),
             (0, &Lineage::new(HistoryId("x".into())), 9, None, false),
@@ -315,7 +316,7 @@ mod tests {
             let expected = wire::CompareHistoryResponse { shared, by_operations, forked: false };
             assert_eq!(compared(&here(lowest), theirs, SeqNo(end)), expected, "case {number}");
         }
-        // Seen from the other side the history went on elsewhere, unless operations were lost before it did.
+        // Now the source has forked. The fork is reported as the cause unless the histories diverged earlier through lost operations.
         let mut older = lineage.clone();
         older.note(SeqNo(5), PrimaryTerm(2));
         let elsewhere = HistoryState { history: forked.history.clone(), lineage: forked.clone(), ..here(0) };

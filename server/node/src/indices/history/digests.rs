@@ -1,4 +1,4 @@
-//! Searchers that are kept for a comparison, and the digests of their documents.
+//! Pins searchers and computes digests of their documents, to compare shard copies.
 
 use super::pins::{PinLimits, Pins};
 use super::{elsewhere, shard_of};
@@ -10,24 +10,24 @@ use tandem_engine::shard::ShardSearcher;
 use tandem_engine::shard::delta::Digest;
 use tandem_proto::history as wire;
 
-/// A searcher that nobody asks is let go after this.
+/// A pinned searcher is released after this long without a request.
 const IDLE_LIMIT: Duration = Duration::from_secs(300);
-/// How many may be kept at once.
+/// The maximum number of pinned searchers.
 const PINNED_MAX: usize = 64;
 
-/// Searchers that are kept for a comparison.
+/// The searchers pinned on this node for comparisons.
 pub type PinnedSearchers = Pins<ShardSearcher>;
 
-/// Room for searchers.
+/// Creates an empty registry of pinned searchers.
 pub(in crate::indices) fn pinned_searchers() -> PinnedSearchers {
     let (many, gone) = ("shards are being compared", "the searcher is no longer kept");
     Pins::new(PinLimits { max: PINNED_MAX, idle: IDLE_LIMIT, many, gone })
 }
 
-/// Keeps a searcher of what is acknowledged now.
+/// Refreshes the shard and pins a searcher that sees every write acknowledged so far.
 ///
 /// # Errors
-/// The primary is not active; too many are kept.
+/// The primary is not active; too many searchers are pinned.
 #[tandem_common::boxed]
 pub async fn pin(services: &Services, context: &Context, request: wire::PinSearcherRequest) -> Result<wire::PinSearcherResponse> {
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
@@ -41,10 +41,10 @@ pub async fn pin(services: &Services, context: &Context, request: wire::PinSearc
     Ok(wire::PinSearcherResponse { pin_id, checkpoint, history_id })
 }
 
-/// Lets a searcher go.
+/// Releases a pinned searcher.
 ///
 /// # Errors
-/// The caller may not ask.
+/// The caller is not an allowed follower.
 #[tandem_common::boxed]
 pub async fn release(
     services: &Services,
@@ -58,10 +58,10 @@ pub async fn release(
     Ok(wire::ReleaseSearcherResponse {})
 }
 
-/// The digest of the documents of a kept searcher in a range.
+/// Returns the digest of a pinned searcher's documents in a range of sequence numbers.
 ///
 /// # Errors
-/// The searcher is no longer kept.
+/// The searcher is no longer pinned.
 #[tandem_common::boxed]
 pub async fn digest(services: &Services, context: &Context, request: wire::DigestRangeRequest) -> Result<wire::DigestRangeResponse> {
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
@@ -72,19 +72,19 @@ pub async fn digest(services: &Services, context: &Context, request: wire::Diges
     Ok(wire::DigestRangeResponse { documents: digest.documents, sum: Bytes::copy_from_slice(&digest.sum.to_le_bytes()) })
 }
 
-/// The digest of the documents in a range, both ends included.
+/// Returns the digest of the documents with sequence numbers in `from..=to`.
 ///
 /// # Errors
-/// An index that cannot be read.
+/// The index cannot be read.
 #[tandem_common::boxed]
 pub async fn of_range(searcher: ShardSearcher, from: SeqNo, to: SeqNo) -> Result<Digest> {
     blocking::run(move || searcher.digest(from..=to)).await
 }
 
-/// The digest that an answer carries.
+/// Parses the digest from a response.
 ///
 /// # Errors
-/// An answer of the wrong length.
+/// The digest has the wrong length.
 pub fn from_wire(answer: &wire::DigestRangeResponse) -> Result<Digest> {
     let sum = <[u8; 16]>::try_from(&*answer.sum).map_err(|_| Error::Corrupt { reason: "the leader sent a digest that is none".into() })?;
     Ok(Digest { documents: answer.documents, sum: u128::from_le_bytes(sum) })

@@ -1,4 +1,4 @@
-//! The files of a commit: begin (lease, pin, list), read, finish.
+//! The source side of a file-based recovery: pins a commit under a retention lease, lists and serves its files, and releases it.
 
 use super::pins::{PinLimits, Pins};
 use super::{elsewhere, shard_key, shard_of};
@@ -13,20 +13,20 @@ use tandem_common::{Context, Result, blocking};
 use tandem_engine::shard::CommitLease;
 use tandem_proto::history as wire;
 
-/// The largest part of a file that is sent at once.
+/// The maximum number of file bytes in one response.
 pub(crate) const PART_BYTES_MAX: u32 = 16 << 20;
 
-/// A pinned commit that nobody reads from is let go after this.
+/// A pinned commit is released after this long without a read.
 const IDLE_LIMIT: Duration = Duration::from_secs(180);
-/// How often the lease of a copy is renewed while its files are read.
+/// How often the target's retention lease is renewed while the target reads files.
 const RENEW_INTERVAL: Duration = Duration::from_secs(60);
 /// How many commits may be pinned at once.
 const PINNED_MAX: usize = 256;
 
-/// Commits that are kept for others while they copy them.
+/// The commits pinned on this node while recovery targets copy them.
 pub type PinnedCommits = Pins<Arc<PinnedCommit>>;
 
-/// A commit, and the lease on what comes after it.
+/// A pinned commit, and the retention lease on the operations after it.
 pub struct PinnedCommit {
     files: CommitLease,
     shard: ShardKey,
@@ -35,7 +35,7 @@ pub struct PinnedCommit {
 }
 
 impl PinnedCommit {
-    /// A copy takes the time that it takes: its lease must not end meanwhile.
+    /// Renews the retention lease when due, so that it does not expire however long the transfer takes.
     async fn keep_lease(&self, services: &Services) -> Result<()> {
         let now = clock::now();
         {
@@ -53,13 +53,14 @@ impl PinnedCommit {
     }
 }
 
-/// Room for commits.
+/// Creates an empty registry of pinned commits.
 pub(in crate::indices) fn pinned_commits() -> PinnedCommits {
     let (many, gone) = ("copies of shards are being made", "the commit is no longer pinned");
     Pins::new(PinLimits { max: PINNED_MAX, idle: IDLE_LIMIT, many, gone })
 }
 
-/// Takes a lease on everything that is retained, pins a commit, and then lets the lease hold only what comes after it.
+/// Takes a retention lease on all retained history, pins a commit and lists its files. Unless `whole_log` is set, the lease then advances
+/// to the first operation after the commit.
 #[tandem_common::boxed]
 pub async fn begin(services: &Services, context: &Context, request: wire::BeginRequest) -> Result<wire::BeginResponse> {
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
@@ -90,7 +91,7 @@ pub async fn begin(services: &Services, context: &Context, request: wire::BeginR
     Ok(wire::BeginResponse { commit_id, files, checkpoint, op_term, lineage, lowest_retained, leases })
 }
 
-/// A part of a file.
+/// Returns a chunk of a file in a pinned commit.
 #[tandem_common::boxed]
 pub async fn read(services: &Services, context: &Context, request: wire::ReadFileRequest) -> Result<wire::ReadFileResponse> {
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
@@ -103,7 +104,7 @@ pub async fn read(services: &Services, context: &Context, request: wire::ReadFil
     Ok(wire::ReadFileResponse { data })
 }
 
-/// Lets a commit go.
+/// Releases a pinned commit.
 #[tandem_common::boxed]
 pub async fn finish(services: &Services, context: &Context, request: wire::FinishRequest) -> Result<wire::FinishResponse> {
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {

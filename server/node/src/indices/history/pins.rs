@@ -1,4 +1,4 @@
-//! What is kept for others while they read it: each thing under a number, until they are done or ask no more.
+//! A registry of values pinned for remote readers. Each value is held under an id until it is released or idle for too long.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -7,19 +7,19 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::rng;
 use tandem_common::{Error, Result};
 
-/// How much is kept, for how long, and what it is called in errors.
+/// The limits and error messages of a registry.
 pub(super) struct PinLimits {
-    /// How many may be kept at once.
+    /// The maximum number of pins.
     pub(super) max: usize,
-    /// One that nobody asks for is let go after this.
+    /// A pin expires after this long without an access.
     pub(super) idle: Duration,
-    /// What there are too many of: `[max] …`.
+    /// The error message for a full registry, after the prefix `[max]`.
     pub(super) many: &'static str,
-    /// What one that is gone was.
+    /// The error message for an unknown or expired pin.
     pub(super) gone: &'static str,
 }
 
-/// Things that are kept, each with the time when it was last asked for.
+/// Pinned values by id, each with the time of its last access.
 pub struct Pins<T> {
     limits: PinLimits,
     inner: Mutex<BTreeMap<u64, (T, Instant)>>,
@@ -30,7 +30,7 @@ impl<T: Clone> Pins<T> {
         Self { limits, inner: Mutex::default() }
     }
 
-    /// Lets go of what nobody asks for.
+    /// Releases the pins that have reached the idle timeout.
     pub(in crate::indices) fn expire(&self) {
         self.expire_at(clock::now());
     }
@@ -39,10 +39,10 @@ impl<T: Clone> Pins<T> {
         self.inner.lock().retain(|_, (_, last)| now.saturating_duration_since(*last) < self.limits.idle);
     }
 
-    /// Refuses what would be too much.
+    /// Checks that the registry can take one more pin.
     ///
     /// # Errors
-    /// [`Error::Rejected`].
+    /// [`Error::Rejected`] if the registry is full.
     pub(super) fn check_room(&self) -> Result<()> {
         self.expire();
         self.room_in(&self.inner.lock())
@@ -53,10 +53,10 @@ impl<T: Clone> Pins<T> {
         if inner.len() < max { Ok(()) } else { Err(Error::Rejected { reason: format!("[{max}] {many}") }) }
     }
 
-    /// Keeps one; its number.
+    /// Pins a value and returns its id.
     ///
     /// # Errors
-    /// [`Error::Rejected`] when there are too many.
+    /// [`Error::Rejected`] if the registry is full.
     pub(super) fn add(&self, value: T) -> Result<u64> {
         self.expire();
         let mut inner = self.inner.lock();
@@ -66,10 +66,10 @@ impl<T: Clone> Pins<T> {
         Ok(id)
     }
 
-    /// The one with a number.
+    /// Returns a pinned value and resets its idle timer.
     ///
     /// # Errors
-    /// [`Error::ShardNotReady`] when it is no longer kept.
+    /// [`Error::ShardNotReady`] if the value is no longer pinned.
     pub(super) fn get(&self, id: u64) -> Result<T> {
         let mut inner = self.inner.lock();
         let (value, last) = inner.get_mut(&id).ok_or_else(|| Error::ShardNotReady { reason: self.limits.gone.into() })?;
@@ -77,7 +77,7 @@ impl<T: Clone> Pins<T> {
         Ok(value.clone())
     }
 
-    /// Lets one go.
+    /// Releases a pin.
     pub(super) fn remove(&self, id: u64) {
         self.inner.lock().remove(&id);
     }

@@ -1,7 +1,9 @@
-//! A replica that was away for so long that its log cannot go on, but that shares most documents with its primary: only what
-//! differs comes, and the log that leases keep, so that it owes followers nothing when it becomes the primary.
+//! Peer recovery by delta resync, for a replica that is too far behind to replay operations but still shares most documents with its
+//! primary. The replica fetches only the documents that differ. It also copies the translog held by retention leases, so that it can serve
+//! followers if it is promoted.
 //!
-//! Until the switch its store is as it was; whatever goes wrong, the next attempt begins from there, or from files.
+//! The replica's store is unchanged until the generation switch. After any failure, the next attempt starts from that store or copies
+//! files.
 
 use super::copy::copy_log;
 use super::peer::{LEASE_SOURCE, Replica, lease_id};
@@ -17,13 +19,15 @@ use tandem_engine::shard::{CopiedLog, IndexShard, OpenShard};
 use tandem_proto::history as wire;
 
 const ACTION: Action = Action("internal:index/shard/recovery/delta");
-/// How long the mapping that the documents were written under may take to come here.
+/// How long to wait for the local cluster state to have the mapping version of the primary's documents.
 const MAPPING_WAIT: Duration = Duration::from_secs(10);
-/// Deltas of a follower have numbers that are drawn; nobody asks for this one by its number.
+/// A placeholder. A follower's delta has a random id, but a replica's delta is never looked up by id.
 const DELTA_ID: u64 = 0;
 
-/// Brings what is left of an earlier copy to the state of the primary. `all_committed`: what it has may have been acknowledged up to
-/// the end, else what it does not know to be committed never was.
+/// Resyncs the stale local copy `own` to the state of the primary.
+///
+/// If `all_committed` is set, any local operation may have been acknowledged, so all are committed first. Otherwise the operations above
+/// the local global checkpoint were never acknowledged and are truncated.
 pub(super) async fn come(
     cluster: &ClusterService,
     replica: &Replica<'_>,

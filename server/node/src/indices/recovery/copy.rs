@@ -1,4 +1,4 @@
-//! A shard made of another copy's files: a pinned commit, its files in parts, and a shard opened on them.
+//! The target side of a file-based recovery: pins a commit on the source, copies its files in parts, and opens a shard on them.
 
 use super::pace::RecoveryThrottle;
 use super::progress::RecoveryProgress;
@@ -15,22 +15,22 @@ use tandem_common::{Backoff, Error, HistoryId, PrimaryTerm, Result, SeqNo, block
 use tandem_engine::shard::{CommitFile, CopiedCommit, CopiedLog, IndexShard, Lineage, LoggedOperation, OpenShard, RetentionLease};
 use tandem_proto::history as wire;
 
-/// How long one call may take.
+/// The timeout of one request to the source.
 pub(super) const CALL_LIMIT: Duration = Duration::from_secs(60);
-/// How many bytes of the log are asked for at once.
+/// How many bytes of translog are requested at once.
 const LOG_BYTES: u32 = 4 << 20;
-/// The least of a file that is asked for at once when the connection is slow.
+/// On a slow connection, file requests shrink down to this many bytes.
 const PIECE_MIN: u64 = 256 << 10;
-/// An interruption that takes longer ends the attempt: the next may find the files somewhere else.
+/// A longer outage fails the attempt. The next attempt may find the files on another node.
 const INTERRUPTION_MAX: Duration = Duration::from_secs(10);
-/// The waits between tries double from here …
+/// The initial retry backoff, which doubles on each retry.
 const RETRY_FIRST: Duration = Duration::from_millis(100);
-/// … up to here.
+/// The maximum retry backoff.
 const RETRY_MAX: Duration = Duration::from_secs(1);
-/// Up to this much is added to each.
+/// The maximum jitter added to each backoff.
 const RETRY_SPREAD: Duration = Duration::from_millis(50);
 
-/// Where the files come from, and where they go.
+/// The source and target of one file-based recovery.
 pub(super) struct Copying<'a> {
     pub(super) calls: &'a HistoryCalls,
     pub(super) shard: wire::ShardRef,
@@ -40,12 +40,12 @@ pub(super) struct Copying<'a> {
 }
 
 impl Copying<'_> {
-    /// Takes a lease under this name, pins a commit, copies it, and opens a shard on it.
+    /// Takes the retention lease `lease_id`, pins a commit, copies its files, and opens a shard on them.
     pub(super) async fn run(&self, lease_id: String, lease_source: String, whole_log: bool) -> Result<Arc<IndexShard>> {
         let begin = wire::BeginRequest { shard: Some(self.shard.clone()), lease_id, lease_source, whole_log };
         let commit = self.calls.begin(begin, CALL_LIMIT).await?;
         let copied = self.read_commit(&commit, whole_log).await;
-        // Whatever came of it, the other side need not keep the commit any longer; it lets go by itself if this is lost.
+        // Release the commit on success and on failure. If this request is lost, the pin expires on the source.
         let finish = wire::FinishRequest { commit_id: commit.commit_id, shard: Some(self.shard.clone()) };
         if let Err(error) = self.calls.finish(finish, CALL_LIMIT).await {
             tracing::debug!(%error, "a pinned commit was not released");
@@ -82,7 +82,7 @@ impl Copying<'_> {
         Ok(shard)
     }
 
-    /// Copies everything that the other log retains up to the commit: stored here, not applied.
+    /// Copies the source's retained translog up to the commit's checkpoint. The operations are stored, not applied.
     async fn read_log(&self, commit: &wire::BeginResponse, lineage: &Lineage) -> Result<()> {
         let leases: Vec<RetentionLease> = serde_json::from_slice(&commit.leases)
             .map_err(|error| Error::Corrupt { reason: format!("the leases of the other copy cannot be read: {error}") })?;
@@ -93,14 +93,14 @@ impl Copying<'_> {
         copy_log(self.calls, &self.shard, &lineage.history, log, checkpoint).await
     }
 
-    /// Copies the files, part by part. A large file does not hold up those behind it, and what has arrived is not asked for
-    /// again when the way there was interrupted.
+    /// Copies the files in concurrent parts, so a large file does not block the files after it. Data already received is not requested
+    /// again after a network interruption.
     async fn read_files(&self, commit_id: u64, files: &[wire::FileInfo], folder: &Path) -> Result<()> {
         let part_bytes = self.pace.part_bytes();
         let piece = Arc::new(AtomicU64::new(u64::from(part_bytes)));
         let mut parts = Vec::new();
         for file in files {
-            // A name from elsewhere is used as a file name: only plain ones are taken.
+            // The name comes from a remote node and becomes part of a path, so accept only plain file names.
             if file.name.is_empty() || file.name.contains(['/', '\\']) || file.name.starts_with("..") {
                 return Err(Error::Corrupt { reason: format!("the other copy names a file [{}] that cannot be written", file.name) });
             }
@@ -167,7 +167,7 @@ impl Copying<'_> {
     }
 }
 
-/// Fills a log with what the other copy has, up to a checkpoint, and makes it complete.
+/// Appends the source's operations up to `checkpoint` to `log`, then finalizes the log.
 pub(super) async fn copy_log(
     calls: &HistoryCalls,
     shard: &wire::ShardRef,
@@ -200,13 +200,13 @@ pub(super) async fn copy_log(
     blocking::run(move || log.finish()).await
 }
 
-/// A part of a file that is to be copied.
+/// A byte range of a file to copy.
 struct Part<'a> {
     file: &'a wire::FileInfo,
     offset: u64,
     length: u64,
     /// Bytes of the file that have not arrived.
     missing: Arc<AtomicU64>,
-    /// How much is asked for at once, of any file.
+    /// The current request size in bytes, shared by all files.
     piece: Arc<AtomicU64>,
 }
