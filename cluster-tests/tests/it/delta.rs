@@ -1,5 +1,5 @@
-//! Two clusters that share most documents come together by what differs: failback onto the old leader, and a follower whose
-//! history the leader no longer has.
+//! Delta resync between two clusters that share most documents: failback to the old leader, and resuming a follower that needs history the
+//! leader no longer has.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -19,7 +19,7 @@ fn index(shards: u32, settings: Value) -> Value {
     body
 }
 
-/// Text that does not compress to nothing.
+/// Returns pseudo-random text that compresses poorly.
 fn text(n: usize, round: &str) -> String {
     let mut state = round.bytes().fold(n as u64 + 1, |state, byte| state.wrapping_mul(31).wrapping_add(u64::from(byte)));
     let mut word = || {
@@ -48,7 +48,7 @@ fn bulk(node: &TestNode, index: &str, lines: &str) {
     assert!(items.iter().flat_map(|item| item.as_object().unwrap().values()).all(|item| item["error"].is_null()), "{items:?}");
 }
 
-/// The global checkpoints of an index as its primaries tell them, summed.
+/// Returns the sum of `max_seq_no` over the primaries of an index.
 fn checkpoints(node: &TestNode, index: &str) -> i64 {
     let stats = node.must(200, "GET", &format!("/{index}/_stats?level=shards"), None);
     let shards = stats["indices"][index]["shards"].as_object().cloned().unwrap_or_default();
@@ -57,7 +57,7 @@ fn checkpoints(node: &TestNode, index: &str) -> i64 {
     primaries.map(|copy| copy["seq_no"]["max_seq_no"].as_i64().unwrap_or(-2)).sum()
 }
 
-/// Waits until the follower has come to its leader's state and follows it; its status then.
+/// Waits until the follower has caught up and is syncing. Returns its replication status.
 fn level(leader: &TestNode, follower: &TestNode, index: &str) -> Value {
     let wanted = checkpoints(leader, index);
     let mut last = Value::Null;
@@ -77,7 +77,7 @@ fn verify(node: &TestNode, index: &str) {
     assert_eq!(verified["equal"], true, "{verified}");
 }
 
-/// Waits until the follower is equal to a leader that has gone over to another history; its status then.
+/// Waits until the follower matches a leader that has switched to another history. Returns its replication status.
 fn come_along(leader: &TestNode, follower: &TestNode, index: &str) -> Value {
     eventually(Duration::from_secs(90), "the follower has come along", || {
         let verified = follower.client().json("GET", &format!("/_plugins/_replication/{index}/_verify"), None);
@@ -86,7 +86,7 @@ fn come_along(leader: &TestNode, follower: &TestNode, index: &str) -> Value {
     level(leader, follower, index)
 }
 
-/// What the files hold that the status names: (reason, id, round).
+/// Returns (reason, id, round) for each document in the saved files that the status lists.
 fn saved(status: &Value) -> BTreeSet<(String, String, String)> {
     let shards = status["tandem"]["delta"]["shards"].as_array().cloned().unwrap_or_default();
     let files = shards.iter().filter_map(|shard| shard["saved"].as_str());
@@ -103,7 +103,7 @@ fn sum(status: &Value, pointer: &str) -> u64 {
     shards.iter().map(|shard| shard.pointer(pointer).and_then(Value::as_u64).unwrap_or_else(|| panic!("no {pointer}: {shard}"))).sum()
 }
 
-/// Searches until told to stop; every answer must be whole, and have all documents that are on both sides.
+/// Searches until `stop` is set. Every response must have no shard failures and at least `least` hits (the documents on both sides).
 fn search(url: &str, index: &str, least: u64, stop: &AtomicBool, answered: &AtomicU64) {
     let client = Client::new(url).unwrap();
     while !stop.load(Ordering::Relaxed) {
@@ -114,7 +114,7 @@ fn search(url: &str, index: &str, least: u64, stop: &AtomicBool, answered: &Atom
     }
 }
 
-/// Does something while an index is searched all the time.
+/// Runs `work` while another thread continuously searches the index.
 fn while_searched<T>(node: &TestNode, index: &str, least: u64, work: impl FnOnce() -> T) -> T {
     let (stop, answered) = (AtomicBool::new(false), AtomicU64::new(0));
     let url = node.url();
@@ -139,7 +139,7 @@ fn the_old_leader_comes_back_by_what_differs_and_saves_what_it_gives_up() {
     }
     follow(&old, &new, "o", "o");
     level(&old, &new, "o");
-    // What the old leader goes on to do never arrives.
+    // The old leader's next changes never reach the follower.
     new.must(200, "POST", "/_plugins/_replication/o/_pause", Some(&json!({})));
     write(&old, "o", [1, 2, 3, DOCUMENTS, DOCUMENTS + 1], "lost");
     delete(&old, "o", &[4, 5, 6]);
@@ -180,7 +180,7 @@ fn the_old_leader_comes_back_by_what_differs_and_saves_what_it_gives_up() {
     assert_eq!((sum(&status, "/documents/dropped"), sum(&status, "/documents/brought_back")), (5, 2), "{status}");
     let (moved, total) = (sum(&status, "/bytes_moved"), sum(&status, "/bytes_total"));
     assert!(moved * 10 < total, "{moved} of {total} bytes moved");
-    // It is the follower of its leader in everything else, too.
+    // The old leader also takes the new leader's mappings, aliases and settings.
     let described = old.must(200, "GET", "/o", None);
     assert!(described["o"]["mappings"]["properties"]["lost"].is_null(), "{described}");
     assert!(described["o"]["aliases"]["written-anew"].is_object(), "{described}");
@@ -188,7 +188,7 @@ fn the_old_leader_comes_back_by_what_differs_and_saves_what_it_gives_up() {
     write(&new, "o", [10, 11], "third");
     level(&new, &old, "o");
 
-    // And the other way again: nobody lacks anything, so nothing is given up.
+    // Swap the roles again. The follower has caught up, so no document is dropped.
     old.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["o"]})));
     write(&old, "o", [12, 13], "fourth");
     follow(&old, &new, "o", "o");
@@ -209,7 +209,7 @@ fn whoever_follows_an_index_that_comes_back_comes_back_with_it() {
         follow(&old, follower, "k", "k");
         level(&old, follower, "k");
     }
-    // What the old leader goes on to do arrives at one of its followers, and the other one is promoted.
+    // The old leader's next changes reach only `third`. Then the other follower, `new`, is promoted.
     new.must(200, "POST", "/_plugins/_replication/k/_pause", Some(&json!({})));
     write(&old, "k", [1, 2, DOCUMENTS], "lost");
     old.must(200, "PUT", "/k/_mapping", Some(&json!({"properties": {"lost": {"type": "keyword"}}})));
@@ -234,14 +234,14 @@ fn whoever_follows_an_index_that_comes_back_comes_back_with_it() {
     let fields = &described["k"]["mappings"]["properties"];
     assert!(fields["found"].is_object() && fields["lost"].is_null(), "{described}");
 
-    // The old leader takes over again: nothing is given up, and the third is level with it as before.
+    // The old leader is promoted again. `third` catches up with it and drops no document.
     old.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["k"]})));
     write(&old, "k", [4, 5], "third");
     let status = come_along(&old, &third, "k");
     assert_eq!((sum(&status, "/documents/dropped"), status["reason"].as_str()), (0, Some("User initiated")), "{status}");
 }
 
-/// Every document that was ever saved for an index on this node: by id.
+/// Returns the ids of all documents that any delta resync of the index has saved on this node.
 fn ever_saved(node: &TestNode, index: &str) -> BTreeSet<String> {
     let folder = node.data().join("dropped").join(index);
     let files = std::fs::read_dir(folder).into_iter().flatten().map(|file| file.unwrap().path());
@@ -313,9 +313,9 @@ fn a_follower_whose_history_is_gone_comes_back_by_what_differs_and_answers_throu
     write(&leader, "g", (0..DOCUMENTS).filter(|n| n % 60 == 5), "second");
     delete(&leader, "g", &[1, 2, 3]);
     let had = checkpoints(&follower, "g");
-    // Only now: a machine that is busy may take longer than this between two steps of a copy that is being made.
+    // Shorten the lease period only now: on a busy machine, the lease could expire between two steps of the bootstrap.
     period(json!("1s"));
-    // A write may be repeated for a while, so its history is kept as long even without a lease.
+    // Even without a retention lease, history is retained during the window for idempotent retries.
     eventually(Duration::from_secs(180), "the history is gone", || {
         write(&leader, "g", [DOCUMENTS], "tick");
         leader.must(200, "POST", "/g/_flush?force=true", None);
@@ -341,7 +341,7 @@ fn a_follower_whose_history_is_gone_comes_back_by_what_differs_and_answers_throu
     assert_eq!(replication_status(&follower, "g")["status"], "SYNCING");
 }
 
-/// Waits until the follower cluster is level, asking whichever node answers.
+/// Waits until the follower cluster is green and has caught up, polling any running node.
 fn level_cluster(leader: &TestCluster, follower: &TestCluster, index: &str) -> Value {
     follower.wait_for_green();
     let status = level(leader.any(), follower.any(), index);
@@ -366,7 +366,7 @@ fn the_primary_of_a_shard_may_die_at_any_moment_of_a_delta() {
     back.any().must(200, "PUT", "/_plugins/_replication/w/_start?wait_for_restore=true", Some(&start));
     level_cluster(&leader, &back, "w");
     for (round, delay) in [0, 30, 80, 150, 250, 400].into_iter().enumerate() {
-        // Both take writes, each of its own.
+        // The clusters diverge: each takes its own writes.
         back.any().must(200, "POST", "/_plugins/_replication/w/_stop", Some(&json!({})));
         let (lost, mine) = (format!("lost-{round}"), format!("leader-{round}"));
         let gone: Vec<usize> = (0..40).map(|n| n * 7 + round).collect();

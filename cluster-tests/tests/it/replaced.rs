@@ -1,5 +1,5 @@
-//! Every copy of a leader's shard is lost and made anew, one after the other, while a follower holds still: what its lease
-//! holds moves from copy to copy, and the follower goes on from where it stood.
+//! Every copy of a leader shard is wiped and recovered in turn while the follower is paused. The history under the follower's retention
+//! lease must pass from copy to copy, so that the follower can resume from its checkpoint.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -8,7 +8,7 @@ use std::time::Duration;
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, assert_same, eventually, follow, level, replication_status};
 
-/// Writes new documents, changes old ones and deletes some, so that the history is more than the documents that are left.
+/// Indexes, updates and deletes documents, so that the history holds more than the live documents.
 fn load(node: &TestNode, from: usize, to: usize) {
     let mut lines = String::new();
     for n in from..to {
@@ -23,7 +23,7 @@ fn load(node: &TestNode, from: usize, to: usize) {
     node.must(200, "POST", "/h/_flush?force=true", None);
 }
 
-/// The copies of the shard, as their nodes tell of them.
+/// Returns the statistics of each copy of the shard.
 fn copies(node: &TestNode) -> Vec<Value> {
     let stats = node.must(200, "GET", "/h/_stats?level=shards", None);
     stats["indices"]["h"]["shards"]["0"].as_array().cloned().unwrap_or_default()
@@ -33,7 +33,7 @@ fn primary(node: &TestNode) -> Value {
     copies(node).into_iter().find(|copy| copy["routing"]["primary"] == true).unwrap()
 }
 
-/// Where the lease of the follower holds the history.
+/// Returns the retaining sequence number of the follower's retention lease.
 fn held(node: &TestNode) -> i64 {
     let leases = primary(node)["retention_leases"]["leases"].as_array().cloned().unwrap_or_default();
     let lease = leases.iter().find(|lease| lease["id"].as_str().is_some_and(|id| id.starts_with("replication:")));
@@ -44,7 +44,6 @@ fn node_ids(node: &TestNode) -> BTreeSet<String> {
     node.must(200, "GET", "/_nodes", None)["nodes"].as_object().unwrap().keys().cloned().collect()
 }
 
-/// The id of this one.
 fn node_id(node: &TestNode) -> String {
     node.must(200, "GET", "/_nodes/_local", None)["nodes"].as_object().and_then(|nodes| nodes.keys().next().cloned()).unwrap()
 }
@@ -73,7 +72,7 @@ fn the_history_that_a_lease_holds_outlives_every_copy_of_its_shard() {
         leader.nodes[victim].kill();
         leader.nodes[victim].wipe();
         leader.nodes[victim].restart();
-        // A cluster of which two in three lose their disk before the first is replaced is lost; this waits for its place.
+        // Wait until the new node is a voter. Wiping a second of the three nodes before then would lose the quorum for good.
         eventually(Duration::from_secs(20), "the node that came anew has the vote of the one that is gone", || {
             let state = leader.any().must(200, "GET", "/_cluster/state/metadata", None);
             let voters = state["metadata"]["cluster_coordination"]["last_committed_config"].as_array().cloned().unwrap_or_default();
@@ -85,7 +84,7 @@ fn the_history_that_a_lease_holds_outlives_every_copy_of_its_shard() {
     }
     let after = node_ids(leader.any());
     assert!(before.is_disjoint(&after), "a node kept its disk: {before:?} {after:?}");
-    // Where it stood, and no further: what comes now comes from what the new copies hold.
+    // The follower has not advanced, so all remaining operations must come from the new copies.
     assert_eq!(copies(&follower)[0]["seq_no"]["max_seq_no"], had);
     follower.must(200, "POST", "/_plugins/_replication/h/_resume", Some(&json!({})));
     let end = primary(leader.any())["seq_no"]["max_seq_no"].as_i64().unwrap();

@@ -1,25 +1,25 @@
-//! Mistakes that a whole node can be made to commit, to see that tests of clusters would find them.
+//! Bugs that can be switched on for a whole node, to prove that the cluster tests would find them.
 //!
-//! Each is one line at the place where somebody could really make it. The variable [`VARIABLE`] in the environment of a process
-//! names the one that it commits. In a build without debug assertions, so in every release, the question is a constant `false`
-//! and leaves nothing behind. Which test finds which is written beside the tests.
+//! Each is one line at a place where the mistake could really be made. The environment variable [`VARIABLE`] selects the bug of a process.
+//! Without debug assertions, and so in every release, the check is a constant `false` and is compiled out. The tests document which of them
+//! finds which bug.
 
-/// The variable that names the bug of a process.
+/// The environment variable that names the active bug.
 pub const VARIABLE: &str = "PLANTED_BUG";
 
 macro_rules! bugs {
     ($($(#[doc = $text:literal])+ $bug:ident,)+) => {
-        /// One mistake.
+        /// A planted bug.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum Bug {
             $($(#[doc = $text])+ $bug,)+
         }
 
         impl Bug {
-            /// All of them.
+            /// All planted bugs.
             pub const ALL: &[Bug] = &[$(Bug::$bug),+];
 
-            /// Its name, as the variable has it.
+            /// Returns the name that selects this bug in the environment variable.
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Bug::$bug => stringify!($bug),)+
@@ -32,59 +32,59 @@ macro_rules! bugs {
 bugs! {
     /// A write is acknowledged once the primary has it.
     AcknowledgedBeforeCopies,
-    /// A copy that does not answer is let go before the cluster manager has agreed.
+    /// The primary stops waiting for an unresponsive replica before the cluster manager has failed it.
     CopyLetGoUnasked,
-    /// A copy is reported in sync although the primary does not count it.
+    /// A copy is reported as in sync although the primary does not track it as in sync.
     InSyncUnasked,
-    /// Any copy that is at hand becomes primary, in sync or not.
+    /// Any available copy is promoted to primary, in sync or not.
     StaleCopyPromoted,
-    /// The copies on a node that is gone count no longer.
+    /// The copies on a node that has left are removed from the in-sync set.
     GoneCopyForgotten,
-    /// The index takes what the global checkpoint has not reached.
+    /// Operations above the global checkpoint are applied to the index.
     AppliedAboveGlobal,
-    /// A replica keeps what its primary does not have.
+    /// A replica keeps operations that its primary lacks.
     CutSkipped,
     /// A deletion does not reach the index.
     DeletionLost,
     /// A request that arrives twice is applied twice.
     OperationIdsIgnored,
-    /// A realtime read does not wait for an operation in flight, and shows it.
+    /// A realtime read returns an in-flight operation without waiting for it.
     InFlightShown,
     /// A realtime read is answered from the index.
     RealtimeIgnored,
-    /// A condition on the last operation holds of any older one.
+    /// A write succeeds although `if_seq_no` and `if_primary_term` do not match the current document.
     ConditionIgnored,
-    /// A version given by a client need not be above the present one.
+    /// An external version is accepted even if it is not above the current version.
     ExternalVersionIgnored,
-    /// A change whose fate is not known is taken for agreed on.
+    /// An alias update whose Raft outcome is unknown is reported as committed.
     UnknownTakenForAgreed,
-    /// Writes are acknowledged without a lease.
+    /// Writes are acknowledged without a node lease.
     LeaseIgnored,
-    /// Now and then a document of a replicated operation does not reach the index.
+    /// The document of every 50th operation does not reach the index.
     ReplicatedDocumentLost,
-    /// Replicated operations are numbered as they come, and two have changed places.
+    /// Replicated operations get sequence numbers in arrival order, and two of them are swapped.
     NumberedByArrival,
-    /// A search names the checkpoint of the log and not the one of its searcher.
+    /// A search reports the checkpoint of the translog instead of that of its searcher.
     CheckpointAhead,
-    /// A leader hands out what is not on all of its copies yet.
+    /// A leader sends followers operations that are not yet on all in-sync copies.
     UncommittedShipped,
-    /// Replicas are not told of retention leases.
+    /// Retention leases are not sent to replicas.
     LeasesKeptToOneself,
-    /// Retention leases do not keep the log.
+    /// The translog is trimmed regardless of retention leases.
     TrimmedAboveLease,
-    /// An index that follows another is not blocked.
+    /// A follower index has no write block.
     FollowerNotBlocked,
-    /// A promotion tells how far both sides were before the follower was stopped.
+    /// A promotion reports the leader and follower checkpoints from before the follower was stopped.
     LossUnderstated,
-    /// Who stops following leaves its retention leases behind.
+    /// A stopped follower leaves its retention leases on the leader.
     LeaseLeftBehind,
-    /// A follower does not look for newer mappings.
+    /// A follower does not fetch mapping updates.
     MappingNotFetched,
-    /// A copy that comes back by what differs keeps what it has above the shared history.
+    /// The target of a delta resync keeps its documents above the shared history.
     ForkKept,
 }
 
-/// Whether this process commits the bug.
+/// Returns whether the bug is active in this process.
 #[cfg(debug_assertions)]
 pub fn is(bug: Bug) -> bool {
     static PLANTED: std::sync::OnceLock<Option<Bug>> = std::sync::OnceLock::new();
@@ -92,7 +92,7 @@ pub fn is(bug: Bug) -> bool {
     *PLANTED.get_or_init(planted) == Some(bug)
 }
 
-/// Whether this process commits the bug: never.
+/// Returns `false`: no bug is active without debug assertions.
 #[cfg(not(debug_assertions))]
 pub const fn is(_: Bug) -> bool {
     false

@@ -1,10 +1,11 @@
-//! Chaos across two clusters: one follows the other under load, and either may lose nodes, or each other, at any moment.
+//! Chaos test of cross-cluster replication under load. At any moment either cluster may lose nodes, or its connection to the other.
 //!
-//! *What it is*: rounds, each with something that is under way between the clusters and something that goes wrong meanwhile. ·
-//! *Types to know*: [`Options`], [`Phase`], [`Fault`], [`Report`]. · **Invariants**: what the leader's shards did is read from
-//! their history and held against what was acknowledged, and everything that followers showed against that; nothing is written
-//! while it is checked; the first broken promise ends a run. · *How it fails*: what was found is in the report; a node that
-//! cannot be started panics. · *How it is tested*: planted bugs, each of which a run must find.
+//! - *What it is*: a series of rounds, each injecting one fault during one replication phase.
+//! - *Types to know*: [`Options`], [`Phase`], [`Fault`], [`Report`].
+//! - **Invariants**: acknowledged writes and all follower reads are checked against the history of the leader's shards. Writers are paused
+//!   during checks. The first violation ends the run.
+//! - *How it fails*: violations go into the report. The run panics if a node cannot be started.
+//! - *How it is tested*: planted bugs, each of which a run must find.
 
 pub mod clients;
 pub mod faults;
@@ -29,69 +30,69 @@ use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-/// Shards of the index that is followed.
+/// Number of shards of the replicated index.
 const SHARDS: u32 = 2;
-/// How long the clusters may take until every copy serves, once nothing stands in the way any more.
+/// Timeout for the clusters to turn green after a fault has ended.
 const GREEN_LIMIT: Duration = Duration::from_secs(40);
-/// How long a follower may take to come to where its leader is after that: the longest wait between two attempts, and more.
+/// Timeout for the follower to catch up once the clusters are green. It exceeds the longest retry backoff.
 const LEVEL_LIMIT: Duration = Duration::from_secs(75);
-/// How long leases, tasks and mappings may take to be as they should.
+/// Timeout for retention leases, tasks and mappings to reach their expected state.
 const UPKEEP_LIMIT: Duration = Duration::from_secs(15);
-/// How long a change may be refused while what was broken comes up.
+/// How long a failing admin request is retried while the clusters recover.
 const CHANGE_LIMIT: Duration = Duration::from_secs(40);
-/// How long into something that is under way a fault comes, at most, milliseconds.
+/// Maximum delay between the start of a phase and its fault, in milliseconds.
 const DELAY_MAX: usize = 250;
 
-/// What is under way between the clusters when something goes wrong.
+/// The replication phase during which a fault is injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
     /// A new index is copied.
     Bootstrap,
-    /// Operations are followed.
+    /// The follower replicates operations.
     Sync,
-    /// Following is paused; it is resumed afterwards.
+    /// Replication is paused, and resumed after the fault.
     Pause,
     /// The follower is promoted, and follows again afterwards.
     Stop,
-    /// The follower was promoted, and the old leader comes back by what differs.
+    /// The follower was promoted, and the old leader follows it through a delta resync.
     Failback,
 }
 
 impl Phase {
-    /// All of them.
+    /// All phases.
     pub const ALL: [Phase; 5] = [Phase::Bootstrap, Phase::Sync, Phase::Pause, Phase::Stop, Phase::Failback];
 }
 
-/// A run.
+/// The configuration of a run.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// What the clusters are called.
+    /// The base name of the clusters.
     pub name: String,
-    /// Everything random follows from it.
+    /// The seed of all random choices.
     pub seed: u64,
-    /// When it ends.
+    /// When the run ends.
     pub until: Until,
-    /// The snapshots and the writes without which it proves nothing. On a busy machine more rounds follow until there are as many, up to
-    /// three times the number.
+    /// The minimum numbers of snapshots and writes for a meaningful run. A run that falls short, as on a busy machine, continues for up to
+    /// three times the requested rounds.
     pub enough: Option<(usize, usize)>,
-    /// What may be under way; each with each fault happens once before any happens again.
+    /// The phases to test. Every pair of phase and fault runs once before any pair repeats.
     pub phases: Vec<Phase>,
-    /// What may go wrong.
+    /// The faults to inject.
     pub faults: Vec<Fault>,
-    /// How long each round is left alone.
+    /// The fault-free time at the start of each round.
     pub calm: Duration,
-    /// How long a fault lasts: from, to.
+    /// The minimum and maximum duration of a fault.
     pub fault: (Duration, Duration),
-    /// Threads that write.
+    /// Number of writer threads.
     pub writers: usize,
-    /// The pause after each request of a writer, and after each look at a copy.
+    /// The pause after each write request, and the pause after each read of a shard copy.
     pub pauses: (Duration, Duration),
-    /// Variables in the environment of the nodes that lead at first, and of those that follow.
+    /// Environment variables for the nodes of the initial leader cluster and of the initial follower cluster.
     pub variables: [Vec<(String, String)>; 2],
 }
 
 impl Options {
-    /// A run with everything that can happen and a load that two processors can bear.
+    /// Returns options with all phases, all faults and a load that two CPUs can sustain.
     pub fn new(name: &str, seed: u64, until: Until) -> Self {
         Self {
             name: name.to_owned(),
@@ -109,10 +110,10 @@ impl Options {
     }
 }
 
-/// Runs it.
+/// Runs the chaos test and returns its report.
 ///
 /// # Panics
-/// When the clusters do not come up, a node cannot be started, or the network cannot be cut here.
+/// If the clusters do not form, a node cannot be started, or this machine cannot partition the network.
 pub fn run(program: &str, options: &Options) -> Report {
     let variables = options.variables.each_ref().map(|of_side| of_side.iter().map(|(name, value)| (&**name, &**value)).collect::<Vec<_>>());
     let pair = Pair::start(program, &options.name, [&variables[0], &variables[1]]);
@@ -162,13 +163,13 @@ struct Run {
     clients: Clients,
     scribe: Scribe,
     random: Random,
-    /// The index that is followed, on both sides.
+    /// The name of the replicated index, the same in both clusters.
     index: String,
     generation: usize,
     report: Report,
 }
 
-/// What is wrong, or why it cannot be told.
+/// The violations found, or the error that prevented the check.
 type Judged = io::Result<Vec<Violation>>;
 
 impl Run {
@@ -189,9 +190,9 @@ impl Run {
         self.report.note_round(phase, fault, &told, began.elapsed(), violations);
     }
 
-    /// Lets a fault happen while something is under way, and brings that to its end.
+    /// Enters the phase, injects the fault, and completes the phase.
     fn disturb(&mut self, phase: Phase, fault: Fault, limit: Duration, told: &mut String) -> Judged {
-        // A field that no document has: it arrives all the same.
+        // A mapping update must reach the follower even if no document uses the field.
         let field = json!({"properties": {format!("f{}", self.report.rounds): {"type": "keyword"}}});
         self.pair.insist(Side::Leader, "PUT", &format!("/{}/_mapping", self.index), Some(&field), CHANGE_LIMIT)?;
         match phase {
@@ -227,7 +228,7 @@ impl Run {
         self.pair.insist(Side::Follower, "POST", &target, Some(body), CHANGE_LIMIT).map(drop)
     }
 
-    /// Goes on with another index, which nobody follows yet.
+    /// Replaces the current index with a new leader index that has no follower yet.
     fn begin_index(&mut self) -> io::Result<()> {
         let shared = std::sync::Arc::clone(&self.clients.shared);
         let _closed = shared.gate.write().unwrap_or_else(PoisonError::into_inner);
@@ -247,7 +248,7 @@ impl Run {
         });
         self.pair.insist(Side::Leader, "PUT", &format!("/{}", self.index), Some(&body), CHANGE_LIMIT)?;
         self.go();
-        // What came since the last round was judged belongs to an index that is gone.
+        // Discard the snapshots and writes since the last check: they belong to the deleted index.
         shared.take_snapshots();
         shared.take_acknowledged();
         self.scribe.histories.clear();
@@ -255,7 +256,7 @@ impl Run {
         self.known_shards(Side::Leader).map(drop)
     }
 
-    /// Sends the clients to the present leader and the present follower.
+    /// Points the clients at the current leader and follower.
     fn go(&self) {
         self.clients.shared.life.fetch_add(1, Ordering::Relaxed);
         self.clients.shared.go(Places {
@@ -269,7 +270,7 @@ impl Run {
         ("/_plugins/_replication/_promote?drain_timeout=0s".to_owned(), json!({"indices": [self.index]}))
     }
 
-    /// Promotes the follower in the middle of a fault, looks at what that says was lost, and has it follow again.
+    /// Promotes the follower during a fault, checks the reported data loss, and restarts replication.
     fn promote_meanwhile(&mut self, fault: Fault, limit: Duration, told: &mut String) -> Judged {
         let (target, body) = self.promotion();
         let mut answer = Value::Null;
@@ -284,7 +285,7 @@ impl Run {
         Ok(violations)
     }
 
-    /// Promotes the follower, and has the old leader come back while something goes wrong.
+    /// Promotes the follower, then injects the fault while the old leader resyncs from it.
     fn fail_back(&mut self, fault: Fault, limit: Duration, told: &mut String) -> Judged {
         let (target, body) = self.promotion();
         let answer = self.pair.insist(Side::Follower, "POST", &target, Some(&body), CHANGE_LIMIT)?;
@@ -302,7 +303,7 @@ impl Run {
         Ok(violations)
     }
 
-    /// Looks at what a promotion has left while nobody writes, and writes something of its own to the promoted index.
+    /// Checks the result of a promotion, then writes to the promoted index. The caller must have paused the writers.
     fn judge_promotion(&mut self, answer: &Value, leases_are_gone: bool) -> Judged {
         let promoted = answer["acknowledged"] == true;
         if !promoted {
@@ -310,7 +311,7 @@ impl Run {
         }
         self.green()?;
         let leader = self.known_shards(Side::Leader)?;
-        // Before the old leader gives up what lies above the fork.
+        // Check the acknowledged writes now, before the old leader drops its operations above the fork.
         let acknowledged = self.clients.shared.take_acknowledged();
         let mut violations = self.judge_acknowledged(&leader, &acknowledged);
         self.report.acknowledged += acknowledged.len();
@@ -340,7 +341,7 @@ impl Run {
         Ok(violations)
     }
 
-    /// Stops following, whether or not that was done already.
+    /// Stops replication. Also succeeds if it has already stopped.
     fn end_following(&self) -> io::Result<()> {
         let stopped = self.verb("_stop", &json!({}));
         let status = format!("/_plugins/_replication/{}/_status", self.index);
@@ -353,14 +354,14 @@ impl Run {
             if !super::survey::green(&self.pair.nodes(side), GREEN_LIMIT) {
                 return Err(io::Error::other(format!("the {side:?} does not become whole")));
             }
-            // Copies may still move to even out what the fault has left.
+            // Shards may still be rebalancing after the fault.
             let still = "/_cluster/health?wait_for_status=green&wait_for_no_relocating_shards=true&timeout=1s";
             self.pair.insist(side, "GET", still, None, GREEN_LIMIT)?;
         }
         Ok(())
     }
 
-    /// The shards of a side, and everything that is in their histories.
+    /// Returns the shards of one cluster, after reading their histories into `scribe`.
     fn known_shards(&mut self, side: Side) -> io::Result<Vec<Shard>> {
         let shards = survey::shards(&self.pair, side, &self.index)?;
         self.scribe.read(&self.pair, side, &shards)?;
@@ -374,7 +375,7 @@ impl Run {
         lost.map(|write| Violation::new(Kind::Lost, format!("the leader's history lacks {write:?}"))).collect()
     }
 
-    /// Waits until the follower is level and holds everything that was seen against what the leader did, while nobody writes.
+    /// Pauses the writers, waits until the follower has caught up, and checks all observations against the leader's history.
     fn settle(&mut self, healed: Instant) -> Judged {
         let shared = std::sync::Arc::clone(&self.clients.shared);
         let _closed = shared.gate.write().unwrap_or_else(PoisonError::into_inner);
@@ -407,7 +408,7 @@ impl Run {
     }
 }
 
-/// What a promotion says about a shard.
+/// Extracts the report for one shard from a `_promote` response.
 fn reported(answer: &Value, index: &str, shard: u32) -> Option<Reported> {
     let answer = &answer["indices"][index];
     let name = format!("[{index}][{shard}]");

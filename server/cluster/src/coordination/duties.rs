@@ -1,5 +1,5 @@
-//! What only the cluster manager does: it keeps the set of voters in order, lets its configuration hold, and looks again at
-//! copies whose delay is over or that were given up on.
+//! Background duties of the cluster manager: maintaining the voting configuration, publishing the cluster settings from its node
+//! configuration, and rerouting when a delayed or failed allocation is due.
 
 use super::voters;
 use crate::allocation::next_look;
@@ -11,13 +11,13 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Result, Tasks};
 
-/// How often the manager looks, beside every change.
+/// The interval between checks when neither the cluster state nor Raft changes.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
-/// A pause after each look, so that a burst of changes is one look.
+/// The pause after each check, which coalesces a burst of changes into one check.
 const LOOK_PAUSE: Duration = Duration::from_millis(50);
 const ACTION: Action = Action("internal:cluster/coordination/duties");
 
-/// Does them, while this node manages the cluster.
+/// Spawns the task that performs the duties whenever this node is the cluster manager.
 pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     let service = service.clone();
     tasks.spawn("cluster-manager-duties", async move {
@@ -25,7 +25,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
         loop {
             states.borrow_and_update();
             changes.borrow_and_update();
-            // Before this process is a member itself, it would count its own vote as that of a node that is gone.
+            // Until this process has joined the cluster, it would count itself as a voter that has left.
             if service.is_manager()
                 && service.is_member()
                 && let Err(error) = look(&service).await
@@ -47,7 +47,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 }
 
 async fn look(service: &ClusterService) -> Result<()> {
-    // A change of the voters has two steps, and whoever made the first may be gone.
+    // A voter change takes two steps (joint consensus), and the cluster manager that made the first may be gone.
     if let [_, .., new] = service.raft.voting_configurations().as_slice() {
         tracing::info!(voters = new.len(), "completing an interrupted change of the voters");
         return service.raft.set_voters(new.clone()).await;
@@ -61,7 +61,7 @@ async fn look(service: &ClusterService) -> Result<()> {
         tracing::info!(from = current.len(), to = wanted.len(), "the voters change");
         service.raft.set_voters(wanted.clone()).await?;
     }
-    // A node that is being let in is known to Raft first. So strangers are looked for while nobody is being let in.
+    // A joining node is added to Raft before the cluster state, so reconcile the two only while no join is in progress.
     if let Ok(_turn) = service.membership_turn.try_lock() {
         keep_members(service).await?;
     }
@@ -79,16 +79,15 @@ async fn look(service: &ClusterService) -> Result<()> {
     Ok(())
 }
 
-/// Has Raft know the members of the cluster, and nobody else.
+/// Reconciles the Raft membership with the nodes in the cluster state.
 async fn keep_members(service: &ClusterService) -> Result<()> {
     let (_, known) = service.raft.members();
-    // A cluster manager that was replaced while it let a node in may have had it agreed on after this one took the node for a
-    // stranger.
+    // A join begun by the previous cluster manager may have committed after this one removed the node from Raft as unknown.
     if let Some(missing) = service.state().nodes.values().find(|node| !known.contains_key(&node.id.raft_id())) {
         service.raft.add_member(missing.id.raft_id(), &missing.transport_address).await?;
     }
     if stranger(service).is_some() {
-        // Who was just elected may not have applied yet what makes a member of the stranger.
+        // A newly elected cluster manager may not have applied the node's join yet.
         service.raft.confirm_leadership().await?;
         if let Some(stranger) = stranger(service) {
             service.raft.remove_member(stranger).await?;
@@ -97,14 +96,14 @@ async fn keep_members(service: &ClusterService) -> Result<()> {
     Ok(())
 }
 
-/// A member of Raft without a vote that is no member of the cluster.
+/// Returns a Raft learner that is not a node in the cluster state.
 fn stranger(service: &ClusterService) -> Option<u64> {
     let (voters, members) = service.raft.members();
     let known: BTreeSet<u64> = service.state().nodes.values().map(|node| node.id.raft_id()).collect();
     members.into_keys().find(|id| !known.contains(id) && !voters.contains(id))
 }
 
-/// The voters that operators want to have no vote.
+/// Returns the Raft ids of the nodes that match a voting configuration exclusion.
 fn excluded_voters(state: &ClusterState) -> BTreeSet<u64> {
     let is_meant = |node: &DiscoveryNode| {
         let by = |exclusion: &VotingExclusion| exclusion.node_id == node.id.as_str() || exclusion.node_name == node.name;

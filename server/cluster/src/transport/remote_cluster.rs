@@ -1,5 +1,5 @@
-//! One connection per remote cluster, by its alias; made on first use, remade at the next address after a failure: in `sniff` mode one
-//! of the seeds or of the nodes that the cluster itself names, in `proxy` mode the one address that there is.
+//! One connection per remote cluster alias, opened on first use and reopened at the next address after a failure. In `sniff` mode the
+//! addresses are the seeds and the nodes that the remote cluster reports. In `proxy` mode there is only one address.
 
 use super::channels::{Identity, connect};
 use super::history_calls::HistoryCalls;
@@ -16,29 +16,29 @@ use tandem_proto::history as wire;
 use tonic::codec::CompressionEncoding;
 use tonic::transport::Channel;
 
-/// How long to wait after no seed could be reached …
+/// The backoff after no address could be reached.
 const RECONNECT_WAIT: Duration = Duration::from_millis(500);
-/// … and up to how much more, so that nodes that lost a cluster together do not come back together.
+/// The maximum jitter added to the backoff, so that nodes disconnected together do not all reconnect at once.
 const RECONNECT_SPREAD: Duration = Duration::from_millis(500);
 
-/// How often a cluster is asked where its nodes are: those that were there first may all have been replaced, one by one.
+/// How often the remote node addresses are fetched again. Over time, all the original nodes may be replaced.
 const NODES_INTERVAL: Duration = Duration::from_secs(30);
 
-/// How long a node may take to say who it is.
+/// Timeout for the `DescribeCluster` handshake.
 const GREETING_LIMIT: Duration = Duration::from_secs(5);
 
-/// How long a change of the settings waits for the test of its connections.
+/// Timeout for the connection test during a settings update.
 const TEST_LIMIT: Duration = Duration::from_secs(2);
 
-/// Every remote cluster that the settings name.
+/// All remote clusters defined in the settings.
 #[derive(Clone, Default)]
 pub struct RemoteClusters {
-    /// What the node's own configuration says; cluster settings win.
+    /// Settings from the node configuration. Cluster settings override them.
     configured: Arc<Settings>,
     open: Arc<Mutex<Open>>,
 }
 
-/// The clusters that a version of the state names. Every pull of every follower asks for one, so they are worked out once.
+/// The remote clusters of one cluster state version. Cached, because every follower pull looks one up.
 #[derive(Default)]
 struct Open {
     version: Option<u64>,
@@ -59,46 +59,46 @@ pub struct RemoteCluster {
 #[derive(Default)]
 struct Connection {
     channel: Option<(String, Channel)>,
-    /// Which address comes next.
+    /// Index of the address to try first, modulo the number of addresses.
     next: usize,
 }
 
-/// Where the nodes of the cluster are, as it named them last.
+/// The node addresses that the remote cluster last reported.
 #[derive(Default)]
 struct Nodes {
     addresses: Vec<String>,
-    /// When it was asked.
+    /// When the addresses were last requested.
     asked: Option<Instant>,
 }
 
 impl Nodes {
-    /// Every address that may answer, the seeds first.
+    /// Returns all known addresses, seeds first.
     fn after(&self, seeds: &[String]) -> Vec<String> {
         let others = self.addresses.iter().filter(|node| !seeds.contains(node));
         seeds.iter().chain(others).cloned().collect()
     }
 }
 
-/// How the way to a remote cluster is.
+/// The status of the connection to a remote cluster.
 #[derive(Clone, Debug, Default)]
 pub struct Contact {
-    /// Whether a connection stands, as far as is known.
+    /// Whether a connection is open, as last observed.
     pub is_connected: bool,
     /// How many connections were made.
     pub connects: u64,
-    /// How long an answer took when the last one was made, or when it was last asked for.
+    /// The round-trip time of the last successful `DescribeCluster` request.
     pub round_trip: Option<Duration>,
-    /// What went wrong last, and when, in milliseconds since 1970.
+    /// The last error and its time, in epoch milliseconds.
     pub failure: Option<(Error, i64)>,
 }
 
 impl RemoteClusters {
-    /// Remote clusters whose static part is in `configured` (`cluster.remote.<alias>.seeds`).
+    /// Creates the registry. `configured` holds the node's static settings, such as `cluster.remote.<alias>.seeds`.
     pub fn new(configured: Arc<Settings>) -> Self {
         Self { configured, open: Arc::default() }
     }
 
-    /// The aliases, in order, with their addresses.
+    /// Returns all remote clusters, sorted by alias.
     pub fn list(&self, state: &ClusterState) -> Vec<Arc<RemoteCluster>> {
         self.up_to_date(state).clusters.values().cloned().collect()
     }
@@ -136,7 +136,7 @@ impl RemoteClusters {
         futures::future::try_join_all(tests).await.map(drop)
     }
 
-    /// The remote cluster of this alias.
+    /// Returns the remote cluster with this alias.
     ///
     /// # Errors
     /// `no_such_remote_cluster_exception`.
@@ -173,7 +173,7 @@ impl RemoteCluster {
         }
     }
 
-    /// Tries every address and logs those that fail; an error when none of them can ever work.
+    /// Tries every address and logs the failures. Returns an error only if all addresses are REST ports, which can never work.
     async fn test(self) -> Result<()> {
         let (alias, addresses) = (&self.alias, &self.settings.addresses);
         let outcomes = futures::future::join_all(addresses.iter().map(|address| clock::timeout(TEST_LIMIT, self.open(address)))).await;
@@ -192,25 +192,25 @@ impl RemoteCluster {
         Err(Error::illegal_argument(format!("cannot connect to remote cluster [{alias}]: {}", rest_ports.join(", "))))
     }
 
-    /// Its alias here.
+    /// Returns the local alias of the remote cluster.
     pub fn alias(&self) -> &str {
         &self.alias
     }
 
-    /// How it is reached.
+    /// Returns the connection settings.
     pub fn settings(&self) -> &RemoteSettings {
         &self.settings
     }
 
-    /// How the way there is.
+    /// Returns the connection status.
     pub fn contact(&self) -> Contact {
         self.contact.lock().clone()
     }
 
-    /// Asks it who it is, now.
+    /// Sends a `DescribeCluster` request and updates the connection status.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The remote cluster is unreachable, or the request fails.
     #[tandem_common::boxed]
     pub async fn greet(&self) -> Result<()> {
         let calls = self.calls().await?;
@@ -229,7 +229,7 @@ impl RemoteCluster {
         Ok(())
     }
 
-    /// Tries until a connection stands. Everybody who waits here shares the one that is made.
+    /// Waits until a connection is open, retrying with backoff. All waiters share that connection.
     #[tandem_common::boxed]
     pub async fn reachable(&self) {
         let mut backoff = Backoff::new(RECONNECT_WAIT, RECONNECT_WAIT, RECONNECT_SPREAD);
@@ -238,61 +238,62 @@ impl RemoteCluster {
         }
     }
 
-    /// What an index is.
+    /// Returns the metadata of a remote index.
     #[tandem_common::boxed]
     pub async fn describe_index(&self, request: wire::DescribeIndexRequest, limit: Duration) -> Result<wire::DescribeIndexResponse> {
         self.ask(request, move |calls, request| async move { calls.describe_index(request, limit).await }).await
     }
 
-    /// Operations from a place on.
+    /// Reads a shard's operations, starting at a sequence number.
     #[tandem_common::boxed]
     pub async fn read_operations(&self, request: wire::ReadOperationsRequest, limit: Duration) -> Result<wire::ReadOperationsResponse> {
         self.ask(request, move |calls, request| async move { calls.read_operations(request, limit).await }).await
     }
 
-    /// Moves a lease on.
+    /// Renews and advances a retention lease.
     #[tandem_common::boxed]
     pub async fn renew_lease(&self, request: wire::RenewLeaseRequest, limit: Duration) -> Result<wire::RenewLeaseResponse> {
         self.ask(request, move |calls, request| async move { calls.renew_lease(request, limit).await }).await
     }
 
-    /// Gives a lease up.
+    /// Removes a retention lease.
     #[tandem_common::boxed]
     pub async fn remove_lease(&self, request: wire::RemoveLeaseRequest, limit: Duration) -> Result<wire::RemoveLeaseResponse> {
         self.ask(request, move |calls, request| async move { calls.remove_lease(request, limit).await }).await
     }
 
-    /// Which indices there are, once that is news.
+    /// Long-polls for a change in the list of remote indices.
     #[tandem_common::boxed]
     pub async fn watch_indices(&self, request: wire::WatchIndicesRequest, limit: Duration) -> Result<wire::WatchIndicesResponse> {
         self.ask(request, move |calls, request| async move { calls.watch_indices(request, limit).await }).await
     }
 
-    /// Keeps a searcher.
+    /// Pins a searcher on a remote shard.
     #[tandem_common::boxed]
     pub async fn pin_searcher(&self, request: wire::PinSearcherRequest, limit: Duration) -> Result<wire::PinSearcherResponse> {
         self.ask(request, move |calls, request| async move { calls.pin_searcher(request, limit).await }).await
     }
 
-    /// Lets a searcher go.
+    /// Releases a pinned searcher.
     #[tandem_common::boxed]
     pub async fn release_searcher(&self, request: wire::ReleaseSearcherRequest, limit: Duration) -> Result<wire::ReleaseSearcherResponse> {
         self.ask(request, move |calls, request| async move { calls.release_searcher(request, limit).await }).await
     }
 
-    /// The digest of some documents of a kept searcher.
+    /// Returns the digest of a range of documents in a pinned searcher.
     #[tandem_common::boxed]
     pub async fn digest_range(&self, request: wire::DigestRangeRequest, limit: Duration) -> Result<wire::DigestRangeResponse> {
         self.ask(request, move |calls, request| async move { calls.digest_range(request, limit).await }).await
     }
 
-    /// Up to where a copy shares its history with a shard.
+    /// Finds the last operation that a local copy shares with a remote shard.
     #[tandem_common::boxed]
     pub async fn compare_history(&self, request: wire::CompareHistoryRequest, limit: Duration) -> Result<wire::CompareHistoryResponse> {
         self.ask(request, move |calls, request| async move { calls.compare_history(request, limit).await }).await
     }
 
-    /// Asks something that may be asked twice: a node that is gone shows only now, and another one knows the answer, too.
+    /// Sends an idempotent request, with one retry after a connection error: only a request reveals that a node is gone, and another node
+    /// can serve it.
     async fn ask<Q: Clone, A, F: Future<Output = Result<A>>>(&self, request: Q, call: impl Fn(HistoryCalls, Q) -> F) -> Result<A> {
         let calls = self.calls().await?;
         match self.noted(&calls, Box::pin(call(calls.clone(), request.clone())).await).await {
@@ -304,10 +305,10 @@ impl RemoteCluster {
         }
     }
 
-    /// Several calls to one of its nodes, which belong together. What comes of them is to be [`Self::noted`].
+    /// Returns a client for related calls that must go to the same remote node. Pass their results to [`Self::noted`].
     ///
     /// # Errors
-    /// No seed can be reached.
+    /// No address can be reached.
     #[tandem_common::boxed]
     pub async fn calls(&self) -> Result<HistoryCalls> {
         let (address, channel) = self.channel().await?;
@@ -315,7 +316,7 @@ impl RemoteCluster {
         let asked = self.nodes.lock().asked;
         let is_old = asked.is_none_or(|asked| clock::now().saturating_duration_since(asked) > NODES_INTERVAL);
         if is_old && self.settings.mode == RemoteMode::Sniff {
-            // Should it not answer, the call that is to come finds out.
+            // Ignore a failure: the caller's own request will detect an unresponsive node.
             self.greeted(&calls).await.ok();
         }
         Ok(calls)
@@ -326,7 +327,7 @@ impl RemoteCluster {
         HistoryCalls::new(address, channel, identity).encoded(self.settings.compress.then_some(CompressionEncoding::Gzip))
     }
 
-    /// Passes an outcome on; a node that could not be reached, or was silent, is not asked again next time.
+    /// Returns `outcome` unchanged. If the node was unreachable or timed out, drops the connection so that the next call reconnects.
     pub async fn noted<A>(&self, calls: &HistoryCalls, outcome: Result<A>) -> Result<A> {
         if let Some(error) = outcome.as_ref().err().filter(|error| error.is_unreachable_or_timeout()) {
             self.forget(calls.address(), error).await;
@@ -358,7 +359,7 @@ impl RemoteCluster {
         Err(last)
     }
 
-    /// A connection to a node that answers.
+    /// Connects to `address` and checks that the node responds to the handshake.
     async fn open(&self, address: &str) -> Result<Channel, OpenFailure> {
         let channel = connect(address, self.settings.ping_schedule).await.map_err(OpenFailure::Unavailable)?;
         match self.greeted(&self.calls_over(address.to_owned(), channel.clone())).await {

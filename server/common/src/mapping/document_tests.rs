@@ -263,7 +263,7 @@ proptest::proptest! {
         let _ = Mapping::default().parse_document("1", source.as_bytes(), ParseMode::Strict);
         let strict = mapping.parse_document("1", source.as_bytes(), ParseMode::Strict);
         let total = mapping.parse_document("1", source.as_bytes(), ParseMode::Replay(1)).unwrap();
-        // Where reading strictly succeeds, both read the same.
+        // If strict parsing succeeds, replay parsing must give the same result.
         if let Ok(strict) = strict {
             proptest::prop_assert_eq!(strict, total);
         }
@@ -296,7 +296,7 @@ fn what_is_wrong_first_in_a_broken_document_is_told() {
         let error = refused(&format!(r#"{{"{field}":{lists}}}"#));
         assert!(error.cause().unwrap().to_string().starts_with("The depth of the nested array field has exceeded"), "{field}");
     }
-    // Where nothing is read, the reader of the text is the first to mind.
+    // A disabled object is skipped, so the JSON parser's own depth limit is the first to apply.
     let deep = format!(r#"{{"off":{}1{}}}"#, r#"{"a":"#.repeat(1_500), "}".repeat(1_500));
     assert_eq!(refused(&deep).cause().unwrap().type_name(), "stream_constraints_exception");
 }

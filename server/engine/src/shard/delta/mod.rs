@@ -1,15 +1,16 @@
-//! Delta by sequence number: a copy that shares most documents with another is brought to the other's state by what differs.
+//! Delta resync: brings a shard copy to the state of another by transferring only the documents that differ, found by sequence number.
 //!
-//! *What it is*: the source side ([`DeltaSource`]: a pinned searcher and what is asked of it), the target side
-//! ([`IndexShard::prepare_delta`](super::IndexShard::prepare_delta): a new generation of the store beside the present one),
-//! and the messages between them. Used for failback, for a follower whose lease was lost, and for a copy that was away too
-//! long. · *Types to know*: [`DeltaRequest`] and [`DeltaBegin`], [`DeltaPeer`], [`SeqNoSet`], [`PreparedGeneration`]. ·
-//! **Invariants**: both sides share every operation up to `shared`, by history and term, so that there a sequence number names
-//! the same document on both; the present generation is read, never changed; a document of the target above `shared` is in
-//! the saved file before it is dropped; a generation is prepared as a whole or not at all; the bytes that move follow what
-//! differs, however the segments of either side were merged. · *How it fails*: a lost pin, a peer that is gone, or a crash
-//! ends the attempt, and the next one starts over from the present generation, which costs links to files; an answer of the
-//! peer that cannot be true is refused. · *How it is tested*: `tests/` beside the code, with two stores in one process.
+//! - *What it is*: the source ([`DeltaSource`] serves requests from a pinned searcher), the target
+//!   ([`IndexShard::prepare_delta`](super::IndexShard::prepare_delta) builds a new store generation beside the current one), and their
+//!   messages. Used for failback, for a follower that lost its retention lease, and for a copy that was offline too long.
+//! - *Types to know*: [`DeltaRequest`] and [`DeltaBegin`], [`DeltaPeer`], [`SeqNoSet`], [`PreparedGeneration`].
+//! - **Invariants**: both sides have the same operations up to `shared`, by history and op term, so a sequence number in that range
+//!   identifies the same document on both. The current generation is never modified. A target document above `shared` is saved to a file
+//!   before it is dropped. A generation is prepared completely or not at all. The bytes transferred depend on the difference, not on how
+//!   either side merged its segments.
+//! - *How it fails*: a lost searcher pin, a lost peer or a crash ends the attempt. The next attempt starts over from the current
+//!   generation, at the cost of linking its files again. An inconsistent response from the peer is rejected.
+//! - *How it is tested*: `tests/` beside the code, with two stores in one process.
 
 mod digest;
 mod messages;
@@ -26,12 +27,12 @@ pub use seq_no_set::SeqNoSet;
 pub use source::DeltaSource;
 pub use target::{DeltaOptions, DeltaReport, PreparedGeneration};
 
-/// One answer of the source takes about this many bytes.
+/// The approximate size of one response from the source.
 const ANSWER_BYTES: usize = 1 << 20;
 
-/// So many documents are asked for by number at once.
+/// The batch size for fetching documents by sequence number.
 const FETCH_DOCUMENTS: usize = 1024;
 
-/// With more documents above the shared history than this a copy of the files is the better way: the source keeps 16 bytes
-/// for each while it is pinned.
+/// The maximum number of source documents above the shared history. The source holds 16 bytes for each while its searcher is pinned, so
+/// beyond this limit a file copy is better.
 const DOCUMENTS_ABOVE_MAX: usize = 8_000_000;

@@ -1,4 +1,4 @@
-//! How operations become documents of the index, and what is deleted with them.
+//! Applies operations to the index by adding and deleting documents.
 
 use super::open_segment::OpenSegment;
 use super::{Engine, failed};
@@ -10,12 +10,12 @@ use tandem_common::mapping::{ParseMode, ParsedDocument};
 use tandem_common::planted::Bug as OfNode;
 use tandem_common::{Error, Result, SeqNo};
 
-/// The memory of the open segment is looked at once in so many bytes of documents.
+/// Bytes of `_source` indexed between two checks of the open segment's memory use.
 const BYTES_PER_LOOK: usize = 256 << 10;
 
 impl Engine {
-    /// Applies the operation that follows the last one. `document` is what the primary kept of it; without one the source is
-    /// read again. Never fails because of a document.
+    /// Applies the next operation in sequence. `document` is the parsed document, if the primary kept it. Otherwise the source is parsed
+    /// again. A malformed document never causes an error.
     pub(in crate::shard) fn apply(&mut self, operation: &LoggedOperation, document: Option<ParsedDocument>) -> Result<()> {
         if operation.seq_no != self.applied.next() {
             return Err(Error::internal(format!("operation [{}] does not follow [{}]", operation.seq_no, self.applied)));
@@ -86,7 +86,7 @@ impl Engine {
         self.removal.ids.insert(id.to_owned());
     }
 
-    /// Gives the open segment to the library, and what leaves those before it.
+    /// Hands tantivy the pending deletes for earlier segments, and then the open segment.
     pub(super) fn end_segment(&mut self) -> Result<()> {
         let removal = std::mem::take(&mut self.removal);
         let open = self.open.take();
@@ -102,7 +102,7 @@ impl Engine {
         if let Some(open) = open {
             self.ages.begin(open.id());
             let writer = self.writer()?;
-            // Nothing to do, under a stamp of its own.
+            // An empty batch reserves an opstamp that no commit uses.
             let stamp = writer.run(std::iter::empty()).map_err(failed)?;
             writer.add_segment(open.finish(stamp).map_err(failed)?).map_err(failed)?;
         }
@@ -114,12 +114,12 @@ impl Engine {
         self.schema.nested().is_some()
     }
 
-    /// Removes the document that an operation has left: outside the order of the log, for a delta. The id is only needed
-    /// where documents may have nested objects, and nothing was put in under it before.
+    /// Deletes the document with this sequence number, outside translog order, for a delta resync. `id` is needed only if documents may
+    /// have nested objects. The resync must not have inserted a document with that id yet.
     pub(in crate::shard) fn remove_operation(&mut self, seq_no: SeqNo, id: Option<&str>) -> Result<()> {
         self.begin()?;
         if self.open.is_some() {
-            // It is not searched for operations.
+            // Deletes by sequence number do not apply to the open segment, so finish it first.
             self.end_segment()?;
         }
         self.removal.operations.insert(seq_no);
@@ -130,7 +130,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Puts in a document that another copy has: outside the order of the log, for a delta. No state of it is in the index.
+    /// Adds a document from another copy, outside translog order, for a delta resync. The index must hold no version of the document.
     pub(in crate::shard) fn insert_document(&mut self, document: &DeltaDocument, mapping_version: u64) -> Result<()> {
         self.begin()?;
         let DeltaDocument { id, routing, seq_no, op_term, version, source } = document;

@@ -1,4 +1,4 @@
-//! `include` and `exclude` of `terms`: patterns, lists of values, or one of several equal parts.
+//! `include` and `exclude` of the `terms` aggregation: a regex, a list of values, or a hash partition.
 
 use crate::search::aggregations::collector::CollectorContext;
 use crate::search::aggregations::hashes::{mix64, murmur3_32};
@@ -12,10 +12,10 @@ use std::collections::HashSet;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Error, Result};
 
-/// The seed of the hash that texts are shared out by.
+/// The seed of the hash that assigns strings and IP addresses to partitions.
 const PARTITION_SEED: u32 = 31;
 
-/// Which values have buckets.
+/// The filter that decides which values get a bucket.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Include {
     /// The name of the aggregation.
@@ -26,24 +26,24 @@ pub(super) struct Include {
 
 #[derive(Clone, Debug)]
 enum Choice {
-    /// With its length.
+    /// A regex and the length of its pattern in UTF-16 code units.
     Pattern(Regex, usize),
-    /// As they were given.
+    /// The values from the request, not yet converted to the field's type.
     Values(Vec<Value>),
-    /// As the field has them.
+    /// Numbers converted to the field's type, as `f64` bits.
     Numbers(HashSet<u64>),
-    /// Whole numbers, which may have more digits than doubles.
+    /// Exact integers, which may exceed the precision of a double.
     Longs(HashSet<i64>),
     Texts(HashSet<String>),
-    /// One of so many.
+    /// `partition` and `num_partitions`.
     Partition(i64, i64),
 }
 
 impl Include {
-    /// Reads both.
+    /// Parses `include` and `exclude`.
     ///
     /// # Errors
-    /// A pattern that is none, a list with other things than values.
+    /// An invalid regex or partition, a list item that is an object, array or null, or an unsupported combination of the two clauses.
     pub(super) fn read(params: &Params<'_>) -> Result<Self> {
         let include = params.get("include")?.map(|node| read(params, "include", node)).transpose()?;
         let exclude = params.get("exclude")?.map(|node| read(params, "exclude", node)).transpose()?;
@@ -61,15 +61,15 @@ impl Include {
         }
     }
 
-    /// The values as a field has them; `None` where all are included.
+    /// Converts the listed values to the field's type. Returns `None` if neither `include` nor `exclude` is set.
     ///
     /// # Errors
-    /// A pattern for anything but texts, values that are none of the field's.
+    /// A regex that is too long or is used on a non-string field, or a value that is invalid for the field's type.
     pub(super) fn resolve(&self, field: &ValuesField, building: &CollectorContext<'_>) -> Result<Option<Include>> {
         if self.include.is_none() && self.exclude.is_none() {
             return Ok(None);
         }
-        // An empty list of numbers says nothing; one of texts has none of them.
+        // An empty list matches no term on a string field, and is ignored on other fields.
         let says_something =
             |choice: &&Choice| field.kind == ValuesKind::Text || !matches!(choice, Choice::Values(values) if values.is_empty());
         let resolve = |choice: &Option<Choice>| {
@@ -82,7 +82,7 @@ impl Include {
         Ok(Some(Include { name: self.name.clone(), include: resolve(&self.include)?, exclude: resolve(&self.exclude)? }))
     }
 
-    /// Whether a value has a bucket.
+    /// Returns whether the value gets a bucket.
     pub(super) fn has(&self, key: &Key) -> bool {
         self.include.as_ref().is_none_or(|include| include.has(key)) && !self.exclude.as_ref().is_some_and(|exclude| exclude.has(key))
     }
@@ -133,10 +133,10 @@ fn read(params: &Params<'_>, key: &'static str, node: &Node<'_>) -> Result<Choic
     Ok(Choice::Pattern(pattern_of(&text)?, text.encode_utf16().count()))
 }
 
-/// A pattern in Lucene's syntax, which has to fit the whole text.
+/// Compiles a regex in Lucene's syntax, anchored to match the whole term.
 ///
 /// # Errors
-/// What is no pattern, and what no expression here has: complement, intersection, intervals.
+/// An invalid pattern, or an unsupported operator: complement, intersection or interval.
 fn pattern_of(text: &str) -> Result<Regex> {
     let mut out = String::from("(?s)^(?:");
     let mut letters = text.chars().peekable();
@@ -232,7 +232,7 @@ impl Choice {
                     Key::Ip(address) => i64::from(murmur3_32(&address.octets(), PARTITION_SEED) as i32),
                     Key::Long(value) => mix64(*value as u64) as i64,
                     Key::Unsigned(value) => mix64(*value) as i64,
-                    // As Lucene stores them: as whole numbers in their order.
+                    // Hash doubles in Lucene's sortable long encoding.
                     Key::Double(value) => {
                         let bits = value.to_bits() as i64;
                         mix64((bits ^ ((bits >> 63) & i64::MAX)) as u64) as i64

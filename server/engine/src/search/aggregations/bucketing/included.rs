@@ -1,4 +1,4 @@
-//! `include` and `exclude` by the codes of values.
+//! Applies `include` and `exclude` to the `u64` codes that stand for bucket keys.
 
 use super::include::Include;
 use crate::search::aggregations::collector::CollectorContext;
@@ -6,16 +6,16 @@ use crate::search::aggregations::keys::Keys;
 use crate::search::aggregations::values::ValuesField;
 use tandem_common::{Error, Result};
 
-/// Caches the decision for keywords and IP addresses, whose codes are small.
+/// Caches the decision for keywords and IP addresses, whose codes are dense and can index an array.
 pub(super) struct Included {
     include: Option<Include>,
-    /// By code: whether it is included, and nothing where that was not looked at.
+    /// Whether each code is included, or `None` if it has not been evaluated yet.
     known: Vec<Option<bool>>,
 }
 
 impl Included {
     /// # Errors
-    /// A pattern for anything but texts, values that are none of the field's.
+    /// A regex that is too long or is used on a non-string field, or a value that is invalid for the field's type.
     pub(super) fn new(include: &Include, field: &ValuesField, building: &CollectorContext<'_>) -> Result<Self> {
         let include = include.resolve(field, building).map_err(|cause| match cause {
             Error::AggregationExecution { reason, .. } => Error::illegal_argument(reason),
