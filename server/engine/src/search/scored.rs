@@ -139,13 +139,14 @@ impl<'p> Scored<'p> {
                 Ok(true) => {
                     let seq_no = sequence.seq_no(doc);
                     best.offer_scored(seq_no, (place.ord, doc, score));
-                    if defers_ties {
-                        ties.record(doc, score, best.score_wanted(i64::MAX));
-                    }
-                    wanted = ties.deferred().map_or_else(|| best.score_wanted(sequence.lowest_behind(doc, seq_no)), |(_, tied)| tied);
+                    wanted = best.score_wanted(sequence.lowest_behind(doc, seq_no));
                 }
                 Ok(false) => {}
                 Err(error) => failed = Some(error),
+            }
+            if defers_ties {
+                ties.record(doc, score, best.score_wanted(i64::MAX));
+                wanted = ties.deferred().map_or(wanted, |(_, tied)| tied);
             }
             // An infinite threshold prunes all remaining documents, which ends the pass.
             if failed.is_some() || (doc.is_multiple_of(64) && patience.ends()) { Score::INFINITY } else { wanted }

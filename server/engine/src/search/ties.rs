@@ -20,7 +20,7 @@ pub(super) struct Ties {
 }
 
 impl Ties {
-    /// Records a document that was offered to the top documents, whose lowest score is now `worst`.
+    /// Records a scored document, whether or not it passed the filter. `worst` is the lowest score among the top documents.
     pub(super) fn record(&mut self, doc: DocId, score: Score, worst: Score) {
         if worst != self.score {
             *self = Ties { score: worst, ..Ties::default() };
