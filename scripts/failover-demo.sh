@@ -103,7 +103,7 @@ scripts/dev-cluster.sh start --folder "$folder" --binary "$tandem" --leader-only
 until_holds 60 "$east" /orders/_count '"count":5100'
 write "$east" 9001 9010
 
-say "East follows west by what differs, and keeps what it gives up in a file"
+say "East follows west by delta resync, and keeps what it gives up in a file"
 connect "$east" west $((port + 110))
 must 200 '"acknowledged":true'
 resync "$east" west
