@@ -56,8 +56,12 @@ ALLOWED = [
     ("^percentiles: values", "", "between two neighbours the estimates depend on the order in which they were merged"),
     ("hits: order$", '"doubles".*"mode": "(sum|avg)"', "OpenSearch leaves documents out by single values although their sum decides"),
     ("hits: (score|max_score|order by score)$", '"fuzz|~[0-9]', "a keyword that a document has twice counts twice in the average length"),
-    ("hits: how many on the page", '"_score": "asc".*"search_after"', "a page begins elsewhere where scores differ in their last digit"),
-    ("B answers 500|array_index_out_of_bounds", "", "OpenSearch fails"),
+    ("hits: (how many on the page|order$)", '"_score": .*"search_after"', "a page begins elsewhere where scores differ in their last digit"),
+    ("hits: how many on the page", '"unmapped_type": "long".*"-Infinity"', "OpenSearch repeats the hits of an index that sorts as integers"),
+    ("hits: max_score", r'"match_none"|": \[\]', "OpenSearch says 0 for null where a sorted search can match on no shard"),
+    ("^terms: ", '"field": "ips?", "missing"', "with an index that lacks the field, OpenSearch prints addresses as raw bytes"),
+    ("^avg(_bucket)?: value_as_string", '"(wide|unsigned_long)"', "the digits beyond the fifteenth differ"),
+    (r"B answers 500|array_index_out_of_bounds|B \(.*(index_out_of_bounds|null_pointer|unsupported_operation)", "", "OpenSearch fails"),
 ]
 # What depends on how many documents an index has. Deleted ones count until a merge has removed them, and the two servers merge at different
 # times. So this is compared in indices from which nothing was deleted.
@@ -166,7 +170,7 @@ def report(causes, show):
     for cause in refused[:show]:
         print(f"{cause.count:5} {cause.difference.kind}    POST /{cause.target}/_search {json.dumps(cause.body, ensure_ascii=False)}")
         for name, answer in (("A", cause.difference.a), ("B", cause.difference.b)):
-            print(f"        {name}: {json.dumps(answer, ensure_ascii=False)[:ANSWER_LENGTH]}")
+            print(f"        {name}: {json.dumps(answer)[:ANSWER_LENGTH]}")
         if len(cause.fields) > 1:
             print(f"        fields: {', '.join(sorted(cause.fields))}")
     if len(refused) > show:
