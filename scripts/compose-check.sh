@@ -35,8 +35,13 @@ fi
 skip() { echo "compose: $1, so the containers were not tried"; exit 0; }
 docker network create tandem-compose-check > /dev/null 2>&1 || skip "the container engine here has no networks"
 docker network rm tandem-compose-check > /dev/null
-# The optimised build takes a quarter of an hour, so only a full check pays for it.
-if [[ $part == all ]]; then scripts/image.sh; else TANDEM_PROFILE=dev scripts/image.sh; fi
+# A static binary needs a build of its own, so only a full check pays for it. Others use the binary that the tests have built.
+if [[ $part == all ]]; then
+  scripts/image.sh
+else
+  cargo test --quiet --workspace --locked --no-run
+  STATIC_TANDEM=${CARGO_TARGET_DIR:-target}/debug/tandem scripts/image.sh
+fi
 # The binary itself must work; an engine that cannot run it is not ours to mend.
 dist/tandem --version
 docker run --rm tandem:latest --version || skip "the container engine here cannot run containers"

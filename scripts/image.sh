@@ -4,6 +4,7 @@
 # The binary is linked statically against the C library of this machine, for the machine's own architecture, so that no
 # compiler has to be installed beside Rust and a C compiler. The image is made by a container engine's `docker build`.
 # $STATIC_TANDEM names a static binary to use instead of building one; $TANDEM_PROFILE another Cargo profile than dist.
+# A binary that is not static works too: its shared libraries join it in the image.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
@@ -16,6 +17,7 @@ mkdir -p dist
 # A new volume gets the mode of /data, and any --user must be able to write there.
 install -d -m 777 "$context/root/data"
 install -m 755 "$binary" "$context/root/tandem"
+for library in $(ldd "$binary" 2> /dev/null | grep -o '/[^ ]*'); do install -D "$library" "$context/root$library"; done
 cp "$context/root/tandem" dist/tandem
 cat > "$context/Dockerfile" <<'DOCKERFILE'
 FROM scratch
