@@ -130,7 +130,7 @@ fn while_searched<T>(node: &TestNode, index: &str, least: u64, work: impl FnOnce
 }
 
 #[test]
-fn the_old_leader_comes_back_by_what_differs_and_saves_what_it_gives_up() {
+fn the_old_leader_comes_back_by_delta_resync_and_saves_what_it_gives_up() {
     const DOCUMENTS: usize = 4_000;
     let (mut old, new) = (TestNode::start(NODE, "delta-old"), TestNode::start(NODE, "delta-new"));
     old.must(200, "PUT", "/o", Some(&index(2, json!({}))));
@@ -297,7 +297,7 @@ fn an_index_that_shares_no_history_is_not_followed_onto() {
 }
 
 #[test]
-fn a_follower_whose_history_is_gone_comes_back_by_what_differs_and_answers_throughout() {
+fn a_follower_whose_history_is_gone_comes_back_by_delta_resync_and_answers_throughout() {
     const DOCUMENTS: usize = 3_000;
     let (leader, follower) = (TestNode::start(NODE, "gone-history-leader"), TestNode::start(NODE, "gone-history-follower"));
     leader.must(200, "PUT", "/g", Some(&index(1, json!({"index.gc_deletes": "0s"}))));

@@ -147,7 +147,7 @@ fn a_copy_that_comes_back_finds_at_once_what_the_others_find() {
 }
 
 #[test]
-fn a_node_that_is_left_alone_still_reads_unless_it_shall_not() {
+fn a_node_without_a_quorum_still_reads_unless_it_shall_not() {
     let mut cluster = TestCluster::start(NODE, "alone", 3);
     cluster.any().must(200, "PUT", "/a", Some(&json!({"settings": {"number_of_shards": 1, "number_of_replicas": 2}})));
     cluster.wait_for_green();

@@ -93,7 +93,7 @@ fn saved(report: &DeltaReport) -> BTreeSet<(String, String, i64)> {
 }
 
 #[tokio::test]
-async fn an_old_leader_becomes_equal_to_the_new_one_by_what_differs() {
+async fn an_old_leader_becomes_equal_to_the_new_one_by_delta_resync() {
     const DOCUMENTS: usize = 4000;
     let (here, there) = (TestStore::new(), TestStore::new());
     let (old, new) = pair(&here, &there, DOCUMENTS).await;
