@@ -235,7 +235,7 @@ fn the_oldest_ties_win_in_a_segment_that_is_not_in_sequence_order() {
         let random = &mut Random(seed);
         let mapping = json!({"properties": {"text": {"type": "text"}, "n": {"type": "long"}}});
         let shard = open(Mapping::parse(&mapping, &MappingRules::default()).unwrap(), |schema, writer| {
-            for number in [4, 2, 5, 0, 3, 1].into_iter().flat_map(|run| run * 200..(run + 1) * 200) {
+            for number in [1, 5, 4, 0, 3, 2].into_iter().flat_map(|run| run * 200..(run + 1) * 200) {
                 let text = if random.below(200) == 0 { "fox fox fox" } else { random.of(&["fox fox", "fox owl", "owl"]) };
                 index_document(schema, writer, number, &json!({"text": text, "n": random.below(4)}));
             }
