@@ -163,7 +163,7 @@ impl Translog {
     pub(super) fn open(folder: &Path, applied: SeqNo, mut visit: impl FnMut(LoggedOperation)) -> Result<Translog> {
         let path = checkpoint::path(folder);
         let checkpoint = checkpoint::read(folder)?.ok_or_else(|| Error::Corrupt { reason: format!("[{}] is missing", path.display()) })?;
-        Self::remove_deleted_indices(folder, &checkpoint)?;
+        Self::remove_unreferenced_files(folder, &checkpoint)?;
         let mut lineage = checkpoint.lineage.clone();
         let mut global = checkpoint.global_checkpoint;
         let mut generations: VecDeque<Generation> = VecDeque::new();
@@ -205,7 +205,7 @@ impl Translog {
     }
 
     /// Deletes translog files that the checkpoint does not list. They were created or trimmed just before a crash.
-    fn remove_deleted_indices(folder: &Path, checkpoint: &Checkpoint) -> Result<()> {
+    fn remove_unreferenced_files(folder: &Path, checkpoint: &Checkpoint) -> Result<()> {
         for name in fs::list(folder)? {
             let Some(generation) = checkpoint::generation_of(&name) else { continue };
             if !checkpoint.generations.iter().any(|range| range.generation == generation) {
