@@ -4,6 +4,7 @@
 //! at its word. That is why a node listens beyond loopback only with `--insecure`.
 
 use http::HeaderMap;
+use tandem_cluster::is_another_cluster;
 use tandem_cluster::transport::{CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY};
 use tandem_common::Subject;
 
@@ -22,9 +23,7 @@ pub(crate) fn authenticate(listener: Listener<'_>, headers: &HeaderMap) -> Subje
     let Listener::Transport { cluster_uuid } = listener else { return Subject::Everyone };
     let text = |key: &str| headers.get(key).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let uuid = text(CLUSTER_UUID_KEY);
-    // A node that is still joining knows no UUID.
-    let is_foreign = !uuid.is_empty() && !cluster_uuid.is_empty() && uuid != cluster_uuid;
-    if headers.contains_key(MEMBER_KEY) && !is_foreign {
+    if headers.contains_key(MEMBER_KEY) && !is_another_cluster(uuid, cluster_uuid) {
         return Subject::Node;
     }
     Subject::RemoteCluster { uuid: uuid.to_owned(), name: text(CLUSTER_NAME_KEY).to_owned() }

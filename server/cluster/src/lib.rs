@@ -16,5 +16,6 @@ pub mod state;
 pub mod transport;
 
 pub use command::Command;
+pub use coordination::discovery::is_another_cluster;
 pub use service::{ClusterConfig, ClusterService, DiscoveryConfig};
 pub use state::{ClusterState, IndexMetadata};

@@ -408,7 +408,7 @@ impl ClusterService {
                 reason: format!("handshake failed: the node's cluster name [{}] is not [{}]", request.cluster_name, self.cluster_name),
             });
         }
-        if discovery::is_another(&request.cluster_uuid, &state.cluster_uuid) {
+        if discovery::is_another_cluster(&request.cluster_uuid, &state.cluster_uuid) {
             return Err(discovery::another_cluster(&request.cluster_uuid, &state.cluster_uuid));
         }
         state.check_feature_level(&node)?;
@@ -428,7 +428,7 @@ impl ClusterService {
     #[tandem_common::boxed]
     pub async fn answer_raft(&self, _context: &Context, request: wire::RaftRequest) -> Result<wire::RaftResponse> {
         let mine = self.peers.cluster_uuid();
-        if request.target != self.node.id.raft_id() || discovery::is_another(&request.cluster_uuid, &mine) {
+        if request.target != self.node.id.raft_id() || discovery::is_another_cluster(&request.cluster_uuid, &mine) {
             return Err(Error::IllegalState { reason: "the message is for another node, or from another cluster".into() });
         }
         let kind = wire::RaftKind::try_from(request.kind).map_err(|_| Error::illegal_argument("an unknown message of Raft"))?;

@@ -108,7 +108,7 @@ async fn news(service: &ClusterService) {
 }
 
 /// Whether two cluster UUIDs are both known (not empty) and differ.
-pub(crate) fn is_another(one: &str, other: &str) -> bool {
+pub fn is_another_cluster(one: &str, other: &str) -> bool {
     !one.is_empty() && !other.is_empty() && one != other
 }
 
@@ -152,7 +152,7 @@ async fn look_around(service: &ClusterService, config: &DiscoveryConfig, was_mem
     }
     let mine = service.state().cluster_uuid.clone();
     let (theirs, ours): (Vec<_>, Vec<_>) =
-        answers.iter().map(|(_, answer)| answer).partition(|answer| is_another(&mine, &answer.cluster_uuid));
+        answers.iter().map(|(_, answer)| answer).partition(|answer| is_another_cluster(&mine, &answer.cluster_uuid));
     let elsewhere = theirs.first().map(|answer| another_cluster(&mine, &answer.cluster_uuid));
     let told = ours.into_iter().map(|answer| answer.manager_address.as_str()).filter(|address| !address.is_empty());
     let mut managers: BTreeSet<String> = told.map(str::to_owned).collect();

@@ -2,7 +2,7 @@
 //!
 //! Every log entry records how far each node had acknowledged the log, so a restarting node asks its peers for its own position.
 
-use super::discovery::{DiscoveryConfig, ask_everybody, is_another};
+use super::discovery::{DiscoveryConfig, ask_everybody, is_another_cluster};
 use super::quorum::is_majority;
 use crate::raft::{LogPosition, not_discovered};
 use crate::service::ClusterService;
@@ -38,7 +38,7 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
             }
             return Err(not_discovered());
         };
-        if is_another(&cluster_uuid, &answer.cluster_uuid) {
+        if is_another_cluster(&cluster_uuid, &answer.cluster_uuid) {
             continue;
         }
         managed |= !answer.manager_address.is_empty();
