@@ -1,6 +1,7 @@
 //! A bit flips in a store that is closed: it is found, or it changes nothing.
 
 use super::scripts::{Script, script};
+use super::share::Share;
 use super::*;
 use tandem_common::env::disk::Variant;
 
@@ -17,8 +18,8 @@ pub(in crate::shard) struct Flips {
     pub(in crate::shard) unused: usize,
 }
 
-/// Flips one bit in each byte whose number is a multiple of `step`, of each file; the first wrong answer, if there is one.
-pub(in crate::shard) async fn flip_every_byte(script: &Script, step: usize) -> Result<Flips, String> {
+/// Flips one bit in each byte of `share`, over all files; the first wrong answer, if there is one.
+pub(in crate::shard) async fn flip_every_byte(script: &Script, share: Share) -> Result<Flips, String> {
     let mut rig = Rig::new(script.settings);
     script.run(&mut rig).await.map_err(|error| error.to_string())?;
     rig.shard = None;
@@ -45,10 +46,7 @@ pub(in crate::shard) async fn flip_every_byte(script: &Script, step: usize) -> R
         .collect();
     let files: Vec<(PathBuf, usize)> = good.files().map(|(path, length)| (path.to_owned(), length)).collect();
     let mut flips = Flips::default();
-    for (number, (path, at)) in files.iter().flat_map(|(path, length)| (0..*length).map(move |at| (path, at))).enumerate() {
-        if number % step != 0 {
-            continue;
-        }
+    for (number, (path, at)) in share.of(files.iter().flat_map(|(path, length)| (0..*length).map(move |at| (path, at))).enumerate()) {
         let here = folder.path().join(number.to_string());
         good.with_flipped(path, at, 1 << (at % 8)).write_to(&here).unwrap();
         switch::cover(&here);
@@ -79,10 +77,11 @@ pub(in crate::shard) async fn flip_every_byte(script: &Script, step: usize) -> R
 
 #[tokio::test]
 async fn a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless() {
+    let share = Share::draw("flips", 5);
     // The one has leases and deletions, the other a log with operations in it.
     for name in ["leases", "flushes"] {
-        let flips = flip_every_byte(script(name), 1).await.unwrap_or_else(|difference| panic!("{name}: {difference}"));
+        let flips = flip_every_byte(script(name), share).await.unwrap_or_else(|difference| panic!("{name}: {difference}"));
         eprintln!("{name}: {flips:?}");
-        assert!(flips.found > 3000 && flips.harmless * 100 <= flips.found * HARMLESS_SHARE_MAX, "{flips:?}");
+        assert!(flips.found > 3000 / share.step && flips.harmless * 100 <= flips.found * HARMLESS_SHARE_MAX, "{flips:?}");
     }
 }

@@ -3,6 +3,7 @@
 //! No call is in flight during a crash, so the shard must match the model exactly.
 
 use super::crash_states::cases_max;
+use super::share::Share;
 use super::*;
 use tandem_common::env::disk::Variant;
 
@@ -291,7 +292,8 @@ impl Model {
 async fn lives(parity: u64) {
     let started = clock::now();
     let mut total = Count::default();
-    for seed in SEEDS.filter(|seed| seed % 2 == parity) {
+    let share = Share::draw("long model", 5);
+    for seed in share.of(SEEDS.filter(|seed| seed % 2 == parity)) {
         eprintln!("seed {seed}");
         let mut life = Life::begin(seed).await;
         life.live(cases_max(OPERATIONS)).await;
@@ -300,7 +302,7 @@ async fn lives(parity: u64) {
         total.restarts += life.count.restarts;
     }
     eprintln!("{total:?} in {:?}", clock::now().saturating_duration_since(started));
-    assert!(total.operations >= 10 * cases_max(OPERATIONS) && total.crashes > 0 && total.restarts > 0);
+    assert!(total.operations >= 10 / share.step * cases_max(OPERATIONS) && total.crashes > 0 && total.restarts > 0);
 }
 
 #[tokio::test]

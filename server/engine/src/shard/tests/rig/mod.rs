@@ -24,6 +24,7 @@ mod flips;
 mod long_model;
 mod planted;
 mod scripts;
+mod share;
 
 use super::follower::copy;
 use super::*;

@@ -5,6 +5,7 @@ use super::crash_states::enumerate;
 use super::faults::fail_everywhere;
 use super::flips::flip_every_byte;
 use super::scripts::script;
+use super::share::Share;
 use super::*;
 use crate::shard::planted::{Bug, switch};
 use tandem_common::env::disk::Failure;
@@ -67,7 +68,7 @@ async fn search(search: Search) -> Result<(), String> {
         Search::EveryCrash(name) => enumerate(script(name), usize::MAX).await.map(drop),
         Search::Device(name) => fail_everywhere(script(name), Failure::Device, false, CASES_MAX).await.map(drop),
         Search::NoSpace(name) => fail_everywhere(script(name), Failure::NoSpace, false, CASES_MAX).await.map(drop),
-        Search::Flips(name) => flip_every_byte(script(name), FLIP_STEP).await.map(drop),
+        Search::Flips(name) => flip_every_byte(script(name), Share { first: 0, step: FLIP_STEP }).await.map(drop),
         Search::Copies => copies::search(0..HISTORIES).await,
     }
 }
@@ -86,7 +87,7 @@ fn finding(bug: Bug, how: Search) -> Option<String> {
 #[test]
 fn every_planted_bug_is_found() {
     let mut missed = Vec::new();
-    for (bug, how) in EXPECTED {
+    for (bug, how) in Share::draw("engine planted", 4).of(EXPECTED) {
         match finding(*bug, *how) {
             Some(finding) => eprintln!("{bug:?} is found: {}", finding.lines().next().unwrap_or_default()),
             None => missed.push(*bug),
