@@ -17,11 +17,21 @@ step() {
   echo "check: $1 took $((SECONDS - began)) s"
 }
 
+# The tests of clusters mostly wait, so these steps run beside them at the lowest priority.
+lint() {
+  # Lets `cargo test` take and release the lock on the build directory first. The other order only takes longer.
+  sleep 5
+  step lints nice -n 19 cargo clippy --workspace --all-targets --locked --quiet -- -D warnings
+  step documentation nice -n 19 env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --quiet
+}
+
 step format cargo fmt --all --check
-step lints cargo clippy --workspace --all-targets --locked -- -D warnings
-step documentation env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --quiet
 step build cargo test --workspace --locked --no-run
+lint &
+linting=$!
+trap wait EXIT
 step tests cargo test --workspace --locked
+wait "$linting" || { echo "check: the lints or the documentation failed, see above" >&2; exit 1; }
 part=$(scripts/share.sh power-cuts 4)
 if [[ $part == all ]]; then cuts=(100); else cuts=(25 $((20 + part))); fi
 step "power cuts" scripts/power-cuts.sh "${cuts[@]}"
