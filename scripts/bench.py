@@ -18,16 +18,18 @@ import threading
 import time
 import urllib.parse
 
+import bench_features
 import bench_search
 import bench_shard
 
-PARTS = ["start", "idle", "size", "bulk", "search", *bench_shard.PARTS]
+PARTS = ["start", "idle", "size", "bulk", "search", "features", "vectors", *bench_shard.PARTS]
 CORPORA = ["httplogs", "packages"]
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 START_LIMIT_SECONDS = 60
 QUIET_LIMIT_SECONDS = 120
 BULK_DOCUMENTS = 5_000
 BULK_CLIENTS = 2
+INDEX = "bench-bulk"
 
 
 class Failure(Exception):
@@ -199,6 +201,12 @@ def mebibytes(count):
 # ---- the parts ----------------------------------------------------------------------------------
 
 
+def servers_of(options, node):
+    """The name, URL and process of each server that takes part."""
+    rival = ("rival", options.rival, Process(options.rival_pid) if options.rival_pid else None)
+    return [("tandem", node.url, node.process), *([rival] if options.rival else [])]
+
+
 def measure_start(options, folder, table):
     seconds = []
     for number in range(options.starts):
@@ -224,9 +232,7 @@ def measure_bulk(options, folder, table):
         table.add("bulk indexing", "no --corpora")
         return
     with Node(options.tandem, folder, "bulk") as node:
-        servers = [("tandem", node.url, node.process)]
-        if options.rival:
-            servers.append(("rival", options.rival, Process(options.rival_pid) if options.rival_pid else None))
+        servers = servers_of(options, node)
         for corpus in CORPORA:
             path = pathlib.Path(options.corpora) / f"{corpus}.ndjson"
             if not path.exists():
@@ -255,9 +261,7 @@ def measure_search(options, folder, table):
         table.add("searches", "no --corpora")
         return
     with Node(options.tandem, folder, "search") as node:
-        servers = [("tandem", node.url, node.process)]
-        if options.rival:
-            servers.append(("rival", options.rival, Process(options.rival_pid) if options.rival_pid else None))
+        servers = servers_of(options, node)
         for corpus in CORPORA:
             path = pathlib.Path(options.corpora) / f"{corpus}.ndjson"
             if not path.exists() or not bench_search.queries_of(path):
@@ -278,16 +282,43 @@ def measure_search(options, folder, table):
                 Connection(url).call("DELETE", f"/{INDEX}")
 
 
-def fill(url, create, path, limit):
+def measure_features(options, folder, table):
+    if not options.corpora:
+        table.add("search features", "no --corpora")
+        return
+    with Node(options.tandem, folder, "features") as node:
+        servers = servers_of(options, node)
+        for index, create, path in bench_features.indices(pathlib.Path(options.corpora), pathlib.Path(folder)):
+            for _, url, _ in servers:
+                # Children of a join field need a routing value.
+                fill(url, create, path, options.limit, index, "?routing=all" if index == bench_features.RELATED else "")
+                Connection(url).call("POST", f"/{index}/_forcemerge?max_num_segments=1")
+                Connection(url).call("POST", f"/{index}/_refresh")
+        bench_features.measure(servers, Connection, table, Failure)
+        for _, url, _ in servers:
+            Connection(url).call("DELETE", f"/{','.join(bench_features.SEARCHES)}")
+
+
+def measure_vectors(options, folder, table):
+    try:
+        import bench_vectors
+    except ModuleNotFoundError as missing:
+        table.add("vectors", f"no Python package {missing.name}")
+        return
+    with Node(options.tandem, folder, "vectors") as node:
+        bench_vectors.measure(options.limit or 1_000_000, node.process, Connection(node.url), table, Failure)
+
+
+def fill(url, create, path, limit, index=INDEX, parameters=""):
     """Makes the index anew, from one client, so that all servers have the documents in the same order."""
     connection = Connection(url)
-    connection.call("DELETE", f"/{INDEX}", fine=(200, 404))
-    connection.call("PUT", f"/{INDEX}", create)
+    connection.call("DELETE", f"/{index}", fine=(200, 404))
+    connection.call("PUT", f"/{index}", create)
     for body in bodies_of(path, limit):
-        status, text = connection.raw("POST", f"/{INDEX}/_bulk", body, "application/x-ndjson")
+        status, text = connection.raw("POST", f"/{index}/_bulk{parameters}", body, "application/x-ndjson")
         if status != 200 or b'"errors":false' not in text[:200]:
             raise Failure(f"{url}: a bulk answered {status} {text[:500].decode(errors='replace')}")
-    connection.call("POST", f"/{INDEX}/_flush")
+    connection.call("POST", f"/{index}/_flush")
 
 
 def bodies_of(path, limit):
@@ -320,9 +351,6 @@ def read_bodies(path, limit):
     if lines:
         bodies.append(b"".join(lines))
     return bodies, documents
-
-
-INDEX = "bench-bulk"
 
 
 def common_index_body(servers, path):

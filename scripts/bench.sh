@@ -6,7 +6,8 @@
 #   scripts/bench.sh --tandem target/dist/tandem
 #   scripts/bench.sh --tandem target/dist/tandem --corpora /tmp/corpora --rival http://127.0.0.1:9400 --rival-pid 4711
 #
-# The parts are start, idle, size, bulk, search, and what single operations cost: refresh, fields, idle_indices, writers, get, replay.
+# The parts are start, idle, size, bulk, search, features, vectors (needs numpy and hnswlib), and what single operations cost:
+# refresh, fields, idle_indices, writers, get, replay.
 # DIR holds httplogs.ndjson and packages.ndjson, plain documents one a line, each with NAME.index.json (the body that
 # creates its index) next to it if there is one, and NAME.queries.ndjson with searches, {"name": …, "body": …} a line. Another server of the same API takes part in the bulk indexing when its URL is
 # given, and its processor time and memory are read when its process id is. Tandem runs on free ports of the loopback interface
