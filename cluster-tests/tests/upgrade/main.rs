@@ -42,14 +42,19 @@ fn nodes_of_both_releases_serve_each_other_and_an_upgraded_one_can_go_back() {
     switch(&mut cluster.nodes[0], CURRENT);
     let spread = json!({"settings": {"number_of_shards": 6, "number_of_replicas": 0}});
     cluster.nodes[0].must(200, "PUT", "/i", Some(&spread));
+    cluster.nodes[0].must(200, "PUT", "/i/_mapping", Some(&json!({"properties": {"name": {"type": "completion"}}})));
     for (n, node) in (0..30).zip(cluster.nodes.iter().cycle()) {
-        node.must(201, "PUT", &format!("/i/_doc/{n}"), Some(&json!({"n": n, "text": format!("word{n} all")})));
+        let document = json!({"n": n, "text": format!("word{n} all"), "name": {"input": format!("name {n}"), "weight": n}});
+        node.must(201, "PUT", &format!("/i/_doc/{n}"), Some(&document));
         node.must(200, "POST", &format!("/i/_update/{n}?refresh=true"), Some(&json!({"doc": {"seen": true}})));
     }
     let search = json!({"query": {"match": {"text": "all"}}, "sort": [{"n": "desc"}, "text.keyword"], "_source": ["n"]});
+    let suggest = json!({"suggest": {"s": {"prefix": "na", "completion": {"field": "name", "size": 30}}}});
     for node in &cluster.nodes {
         let found = node.must(200, "POST", "/i/_search", Some(&search));
         assert!(found["hits"]["total"]["value"] == 30 && found["hits"]["hits"][9]["_source"] == json!({"n": 20}), "{found}");
+        let found = node.must(200, "POST", "/i/_search", Some(&suggest));
+        assert_eq!(found["suggest"]["s"][0]["options"][29]["text"], "name 0", "{found}");
         assert_eq!(node.must(200, "GET", "/i/_stats", None)["_all"]["total"]["docs"]["count"], 30);
         for about_all in ["/_nodes", "/_nodes/stats", "/_cluster/stats"] {
             assert_eq!(node.must(200, "GET", about_all, None)["_nodes"]["successful"], 3, "{about_all} at {}", node.name());
@@ -60,6 +65,40 @@ fn nodes_of_both_releases_serve_each_other_and_an_upgraded_one_can_go_back() {
     cluster.wait_for_green();
     cluster.any().must(200, "POST", "/closed/_open", None);
     assert_eq!(cluster.any().must(200, "GET", "/closed,i/_count", None)["count"], 31);
+}
+
+#[test]
+fn the_features_of_level_3_are_refused_until_the_last_node_is_upgraded() {
+    let mut cluster = TestCluster::start(&previous(), "gated", 3);
+    cluster.any().must(201, "PUT", "/i/_doc/1", Some(&json!({"n": 1})));
+    cluster.wait_for_green();
+    switch(&mut cluster.nodes[0], CURRENT);
+    let field = |name: &str, definition| json!({"properties": {name: definition}});
+    let contexts = json!({"type": "completion", "contexts": [{"name": "kind", "type": "category"}]});
+    let requests = [
+        ("PUT", "/_scripts/add", json!({"script": {"lang": "painless", "source": "ctx._source.n++"}})),
+        ("POST", "/i/_update/1", json!({"script": {"id": "add"}})),
+        ("PUT", "/_search/pipeline/p", json!({})),
+        ("PUT", "/i/_settings", json!({"index.search.default_pipeline": "p"})),
+        ("PUT", "/vectors", json!({"settings": {"index.knn": true}})),
+        ("PUT", "/i/_mapping", field("suggest", contexts)),
+        ("PUT", "/i/_mapping", json!({"dynamic_templates": [{"t": {"match": "area", "mapping": {"type": "geo_shape"}}}]})),
+        ("PUT", "/_component_template/t", json!({"template": {"mappings": field("query", json!({"type": "percolator"}))}})),
+    ];
+    for (method, target, body) in &requests {
+        let refusal = cluster.nodes[0].must(400, method, target, Some(body));
+        assert!(refusal.to_string().contains("until all nodes are upgraded"), "{target}: {refusal}");
+    }
+    // An old node puts this into the Raft log, and it must fail on the new one too.
+    cluster.nodes[1].must(400, "PUT", "/i/_mapping", Some(&field("refused", json!({"type": "rank_feature"}))));
+    cluster.nodes[1..].iter_mut().for_each(|node| switch(node, CURRENT));
+    cluster.wait_for_green();
+    for (method, target, body) in &requests {
+        cluster.nodes[0].must(200, method, target, Some(body));
+    }
+    for node in &cluster.nodes {
+        assert!(node.must(200, "GET", "/i/_mapping", None)["i"]["mappings"]["properties"]["refused"].is_null(), "{}", node.name());
+    }
 }
 
 #[test]

@@ -12,6 +12,7 @@ pub(crate) mod chunk;
 mod create_index;
 mod delete_index;
 mod disks;
+mod feature_level;
 mod index_state;
 mod nodes;
 mod put_mapping;
@@ -21,6 +22,8 @@ mod replication_delta;
 mod replication_metadata;
 mod replication_rules;
 mod reroute;
+mod scripts;
+mod search_pipelines;
 mod shards;
 mod templates;
 mod update_settings;
@@ -40,6 +43,8 @@ pub use replication_delta::{FinishDelta, FollowAgain, FollowFork, WantedDeltas};
 pub use replication_metadata::{AbandonReplication, ChangeOverrides, SyncFollower};
 pub use replication_rules::{DeleteFollowRule, PauseFollowRule, PutFollowRule};
 pub use reroute::{Reroute, RerouteCommand, RerouteExplanation};
+pub use scripts::{DeleteScript, PutScript};
+pub use search_pipelines::{DeleteSearchPipelines, PutSearchPipeline};
 pub use shards::{PrimaryClaim, ShardFailed, ShardStarted};
 pub use templates::{DeleteTemplates, NewTemplate, PutTemplate, TemplateKind};
 pub use update_settings::{Configure, UpdateClusterSettings, UpdateIndexSettings};
@@ -114,6 +119,14 @@ pub enum Command {
     PauseFollowRule(PauseFollowRule),
     /// Deletes an auto-follow rule.
     DeleteFollowRule(DeleteFollowRule),
+    /// Stores a script.
+    PutScript(PutScript),
+    /// Deletes a stored script.
+    DeleteScript(DeleteScript),
+    /// Stores a search pipeline.
+    PutSearchPipeline(PutSearchPipeline),
+    /// Deletes search pipelines.
+    DeleteSearchPipelines(DeleteSearchPipelines),
     /// A part of another command, which is too large for one log entry.
     Chunk(Chunk),
 }
@@ -143,6 +156,10 @@ impl Command {
             Command::PutTemplate(_) => ("URGENT", "create-index-template".into()),
             Command::DeleteTemplates(_) => ("URGENT", "remove-index-template".into()),
             Command::SetIndexState(_) => ("URGENT", "open-or-close-indices".into()),
+            Command::PutScript(command) => ("NORMAL", format!("put-script-{}", command.id)),
+            Command::DeleteScript(command) => ("NORMAL", format!("delete-script-{}", command.id)),
+            Command::PutSearchPipeline(command) => ("NORMAL", format!("put-search-pipeline-{}", command.id)),
+            Command::DeleteSearchPipelines(command) => ("NORMAL", format!("delete-search-pipeline-{}", command.pattern)),
             Command::Chunk(_) => ("NORMAL", "chunk of a large change".into()),
             Command::UpdateDisks(_) => ("HIGH", "disk-threshold-monitor".into()),
             Command::StartReplication(_)
@@ -195,6 +212,10 @@ impl Command {
             Command::PutFollowRule(command) => command.apply(state),
             Command::PauseFollowRule(command) => command.apply(state),
             Command::DeleteFollowRule(command) => command.apply(state),
+            Command::PutScript(command) => command.apply(state),
+            Command::DeleteScript(command) => command.apply(state),
+            Command::PutSearchPipeline(command) => command.apply(state),
+            Command::DeleteSearchPipelines(command) => command.apply(state),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),
         }
     }

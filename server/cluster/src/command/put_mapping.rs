@@ -1,5 +1,6 @@
 //! More fields. Merged here and not by the submitter, so that two shards that see a new field at once agree on its type.
 
+use super::feature_level::check_merged_mapping;
 use crate::state::ClusterState;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -35,6 +36,7 @@ impl PutMapping {
                 return Err(Error::IndexNotFound { index: uuid.to_string() });
             };
             let mapping = index.mapping.merge(&body, &MappingRules::of_command(&index.settings))?;
+            check_merged_mapping(state, &mapping)?;
             merged.push((index.name.clone(), mapping));
         }
         for (name, mapping) in merged {

@@ -83,8 +83,10 @@ impl Link {
         }
         let limit = if kind == RaftKind::Snapshot { SNAPSHOT_CHUNK_LIMIT } else { CALL_LIMIT };
         let kind = match (kind, state.borrow().feature_level) {
-            (RaftKind::Append, 2..) => RaftKind::Append2,
-            (RaftKind::Snapshot, 2..) => RaftKind::Snapshot2,
+            (RaftKind::Append, 2) => RaftKind::Append2,
+            (RaftKind::Snapshot, 2) => RaftKind::Snapshot2,
+            (RaftKind::Append, 3..) => RaftKind::Append3,
+            (RaftKind::Snapshot, 3..) => RaftKind::Snapshot3,
             _ => kind,
         };
         let message = to_bytes(message)?;

@@ -29,6 +29,7 @@ use std::fmt;
 use std::sync::Arc;
 use tandem_common::error::BlockReason;
 use tandem_common::planted::{self, Bug};
+use tandem_common::script::StoredScripts;
 use tandem_common::settings::catalogue::{
     BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE, CLUSTER_READ_ONLY,
     CLUSTER_READ_ONLY_ALLOW_DELETE, MAX_SHARDS_PER_NODE, USER_METADATA,
@@ -74,6 +75,12 @@ pub struct ClusterState {
     /// Nodes that have reached a disk watermark. Other nodes are not listed.
     #[serde(default)]
     pub disks: BTreeMap<NodeId, DiskPressure>,
+    /// Stored scripts and search templates.
+    #[serde(default)]
+    pub scripts: Arc<StoredScripts>,
+    /// The definitions of search pipelines, by id.
+    #[serde(default)]
+    pub search_pipelines: BTreeMap<String, Arc<serde_json::Value>>,
 }
 
 /// A node excluded from the voting configuration. An unknown id or name is `_absent_`.
@@ -86,7 +93,7 @@ pub struct VotingExclusion {
 }
 
 /// The feature level of this build. `docs/upgrades.md` lists what each level added.
-pub const FEATURE_LEVEL: u32 = 2;
+pub const FEATURE_LEVEL: u32 = 3;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.
 pub(crate) const NODE_LEASE: std::time::Duration = std::time::Duration::from_secs(10);
@@ -234,6 +241,20 @@ impl ClusterState {
             });
         }
         Ok(())
+    }
+
+    /// Rejects the use of a feature that not every node supports yet.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception` if the cluster's feature level is below `level`.
+    pub fn require_feature_level(&self, level: u32, feature: &str) -> Result<()> {
+        if self.feature_level >= level {
+            return Ok(());
+        }
+        Err(Error::illegal_argument(format!(
+            "{feature} cannot be used until all nodes are upgraded: feature level [{level}] is required but the cluster is at [{}]",
+            self.feature_level
+        )))
     }
 
     /// Whether the shards of closed indices are allocated, recovered and moved like those of open ones.

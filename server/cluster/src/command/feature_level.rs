@@ -1,0 +1,105 @@
+//! Keeps commands out of the Raft log that a node of an earlier release cannot read or would apply differently.
+
+use super::{Command, CreateIndex, NewTemplate};
+use crate::state::{ClusterState, TemplateParts};
+use tandem_common::mapping::{Mapping, level_3_feature};
+use tandem_common::settings::SettingValue;
+use tandem_common::settings::catalogue::{DEFAULT_SEARCH_PIPELINE, INDEX_KNN};
+use tandem_common::{Result, Settings, json};
+
+impl Command {
+    /// Rejects a command that needs a higher feature level than the cluster has.
+    pub(crate) fn check_feature_level(&self, state: &ClusterState) -> Result<()> {
+        require_level_3(state, || in_command(self))
+    }
+}
+
+/// Rejects a merged mapping with fields that older nodes reject. This is part of applying a command, because older nodes put mapping
+/// updates into the log unchecked: an update that failed on them must fail here too, also when the log is replayed after an upgrade.
+pub(super) fn check_merged_mapping(state: &ClusterState, mapping: &Mapping) -> Result<()> {
+    require_level_3(state, || level_3_feature(&serde_json::json!({"properties": mapping.to_json()["properties"]})))
+}
+
+fn require_level_3(state: &ClusterState, feature: impl FnOnce() -> Option<String>) -> Result<()> {
+    if state.feature_level >= 3 {
+        return Ok(());
+    }
+    feature().map_or(Ok(()), |feature| state.require_feature_level(3, &feature))
+}
+
+/// Names the first feature of level 3 that a command uses.
+fn in_command(command: &Command) -> Option<String> {
+    match command {
+        Command::PutScript(_) | Command::DeleteScript(_) => Some("stored scripts".to_owned()),
+        Command::PutSearchPipeline(_) | Command::DeleteSearchPipelines(_) => Some("search pipelines".to_owned()),
+        Command::CreateIndex(index) => in_index(index),
+        Command::PutMapping(command) => level_3_feature(&json::parse(command.body.as_bytes()).ok()?),
+        Command::ReplaceMapping(command) => in_mapping(&command.mapping),
+        Command::UpdateIndexSettings(command) => in_settings(&command.changes),
+        Command::PutTemplate(command) => match &command.template {
+            NewTemplate::Component(component) => in_template(&component.template),
+            NewTemplate::Composable(composable) => in_template(composable.template.as_ref()?),
+            NewTemplate::Legacy(legacy) => in_settings(&legacy.settings).or_else(|| level_3_feature(&legacy.mappings)),
+        },
+        Command::StartReplication(command) => in_index(&command.index),
+        Command::ResumeReplication(command) => in_mapping(command.deltas.mapping.as_ref()?),
+        Command::FollowFork(command) => in_mapping(command.deltas.mapping.as_ref()?),
+        Command::FollowAgain(command) => in_settings(&command.metadata.changes).or_else(|| in_mapping(&command.mapping)),
+        Command::SyncFollower(command) => in_settings(&command.changes),
+        Command::ChangeOverrides(command) => in_settings(&command.overrides),
+        Command::PutFollowRule(command) => in_settings(&command.rule.settings),
+        _ => None,
+    }
+}
+
+fn in_index(index: &CreateIndex) -> Option<String> {
+    in_settings(&index.settings).or_else(|| in_mapping(&index.mapping))
+}
+
+fn in_template(parts: &TemplateParts) -> Option<String> {
+    parts.settings.as_ref().and_then(in_settings).or_else(|| level_3_feature(parts.mappings.as_ref()?))
+}
+
+fn in_mapping(mapping: &Mapping) -> Option<String> {
+    level_3_feature(&mapping.to_json())
+}
+
+fn in_settings(settings: &Settings) -> Option<String> {
+    let mut set = settings.iter().filter(|(_, value)| **value != SettingValue::Null).map(|(key, _)| key);
+    let has_pipeline = DEFAULT_SEARCH_PIPELINE.text(settings) != DEFAULT_SEARCH_PIPELINE.default;
+    let key = set.find(|key| key.starts_with(INDEX_KNN.key)).or(has_pipeline.then_some(DEFAULT_SEARCH_PIPELINE.key))?;
+    Some(format!("setting [{key}]"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::{cluster_with, create, facts, joined_as};
+    use super::super::{DeleteScript, PutMapping};
+    use super::*;
+
+    fn cluster_at(feature_level: u32) -> ClusterState {
+        ClusterState { feature_level, ..cluster_with(&[joined_as("n1", 1), Command::CreateIndex(create("a", 1, 0))]) }
+    }
+
+    fn add_field(field_type: &str) -> Command {
+        let body = serde_json::json!({"properties": {"f": {"type": field_type}}}).to_string();
+        Command::PutMapping(PutMapping { uuids: vec![create("a", 1, 0).uuid], body })
+    }
+
+    #[test]
+    fn new_features_wait_for_the_last_node() {
+        let mut vectors = create("b", 1, 0);
+        vectors.settings.set(INDEX_KNN.key, "true");
+        for command in [Command::DeleteScript(DeleteScript { id: "s".into() }), Command::CreateIndex(vectors), add_field("percolator")] {
+            assert!(command.check_feature_level(&cluster_at(2)).is_err(), "{command:?}");
+            assert_eq!(command.check_feature_level(&cluster_at(3)), Ok(()));
+        }
+        assert_eq!(add_field("long").check_feature_level(&cluster_at(1)), Ok(()));
+    }
+
+    #[test]
+    fn a_logged_mapping_update_fails_here_if_it_fails_on_older_nodes() {
+        assert!(add_field("percolator").apply(&mut cluster_at(2), &mut facts()).is_err());
+        assert_eq!(add_field("percolator").apply(&mut cluster_at(3), &mut facts()), Ok(()));
+    }
+}
