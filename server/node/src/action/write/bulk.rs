@@ -61,7 +61,7 @@ pub struct BulkItemResponse {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: BulkRequest) -> Result<BulkResponse> {
     let began = clock::now();
-    let conditions = validate(&request.items)?;
+    let conditions = validate(&services.cluster.state(), &request.items)?;
     resolve::refuse_read_only(&services.cluster.state())?;
     let missing = create_missing(services, context, &request.items).await;
     let state = services.cluster.state();

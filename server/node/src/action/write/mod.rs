@@ -7,6 +7,8 @@ pub mod route;
 mod shard_bulk;
 pub mod single;
 mod update;
+mod update_body;
+mod update_script;
 mod validation;
 pub mod versioning;
 pub(in crate::action) mod wire;
@@ -28,7 +30,7 @@ pub enum DocumentAction {
         /// The document.
         source: Bytes,
     },
-    /// Partial update.
+    /// Partial or scripted update.
     Update(UpdateBody),
     /// Delete.
     Delete,
@@ -49,7 +51,7 @@ impl DocumentAction {
 /// The raw body of an update. The action parses and validates it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct UpdateBody {
-    /// `{"doc": …, "upsert": …, "doc_as_upsert": …, "detect_noop": …, "_source": …}`.
+    /// `{"doc": …, "script": …, "upsert": …, "doc_as_upsert": …, "detect_noop": …, "_source": …}`.
     pub body: Bytes,
     /// The maximum number of retries after a version conflict.
     pub retry_on_conflict: u32,

@@ -4,7 +4,8 @@
 //! first, so it starts a new run if the current run already writes that document.
 
 use super::refresh;
-use super::update::{self, Planned};
+use super::update::{Planned, Planner};
+use super::update_script::UpdateScripts;
 use super::{DocumentAction, WriteResponse, WriteResult};
 use crate::action::admin::put_mapping;
 use crate::action::read::get::{FoundDocument, GetResponse};
@@ -13,9 +14,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock;
+use tandem_common::mapping::FieldType;
 use tandem_common::settings::catalogue::{MIN_IN_SYNC_COPIES, WAIT_FOR_ACTIVE_SHARDS};
 use tandem_common::{Context, Error, Result, SeqNo, blocking, units};
 use tandem_engine::search::SourceFilter;
+use tandem_engine::search::query::check_stored_queries;
 use tandem_engine::shard::{Condition, IndexShard, ParsedOperation, WriteKind, WriteOperation, WriteOutcome};
 
 /// Runs with more documents than this are parsed on the blocking pool.
@@ -78,6 +81,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
         number: bulk.shard,
         copies,
         first_operation_id: bulk.first_operation_id,
+        scripts: UpdateScripts::new(services.cluster.state(), context.deadline),
         highest: SeqNo::NONE,
         done: Vec::new(),
     };
@@ -151,6 +155,7 @@ struct Writer<'a> {
     copies: u32,
     /// The operation id of the item at position 0; the others follow.
     first_operation_id: u64,
+    scripts: UpdateScripts,
     highest: SeqNo,
     done: Vec<Outcome>,
 }
@@ -200,8 +205,10 @@ impl Writer<'_> {
         let DocumentAction::Update(body) = &item.action else {
             return Err(Box::new((position, Err(Error::internal("what is no update was planned as one")))));
         };
-        let planned = update::plan(&self.shard, &self.index, self.number, &item, body, self.context.deadline).await;
-        match planned.map_err(|error| Box::new((position, Err(error))))? {
+        let failed = |error| Box::new((position, Err(error)));
+        let found = self.shard.get(&item.id, true, self.context.deadline).await.map_err(failed)?;
+        let planner = Planner { index: &self.index, shard: self.number, item: &item, scripts: &self.scripts };
+        match planner.plan(body, found).await.map_err(failed)? {
             Planned::Noop { found, shown } => Err(Box::new((position, Ok(self.noop(&item, found, shown))))),
             Planned::Write { kind, condition, routing, shown } => {
                 let operation = WriteOperation { id: item.id.clone(), routing, kind, condition, operation_id: 0 };
@@ -213,7 +220,7 @@ impl Writer<'_> {
 
     fn noop(&self, item: &ShardItem, found: FoundDocument, shown: Option<bytes::Bytes>) -> WriteResponse {
         self.shard.count_noop_update();
-        let get = shown.map(|source| self.get_response(&item.id, &found, source));
+        let get = shown.map(|source| self.get_response(&item.id, &found, Some(source)));
         WriteResponse {
             index: self.index.name.clone(),
             id: item.id.clone(),
@@ -232,8 +239,8 @@ impl Writer<'_> {
         ShardsHeader { total: self.copies, successful: 1 + self.shard.copies_in_sync().len() as u32, ..ShardsHeader::default() }
     }
 
-    fn get_response(&self, id: &str, found: &FoundDocument, source: bytes::Bytes) -> Box<GetResponse> {
-        let found = FoundDocument { source: Some(source), ..found.clone() };
+    fn get_response(&self, id: &str, found: &FoundDocument, source: Option<bytes::Bytes>) -> Box<GetResponse> {
+        let found = FoundDocument { source, ..found.clone() };
         Box::new(GetResponse { index: self.index.name.clone(), id: id.to_owned(), found: Some(found), fields: serde_json::Map::new() })
     }
 
@@ -298,7 +305,8 @@ impl Writer<'_> {
         let found =
             FoundDocument { version: result.version, seq_no: result.seq_no, primary_term: result.op_term, routing: None, source: None };
         let get = match shown {
-            Some((filter, source)) => Some(self.get_response(&id, &found, filter.apply(&source)?)),
+            Some(_) if result.outcome == WriteOutcome::Deleted => Some(self.get_response(&id, &found, None)),
+            Some((filter, source)) => Some(self.get_response(&id, &found, Some(filter.apply(&source)?))),
             None => None,
         };
         Ok(WriteResponse {
@@ -394,7 +402,8 @@ async fn parse(
             };
         }
     }
-    parsed
+    check_percolator_fields(services, shard, index, parsed)
+        .await
         .into_iter()
         .map(|outcome| match outcome {
             Ok(operation) if operation.dynamic_update().is_some() => {
@@ -403,6 +412,22 @@ async fn parse(
             other => other,
         })
         .collect()
+}
+
+/// Fails the operations whose stored queries are invalid.
+async fn check_percolator_fields(
+    services: &Services,
+    shard: &Arc<IndexShard>,
+    index: &IndexMetadata,
+    mut parsed: Vec<Result<ParsedOperation>>,
+) -> Vec<Result<ParsedOperation>> {
+    if shard.mapping().leaves().iter().all(|leaf| leaf.field_type != FieldType::Percolator) {
+        return parsed;
+    }
+    let (count, shard, settings) = (parsed.len(), Arc::clone(shard), index.settings.clone());
+    let scripts = Arc::clone(&services.cluster.state().scripts);
+    let checked = blocking::run(move || check_stored_queries(&shard, &settings, &scripts, &mut parsed).map(|()| parsed)).await;
+    checked.unwrap_or_else(|error| (0..count).map(|_| Err(error.clone())).collect())
 }
 
 async fn parse_all(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>) -> Vec<Result<ParsedOperation>> {

@@ -1,6 +1,7 @@
 //! Validation of write requests, for bulk items and single documents alike.
 
-use super::{DocumentAction, DocumentWrite, update};
+use super::{DocumentAction, DocumentWrite, update_body};
+use tandem_cluster::ClusterState;
 use tandem_common::{Error, Result};
 use tandem_engine::shard::Condition;
 
@@ -11,16 +12,16 @@ const ID_BYTES_MAX: usize = 512;
 ///
 /// # Errors
 /// `action_request_validation_exception` with the reasons of all items; an update whose body cannot be parsed.
-pub(super) fn validate(items: &[DocumentWrite]) -> Result<Vec<Condition>> {
+pub(super) fn validate(state: &ClusterState, items: &[DocumentWrite]) -> Result<Vec<Condition>> {
     if items.is_empty() {
         return Err(Error::invalid_request("no requests added"));
     }
     let mut reasons = Vec::new();
-    let conditions = items.iter().map(|item| validate_item(item, &mut reasons)).collect::<Result<_>>()?;
+    let conditions = items.iter().map(|item| validate_item(state, item, &mut reasons)).collect::<Result<_>>()?;
     if reasons.is_empty() { Ok(conditions) } else { Err(Error::ActionRequestValidation { reasons }) }
 }
 
-fn validate_item(item: &DocumentWrite, reasons: &mut Vec<String>) -> Result<Condition> {
+fn validate_item(state: &ClusterState, item: &DocumentWrite, reasons: &mut Vec<String>) -> Result<Condition> {
     let id = item.id.as_deref().unwrap_or_default();
     if item.index.is_empty() {
         reasons.push("index is missing".to_owned());
@@ -48,9 +49,11 @@ fn validate_item(item: &DocumentWrite, reasons: &mut Vec<String>) -> Result<Cond
             if body.retry_on_conflict > 0 && item.versioning.if_seq_no.is_some() {
                 reasons.push("compare and write operations can not be retried".to_owned());
             }
-            match update::validate(&body.body, condition != Condition::None) {
+            match update_body::parse(&body.body, condition != Condition::None) {
                 Err(Error::ActionRequestValidation { reasons: of_body }) => reasons.extend(of_body),
-                other => other?,
+                Err(other) => return Err(other),
+                Ok(update) if update.script.is_some() => state.require_feature_level(3, "scripted updates")?,
+                Ok(_) => {}
             }
         }
         _ => {}
@@ -77,6 +80,7 @@ mod tests {
 
     #[test]
     fn the_reasons_of_all_items_are_reported_together() {
+        let validate = |items: &[DocumentWrite]| validate(&ClusterState::default(), items);
         assert_eq!(validate(&[delete("i", Some("1"), None)]), Ok(vec![Condition::None]));
         assert_eq!(validate(&[]).unwrap_err().to_string(), "Validation Failed: 1: no requests added;");
         assert_eq!(
