@@ -168,6 +168,13 @@ fn metadata_json(view: &ClusterStateView, flat: bool) -> Value {
             body["replication_metadata"] = replication::state::replications_json(state);
             body["persistent_tasks"] = replication::state::tasks_json(state, view.manager.as_ref());
         }
+        if !state.scripts.is_empty() {
+            body["stored_scripts"] = json!(state.scripts);
+        }
+        if !state.search_pipelines.is_empty() {
+            let pipelines = state.search_pipelines.iter().map(|(id, definition)| json!({"id": id, "config": definition}));
+            body["search_pipeline"] = json!({"pipeline": pipelines.collect::<Value>()});
+        }
         if !state.templates.components.is_empty() {
             let one = |(name, template): (&String, &std::sync::Arc<_>)| (name.clone(), super::templates::component_json(template));
             body["component_template"] = json!({"component_template": state.templates.components.iter().map(one).collect::<Map<_, _>>()});

@@ -6,8 +6,11 @@ use tandem_cluster::Command;
 use tandem_cluster::command::UpdateClusterSettings;
 use tandem_cluster::settings::check_cluster;
 use tandem_cluster::transport::check_remotes;
-use tandem_common::settings::catalogue::{CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, all, scope_of, warnings};
+use tandem_common::settings::catalogue::{
+    CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, DEFAULT_KEEP_ALIVE, MAX_KEEP_ALIVE, all, scope_of, warnings,
+};
 use tandem_common::settings::{SettingScope, SettingValue};
+use tandem_common::units::format_time;
 use tandem_common::{Context, Error, Result, Settings};
 
 /// The settings of the cluster.
@@ -64,12 +67,16 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
     }
     // The persistent and the transient remote cluster settings must each be valid on their own.
     let state = services.cluster.state();
-    let mut proposed = Settings::new();
+    let (mut proposed, mut effective) = (Settings::new(), state.configured.clone());
     for (changes, now) in [(&persistent, &state.persistent), (&transient, &state.transient)] {
         let mut settings = Settings::clone(now);
         settings.apply(changes);
         check_remotes(&settings)?;
         proposed.apply(&settings.under("cluster.remote."));
+        effective.apply(&settings);
+    }
+    if persistent.iter().chain(transient.iter()).any(|(key, _)| [DEFAULT_KEEP_ALIVE.key, MAX_KEEP_ALIVE.key].contains(&key)) {
+        check_keep_alive(&effective)?;
     }
     services.remotes.test_changed(&state, &proposed).await?;
     let command = UpdateClusterSettings { persistent: persistent.clone(), transient: transient.clone() };
@@ -77,6 +84,19 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
     let changed =
         |settings: Settings| settings.iter().filter(|(_, v)| **v != SettingValue::Null).map(|(k, v)| (k.to_owned(), v.clone())).collect();
     Ok(ClusterSettingsResponse { persistent: changed(persistent), transient: changed(transient), defaults: Settings::new() })
+}
+
+fn check_keep_alive(settings: &Settings) -> Result<()> {
+    match (DEFAULT_KEEP_ALIVE.get(settings), MAX_KEEP_ALIVE.get(settings)) {
+        (Some(default), Some(longest)) if default > longest => Err(Error::illegal_argument(format!(
+            "Default keep alive setting for request [{}] should be smaller than max keep alive [{}], was ({} > {})",
+            DEFAULT_KEEP_ALIVE.key,
+            MAX_KEEP_ALIVE.key,
+            format_time(default),
+            format_time(longest)
+        ))),
+        _ => Ok(()),
+    }
 }
 
 fn refuse_static(settings: &Settings, section: &str) -> Result<()> {

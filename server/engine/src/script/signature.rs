@@ -1,0 +1,29 @@
+//! The Java types of what a context gives to a script and expects from it, for `_script_context`.
+
+use super::contexts::{Access, ScriptContext};
+use super::value::Type;
+
+const MAP: &str = "java.util.Map";
+const OBJECT: &str = "java.lang.Object";
+
+impl ScriptContext {
+    /// The type of the script's result.
+    pub fn return_type(&self) -> String {
+        if matches!(self.returns, Type::Def) { OBJECT.to_owned() } else { self.returns.to_string() }
+    }
+
+    /// The name and type of each variable.
+    pub fn variable_types(&self) -> Vec<(&'static str, &'static str)> {
+        let type_of = |name| match name {
+            "_value" => OBJECT,
+            "states" => "java.util.List",
+            "values" => "double[]",
+            _ => MAP,
+        };
+        let mut variables: Vec<_> = self.variables.iter().map(|name| (*name, type_of(*name))).collect();
+        variables.push(("params", MAP));
+        variables.extend((self.access >= Access::Fields).then_some(("doc", MAP)));
+        variables.extend((self.access >= Access::Score).then_some(("_score", "double")));
+        variables
+    }
+}

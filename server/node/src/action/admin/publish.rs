@@ -1,0 +1,18 @@
+//! Commits a change that the client's next request must see, whichever nodes serve that request.
+
+use super::Acknowledged;
+use crate::action::ask::ask;
+use crate::action::questions::{NodeAnswer, NodeQuestion};
+use crate::action::{Services, resolve};
+use tandem_cluster::Command;
+use tandem_common::{Context, Result};
+
+/// Submits the command. It is acknowledged if every node has applied it before the deadline.
+pub(super) async fn publish(services: &Services, context: &Context, command: Command) -> Result<Acknowledged> {
+    resolve::refuse_read_only(&services.cluster.state())?;
+    let state = services.cluster.submit(context, command).await?;
+    let asked: Vec<_> =
+        state.nodes.keys().map(|node| ask(services, context, node, NodeQuestion::Applied(state.version), context.remaining())).collect();
+    let answers = futures::future::join_all(asked).await;
+    Ok(Acknowledged { acknowledged: answers.iter().all(|answer| matches!(answer, Ok(NodeAnswer::Flag(true)))) })
+}
