@@ -60,6 +60,29 @@ pub enum Error {
         /// The compile error.
         cause: Box<Error>,
     },
+    /// An exception that no code tells from others, such as the Java exceptions of scripts.
+    #[error("{reason}")]
+    Named {
+        /// Its `type` in a response.
+        name: String,
+        /// The HTTP status.
+        status: u16,
+        /// The full message.
+        reason: String,
+        /// The underlying error.
+        cause: Option<Box<Error>>,
+    },
+    /// A script that failed, with the place in its source.
+    #[error("{}", .0.reason)]
+    ScriptFailed(Box<crate::script_failure::ScriptFailure>),
+    /// An exception thrown in a script.
+    #[error("{reason}")]
+    Thrown {
+        /// The Java class.
+        class: crate::script_failure::Exception,
+        /// The message, which may be empty.
+        reason: String,
+    },
     /// Text that is not JSON.
     #[error("{reason}")]
     JsonParse {
@@ -622,6 +645,11 @@ fn block_reason(index: Option<&str>, blocks: &[BlockReason]) -> String {
 }
 
 impl Error {
+    /// Creates an [`Error::Named`] without a cause.
+    pub fn named(name: &str, status: u16, reason: impl Into<String>) -> Self {
+        Error::Named { name: name.to_owned(), status, reason: reason.into(), cause: None }
+    }
+
     /// [`Error::IllegalArgument`] without a cause.
     pub fn illegal_argument(reason: impl Into<String>) -> Self {
         Error::IllegalArgument { reason: reason.into(), cause: None }
@@ -676,14 +704,16 @@ impl Error {
     }
 
     /// OpenSearch's name of the error.
-    pub fn type_name(&self) -> &'static str {
+    pub fn type_name(&self) -> &str {
         match self {
+            Error::Named { name, .. } => name,
             Error::IllegalArgument { .. } => "illegal_argument_exception",
             Error::ActionRequestValidation { .. } => "action_request_validation_exception",
             Error::Validation { .. } => "validation_exception",
             Error::Parsing { .. } => "parsing_exception",
             Error::XContentParse { .. } => "x_content_parse_exception",
-            Error::Script { .. } => "script_exception",
+            Error::Script { .. } | Error::ScriptFailed(_) => "script_exception",
+            Error::Thrown { class, .. } => class.type_name(),
             Error::JsonParse { .. } => "json_parse_exception",
             Error::NamedObjectNotFound { .. } => "named_object_not_found_exception",
             Error::QuerySyntax { .. } => "parse_exception",
@@ -763,6 +793,8 @@ impl Error {
             | Error::Parsing { .. }
             | Error::XContentParse { .. }
             | Error::Script { .. }
+            | Error::ScriptFailed(_)
+            | Error::Thrown { .. }
             | Error::JsonParse { .. }
             | Error::NamedObjectNotFound { .. }
             | Error::QuerySyntax { .. }
@@ -805,7 +837,7 @@ impl Error {
             Error::VersionConflict { .. } => 409,
             Error::ContentTooLong { .. } => 413,
             Error::Rejected { .. } | Error::CircuitBreaking { .. } | Error::DiskFull { .. } => 429,
-            Error::ClusterBlock { status, .. } => *status,
+            Error::ClusterBlock { status, .. } | Error::Named { status, .. } => *status,
             Error::SearchPhaseFailed { cause, .. } | Error::Several { first: cause, .. } => cause.status(),
             Error::SearchPhaseExecution { failures, .. } => failures.iter().map(|f| f.reason.status()).max().unwrap_or(503),
             Error::ShardNotReady { .. }
@@ -877,6 +909,7 @@ impl Error {
             | Error::Parsing { cause, .. }
             | Error::XContentParse { cause, .. }
             | Error::Parse { cause, .. }
+            | Error::Named { cause, .. }
             | Error::MapperParsing { cause, .. }
             | Error::ConnectTransport { cause, .. }
             | Error::Connect { cause, .. }
@@ -884,6 +917,7 @@ impl Error {
             | Error::AggregationExecution { cause, .. }
             | Error::QueryShard { cause, .. } => cause.as_deref(),
             Error::Several { first, .. } => first.cause(),
+            Error::ScriptFailed(failure) => Some(&failure.cause),
             Error::Script { cause, .. } | Error::SearchPhaseFailed { cause, .. } | Error::FollowRuleExists { cause } => Some(cause),
             _ => None,
         }
@@ -926,6 +960,7 @@ impl Error {
                 };
                 vec![("resource.id", id), ("resource.type", "aliases".into())]
             }
+            Error::ScriptFailed(failure) => failure.details(),
             Error::Script { script, .. } => {
                 vec![("script_stack", vec![script.as_str()].into()), ("script", script.as_str().into()), ("lang", "painless".into())]
             }

@@ -128,17 +128,21 @@ pub(super) struct WrittenJson<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     forced_refresh: Option<bool>,
     _shards: CopiesJson<'a>,
-    _seq_no: i64,
-    _primary_term: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    _seq_no: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    _primary_term: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     get: Option<UpdatedJson<'a>>,
 }
 
 /// The document after an update.
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 struct UpdatedJson<'a> {
-    _seq_no: i64,
-    _primary_term: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    _seq_no: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    _primary_term: Option<u64>,
     found: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     _source: Option<&'a RawValue>,
@@ -149,12 +153,14 @@ impl<'a> WrittenJson<'a> {
     /// A stored source is not valid JSON.
     pub(super) fn of(written: &'a WriteResponse) -> Result<Self> {
         let found = written.get.as_ref().and_then(|get| get.found.as_ref());
+        // A scripted upsert may decide not to create the document.
+        let is_sequenced = written.seq_no != SeqNo::UNASSIGNED;
         let get = match found {
             Some(found) => {
                 let source = found.source.as_ref().map(super::get::raw).transpose()?;
-                Some(UpdatedJson { _seq_no: found.seq_no.0, _primary_term: found.primary_term.0, found: true, _source: source })
+                Some(UpdatedJson { _seq_no: Some(found.seq_no.0), _primary_term: Some(found.primary_term.0), found: true, _source: source })
             }
-            None => None,
+            None => (!is_sequenced).then(UpdatedJson::default),
         };
         Ok(Self {
             _index: &written.index,
@@ -163,8 +169,8 @@ impl<'a> WrittenJson<'a> {
             result: written.result.as_str(),
             forced_refresh: written.forced_refresh.then_some(true),
             _shards: CopiesJson(&written.shards),
-            _seq_no: written.seq_no.0,
-            _primary_term: written.primary_term.0,
+            _seq_no: is_sequenced.then_some(written.seq_no.0),
+            _primary_term: is_sequenced.then_some(written.primary_term.0),
             get,
         })
     }

@@ -26,7 +26,8 @@ pub(crate) fn shard_failure(failure: &ShardFailure) -> Value {
 fn describe(error: &Error, with_cause: bool, with_trace: bool) -> Map<String, Value> {
     let mut fields = Map::new();
     fields.insert("type".into(), error.type_name().into());
-    fields.insert("reason".into(), error.to_string().into());
+    let has_reason = !matches!(error, Error::Thrown { reason, .. } if reason.is_empty());
+    fields.insert("reason".into(), has_reason.then(|| error.to_string()).into());
     for (name, value) in error.details() {
         fields.insert(name.into(), value);
     }
@@ -109,6 +110,7 @@ fn is_opensearch(error: &Error) -> bool {
     !matches!(
         error,
         Error::IllegalArgument { .. }
+            | Error::Thrown { .. }
             | Error::ActionRequestValidation { .. }
             | Error::Validation { .. }
             | Error::XContentParse { .. }

@@ -78,7 +78,7 @@ pub(super) fn raw(source: &Bytes) -> Result<&RawValue> {
     serde_json::from_slice(source).map_err(|error| Error::Corrupt { reason: format!("a stored source is not JSON: {error}") })
 }
 
-fn request(call: &Call, id: &str) -> Result<GetRequest> {
+pub(super) fn request(call: &Call, id: &str) -> Result<GetRequest> {
     // Only validated: all version types behave the same for reads.
     VersionType::parse(call.params.text("version_type"))?;
     Ok(GetRequest {

@@ -30,6 +30,12 @@ impl Params {
         Ok(params)
     }
 
+    /// Sets a parameter, replacing its earlier value.
+    pub(crate) fn set(&mut self, name: &str, value: String) {
+        self.values.retain(|(known, _)| known != name);
+        self.values.push((name.to_owned(), value));
+    }
+
     /// The value as it was given.
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.values.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())

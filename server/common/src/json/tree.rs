@@ -282,7 +282,10 @@ pub fn java_double(value: f64) -> String {
     let size = value.abs();
     if size == 0.0 || (1e-3..1e7).contains(&size) {
         let text = format!("{value}");
-        return if text.contains('.') { text } else { format!("{text}.0") };
+        let Some((_, decimals)) = text.split_once('.') else { return format!("{text}.0") };
+        // Of two equally near last digits Java takes the even one, as formatting with a precision does.
+        let even = format!("{value:.*}", decimals.len());
+        return if even.parse() == Ok(value) { even } else { text };
     }
     let text = format!("{value:e}");
     match text.split_once('e') {

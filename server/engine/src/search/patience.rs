@@ -9,9 +9,9 @@ use tandem_common::env::clock;
 const CLOCK_INTERVAL: u32 = 8;
 
 /// Whether a search is still wanted: somebody waits for what it finds, and it may still go on where it runs.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Wanted {
-    is_over: AtomicBool,
+    is_over: std::sync::Arc<AtomicBool>,
     until: Option<clock::Instant>,
 }
 

@@ -40,8 +40,26 @@ settings! {
     MAX_BUCKETS: usize = "search.max_buckets", "65535", int(0);
     /// The timeout of a search that names none; -1 for no timeout.
     DEFAULT_SEARCH_TIMEOUT: Option<Duration> = "search.default_search_timeout", "-1", Time;
+    /// The default of allow_partial_search_results.
+    DEFAULT_ALLOW_PARTIAL_RESULTS: bool = "search.default_allow_partial_results", "true", Bool;
     /// The limit on the clauses of a query.
     MAX_CLAUSE_COUNT: usize = "indices.query.bool.max_clause_count", "1024", int(1);
+    /// Allows scripts, joins and queries that scan the term dictionary.
+    ALLOW_EXPENSIVE_QUERIES: bool = "search.allow_expensive_queries", "true", Bool;
+    /// How long a search context without a keep-alive of its own stays open.
+    DEFAULT_KEEP_ALIVE: Option<Duration> = "search.default_keep_alive", "5m", Time;
+    /// The longest keep-alive of a scroll.
+    MAX_KEEP_ALIVE: Option<Duration> = "search.max_keep_alive", "24h", Time;
+    /// The longest keep-alive of a point in time.
+    PIT_MAX_KEEP_ALIVE: Option<Duration> = "point_in_time.max_keep_alive", "24h", Time;
+    /// The limit on the scroll contexts of a node.
+    MAX_OPEN_SCROLLS: usize = "search.max_open_scroll_context", "500", int(0);
+    /// The limit on the point-in-time contexts of a node.
+    MAX_OPEN_PITS: usize = "search.max_open_pit_context", "300", int(0);
+    /// The default of phase_took in a search.
+    PHASE_TOOK_ENABLED: bool = "search.phase_took_enabled", "false", Bool;
+    /// The limit on the size of a stored script.
+    SCRIPT_MAX_BYTES: usize = "script.max_size_in_bytes", "65535", int(0);
     /// The recovery bandwidth of a node. Unlimited until it is set.
     RECOVERY_BYTES_PER_SECOND: i64 = "indices.recovery.max_bytes_per_sec", "40mb", Bytes;
     /// Free for users: stored and returned.

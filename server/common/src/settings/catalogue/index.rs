@@ -6,6 +6,8 @@ use std::time::Duration;
 
 settings! {
     FINAL in IndexFinal;
+    /// Builds graphs of the knn_vector fields, which the knn query needs.
+    INDEX_KNN: bool = "index.knn", "false", Bool;
     /// The number of primary shards.
     NUMBER_OF_SHARDS: usize = "index.number_of_shards", "1", Int { min: 1, max: 1024 };
     /// The size of the hash space by which documents are routed.
@@ -106,6 +108,24 @@ settings! {
     NODE_LEFT_DELAY: Option<Duration> = "index.unassigned.node_left.delayed_timeout", "1m", Time;
     /// Attempts in a row to allocate a copy that fails.
     ALLOCATION_MAX_RETRIES: u32 = "index.allocation.max_retries", "5", int(0);
+    /// The longest text that is analyzed for highlighting, in characters.
+    MAX_ANALYZED_OFFSET: usize = "index.highlight.max_analyzed_offset", "1000000", int(1);
+    /// The limit on window_size in rescore.
+    MAX_RESCORE_WINDOW: usize = "index.max_rescore_window", "10000", int(1);
+    /// The limit on the script_fields of a search.
+    MAX_SCRIPT_FIELDS: usize = "index.max_script_fields", "32", int(0);
+    /// The limit on the slices of a point in time.
+    MAX_SLICES_PER_PIT: usize = "index.max_slices_per_pit", "1024", int(1);
+    /// The limit on the slices of a scroll.
+    MAX_SLICES_PER_SCROLL: usize = "index.max_slices_per_scroll", "1024", int(1);
+    /// The search pipeline of a search that names none.
+    DEFAULT_SEARCH_PIPELINE: String = "index.search.default_pipeline", "_none", Text;
+    /// The candidates that a knn query keeps while it searches a graph, unless the query or the mapping says otherwise.
+    KNN_EF_SEARCH: usize = "index.knn.algo_param.ef_search", "100", int(2);
+    /// A segment with fewer vectors is searched exactly; -1 for all segments.
+    KNN_APPROXIMATE_THRESHOLD: i64 = "index.knn.advanced.approximate_threshold", "0", int(-1);
+    /// A segment is searched exactly if the filter of a knn query leaves at most this many vectors; -1 decides by cost.
+    KNN_FILTERED_EXACT_THRESHOLD: i64 = "index.knn.advanced.filtered_exact_search_threshold", "-1", int(-1);
     /// The most operations in one pull. Overrides the cluster setting once it is set.
     INDEX_OPS_BATCH_SIZE: u32 = "index.plugins.replication.follower.ops_batch_size", "50000", int(16);
     /// Retention leases alone decide how much history is kept.
@@ -120,6 +140,8 @@ settings! {
     MAPPING_COERCE: bool = "index.mapping.coerce", "true", Bool;
     /// The default of lenient in query_string.
     QUERY_STRING_LENIENT: bool = "index.query_string.lenient", "false", Bool;
+    /// Lets percolator queries name unmapped fields, which count as text.
+    PERCOLATE_UNMAPPED_AS_TEXT: bool = "index.percolator.map_unmapped_fields_as_text", "false", Bool;
     /// Analyzers, normalizers, tokenizers and filters.
     INDEX_ANALYSIS: String = "index.analysis.*", "", Text;
     /// Named similarities.

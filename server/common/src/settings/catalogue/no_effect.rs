@@ -207,30 +207,31 @@ not_obeyed! {
         ClusterDynamic: "cluster.routing.weighted.fail_open", "true", Bool;
         ClusterDynamic: "cluster.routing.weighted.strict", "true", Bool;
         ClusterDynamic: "cluster.snapshot.info.max_concurrent_fetches", "5", int(1);
-        IndexDynamic: "index.highlight.max_analyzed_offset", "1000000", int(1);
-        IndexDynamic: "index.max_rescore_window", "10000", int(1);
-        IndexDynamic: "index.max_script_fields", "32", int(0);
-        IndexDynamic: "index.max_slices_per_pit", "1024", int(1);
-        IndexDynamic: "index.max_slices_per_scroll", "1024", int(1);
         IndexDynamic: "index.query.derived_field.enabled", "true", Bool;
         ClusterDynamic: "monitor.fs.health.enabled", "true", Bool;
         ClusterDynamic: "monitor.fs.health.healthy_timeout_threshold", "60s", Time;
         Node: "path.repo", "", List;
-        ClusterDynamic: "point_in_time.max_keep_alive", "24h", Time;
         Node: "repositories.url.allowed_urls", "", List;
         ClusterDynamic: "script.max_compilations_rate", "use-context", Text;
-        ClusterDynamic: "script.max_size_in_bytes", "65535", int(0);
-        ClusterDynamic: "search.default_keep_alive", "5m", Time;
         ClusterDynamic: "search.derived_field.enabled", "true", Bool;
-        ClusterDynamic: "search.max_keep_alive", "24h", Time;
-        ClusterDynamic: "search.max_open_pit_context", "300", int(0);
-        ClusterDynamic: "search.max_open_scroll_context", "500", int(0);
-        ClusterDynamic: "search.phase_took_enabled", "false", Bool;
         ClusterDynamic: "snapshot.max_concurrent_operations", "1000", int(1);
         ClusterDynamic: "snapshot.max_shards_allowed_in_status_api", "200000", int(1);
         ClusterDynamic: "script.context.*.cache_expire", "0ms", Text;
         ClusterDynamic: "script.context.*.cache_max_size", "100", Text;
         ClusterDynamic: "script.context.*.max_compilations_rate", "75/5m", Text;
+    }
+    "Vectors and graphs are memory-mapped segment files, built on the node, and _source keeps its vectors." {
+        IndexFinal: "index.knn.derived_source.enabled", "false", Bool;
+        IndexDynamic: "index.knn.disk.vector.shard_level_rescoring_disabled", "false", Bool;
+        IndexStatic: "index.knn.memory_optimized_search", "false", Bool;
+        IndexDynamic: "index.knn.remote_index_build.*", "", Text;
+        ClusterDynamic: "knn.algo_param.index_thread_qty", "1", int(1);
+        ClusterDynamic: "knn.cache.item.expiry.*", "", Text;
+        ClusterDynamic: "knn.circuit_breaker.*", "", Text;
+        ClusterDynamic: "knn.faiss.*", "", Text;
+        ClusterDynamic: "knn.memory.circuit_breaker.*", "", Text;
+        ClusterDynamic: "knn.model.*", "", Text;
+        ClusterDynamic: "knn.remote_index_build.*", "", Text;
     }
     "The checksums of a shard are verified whenever it opens." {
         IndexStatic: "index.shard.check_on_startup", "false", Text;

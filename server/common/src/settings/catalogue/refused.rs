@@ -17,8 +17,6 @@ not_obeyed! {
         IndexDynamic: "index.mapper.dynamic", "true", Bool;
         IndexStatic: "index.query.parse.allow_unmapped_fields", "true", Bool;
         ClusterDynamic: "indices.id_field_data.enabled", "true", Bool;
-        ClusterDynamic: "search.allow_expensive_queries", "true", Bool;
-        ClusterDynamic: "search.default_allow_partial_results", "true", Bool;
     }
     "Set the number of replicas in an index template." {
         ClusterDynamic: "cluster.default_number_of_replicas", "1", int(-1);
@@ -47,8 +45,5 @@ not_obeyed! {
     "There are no search replicas." {
         IndexDynamic: "index.auto_expand_search_replicas", "false", Text;
         IndexDynamic: "index.number_of_search_replicas", "0", int(0);
-    }
-    "There are no search pipelines." {
-        IndexDynamic: "index.search.default_pipeline", "_none", Text;
     }
 }

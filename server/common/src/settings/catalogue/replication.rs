@@ -22,8 +22,8 @@ settings! {
     REMOTE_PROXY_CONNECTIONS: u32 = "cluster.remote.*.proxy_socket_connections", "18", int(1), NoEffect;
     /// Connections to remote clusters do not use TLS.
     REMOTE_SERVER_NAME: String = "cluster.remote.*.server_name", "", Text, NoEffect;
-    /// There is no cross-cluster search.
-    REMOTE_SKIP_UNAVAILABLE: bool = "cluster.remote.*.skip_unavailable", "false", Bool, NoEffect;
+    /// Whether a cross-cluster search leaves this cluster out when it fails.
+    REMOTE_SKIP_UNAVAILABLE: bool = "cluster.remote.*.skip_unavailable", "false", Bool;
     /// The most operations in one pull.
     OPS_BATCH_SIZE: u32 = "plugins.replication.follower.index.ops_batch_size", "50000", int(16);
     /// The size of a file chunk during bootstrap and recovery.

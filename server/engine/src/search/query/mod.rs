@@ -7,8 +7,19 @@
 //! - *How it fails*: [`Error::Parsing`] for a malformed query, [`Error::QueryShard`] for a query that does not fit the mapping.
 //! - *How it is tested*: against tables of OpenSearch 3.1's scores and hits in `search_tests.rs`.
 
-mod automaton;
+pub(super) mod automaton;
+pub(super) mod combined_fields;
+mod common_terms;
+mod cross_fields;
+mod fuzzy_query;
+mod match_phrase_prefix;
+pub(super) mod positional;
+mod regexp;
+mod terms_bitmap;
+mod terms_lookup;
+mod wrapper;
 mod bool;
+mod catalogue;
 mod constant_score;
 mod dis_max;
 mod excluded;
@@ -18,23 +29,31 @@ mod flat_object;
 mod fuzzy;
 mod geo;
 mod glob;
+mod hybrid;
 mod ids;
+pub(super) mod join;
+mod knn;
 mod match_;
+mod match_all;
 mod match_bool_prefix;
 mod match_phrase;
 mod minimum_should_match;
+mod more_like_this;
 mod multi_match;
 mod nested;
 mod pattern;
+mod percolate;
 mod query_string;
 mod query_syntax;
 mod range;
 mod range_field;
 mod rewrite;
+pub(super) mod scoring;
+mod shapes;
 mod similarity;
 mod simple_query_string;
 mod simple_syntax;
-mod sloppy_phrase;
+mod sought;
 mod term;
 mod terms;
 mod terms_set;
@@ -42,17 +61,29 @@ mod text;
 mod to_json;
 mod transparent;
 
+pub(super) use catalogue::QueryBuilder;
 pub(super) use field::{ColumnType, column_type, normalized_by};
 pub(super) use geo::{EARTH_RADIUS, UNITS, distance, meters};
 pub(super) use glob::Glob;
+pub(super) use hybrid::HybridQuery;
 pub(super) use nested::{Bits, around, bits_of, without_nested};
+pub(super) use fuzzy::Fuzziness;
+pub(super) use percolate::Percolations;
+pub use percolate::check_stored_queries;
+pub(super) use sought::{Sought, SoughtKind};
 pub(super) use text::FieldScored;
-pub(super) use transparent::{Between, Boosted, Constant, Fitting, matching};
+pub(super) use excluded::Excluded;
+pub(super) use similarity::{Rescored, WITHOUT_K1_PLUS_1};
+pub(super) use transparent::{Between, Boosted, Constant, DisMax, Fitting, matching};
 
+use super::failure::Failure;
+use super::resolved::{Lookup, Resolved};
 use super::source::SearchSource;
 use crate::shard::searcher::ShardSearcher;
+use catalogue::PARSERS;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
 use std::rc::Rc;
@@ -105,33 +136,8 @@ enum Kind {
     TermsSet(terms_set::TermsSetQuery),
     Nested(nested::NestedQuery),
     Geo(geo::GeoQuery),
+    Builder(Arc<dyn QueryBuilder>),
 }
-
-const NAMES: [&str; 23] = [
-    "match_all",
-    "match_none",
-    "bool",
-    "term",
-    "terms",
-    "range",
-    "exists",
-    "ids",
-    "match",
-    "match_phrase",
-    "match_bool_prefix",
-    "multi_match",
-    "constant_score",
-    "dis_max",
-    "prefix",
-    "wildcard",
-    "query_string",
-    "simple_query_string",
-    "terms_set",
-    "nested",
-    "geo_distance",
-    "geo_bounding_box",
-    "geo_polygon",
-];
 
 /// The context for building a query on one shard.
 #[derive(Clone)]
@@ -148,6 +154,16 @@ pub(super) struct QueryContext<'c> {
     /// The leaf clauses counted so far.
     pub(super) leaves: Rc<Leaves>,
     pub(super) automata: Rc<RefCell<automaton::Automata>>,
+    pub(super) resolved: Arc<Resolved>,
+    pub(super) failure: Failure,
+    /// The enclosing aggregation's node in the profile, if the search asks for one.
+    pub(super) profile: Option<Arc<super::query_phase::ProfileNode>>,
+    /// Whether naming an unmapped field is recorded as a failure, as for a query that is being stored.
+    pub(super) refuses_unmapped: bool,
+    /// The search, during its query phase.
+    pub(super) search: Option<&'c SearchSource>,
+    /// Collects the statistics that the query is scored with, in the dfs phase.
+    pub(super) collected: Option<Rc<RefCell<super::Statistics>>>,
 }
 
 /// Counts the leaf clauses of a query.
@@ -168,6 +184,12 @@ impl<'c> QueryContext<'c> {
             clauses_max: MAX_CLAUSE_COUNT.default_value(),
             leaves: Rc::default(),
             automata: Rc::default(),
+            resolved: Arc::default(),
+            failure: Failure::default(),
+            profile: None,
+            refuses_unmapped: false,
+            search: None,
+            collected: None,
         }
     }
 
@@ -175,6 +197,7 @@ impl<'c> QueryContext<'c> {
     pub(super) fn of(shard: &'c ShardSearcher, settings: &'c Settings, now_millis: i64, source: &SearchSource) -> Self {
         QueryContext {
             clauses_max: source.clauses_max.unwrap_or_else(|| MAX_CLAUSE_COUNT.default_value()),
+            resolved: Arc::clone(&source.resolved),
             ..Self::new(shard, settings, now_millis)
         }
     }
@@ -201,6 +224,16 @@ impl<'c> QueryContext<'c> {
         if options.index && options.doc_values && !is_term { 2 } else { 1 }
     }
 
+    /// Returns the context for another query of the same search, whose clauses are counted on their own.
+    pub(super) fn separate(&self, scope: Option<&'c str>) -> Self {
+        QueryContext { scope, leaves: Rc::default(), ..self.clone() }
+    }
+
+    /// Fails with `reason` if `search.allow_expensive_queries` is false.
+    pub(super) fn check_expensive(&self, reason: &str) -> Result<()> {
+        if self.resolved.refuses_expensive { Err(Error::named("exception", 400, reason)) } else { Ok(()) }
+    }
+
     /// Fails if `count` exceeds the clause limit.
     fn check_clauses(&self, count: usize) -> Result<()> {
         if count > self.clauses_max { Err(Error::TooManyClauses { limit: self.clauses_max }) } else { Ok(()) }
@@ -208,7 +241,7 @@ impl<'c> QueryContext<'c> {
 }
 
 /// A query ready to run.
-type Built = Box<dyn IndexQuery>;
+pub(super) type Built = Box<dyn IndexQuery>;
 
 impl From<Query> for Value {
     fn from(query: Query) -> Value {
@@ -272,58 +305,13 @@ impl Query {
         if !body.is_object() {
             return Err(parsing_at(body.place, format!("[{name}] query malformed, no start_object after query name")));
         }
-        if !NAMES.contains(&name) {
-            return Err(unknown_query(name, body.place));
-        }
-        let query = Self::parse_body(name, body, depth)?;
+        let (_, parse) = PARSERS.iter().find(|(known, _)| *known == name).ok_or_else(|| unknown_query(name, body.place))?;
+        let query = parse(body, depth)?;
         if let Some(next) = entries.next() {
             let reason = format!("[{name}] malformed query, expected [END_OBJECT] but found [FIELD_NAME]");
             return Err(parsing_at(next?.1.key_place, reason));
         }
         Ok(query)
-    }
-
-    fn parse_body(name: &str, body: &Node<'_>, depth: usize) -> Result<Query> {
-        match name {
-            "match_all" => {
-                let mut common = Common::new();
-                for field in body.fields() {
-                    let (key, value) = field?;
-                    if !common.take_strictly(name, key, value).map_err(|cause| parsing_of(value, cause))? {
-                        return Err(parsing_of(value, unknown_field(name, key, value, &["boost", "_name"])));
-                    }
-                }
-                common.query(Kind::MatchAll)
-            }
-            "match_none" => {
-                let mut common = Common::new();
-                for field in body.fields() {
-                    let (key, value) = field?;
-                    if !common.take(key, value)? {
-                        return Err(unsupported(name, key, value));
-                    }
-                }
-                common.query(Kind::MatchNone)
-            }
-            "bool" => bool::parse(body, depth),
-            "term" => term::parse(body),
-            "terms" => terms::parse(body),
-            "range" => range::parse(body),
-            "exists" => exists::parse(body),
-            "ids" => ids::parse(body),
-            "match" => match_::parse(body),
-            "match_phrase" => match_phrase::parse(body),
-            "match_bool_prefix" => match_bool_prefix::parse(body),
-            "multi_match" => multi_match::parse(body),
-            "constant_score" => constant_score::parse(body, depth),
-            "dis_max" => dis_max::parse(body, depth),
-            "query_string" => query_string::parse(body),
-            "simple_query_string" => simple_query_string::parse(body),
-            "terms_set" => terms_set::parse(body),
-            "nested" => nested::parse(body, depth),
-            "geo_distance" | "geo_bounding_box" | "geo_polygon" => geo::parse(name, body),
-            _ => pattern::parse(name, body),
-        }
     }
 
     /// Returns `query` restricted by `filter`, which does not affect scores.
@@ -340,15 +328,43 @@ impl Query {
         self.name.as_deref()
     }
 
-    /// Collects the named queries of this tree, inner queries first.
-    pub(super) fn collect_named<'q>(&'q self, into: &mut Vec<(&'q str, &'q Query)>) {
+    /// Returns the queries directly inside this one.
+    pub(super) fn children(&self) -> Vec<&Query> {
         match &self.kind {
-            Kind::Bool(query) => query.clauses().for_each(|query| query.collect_named(into)),
-            Kind::DisMax(query) => query.queries.iter().for_each(|query| query.collect_named(into)),
-            Kind::ConstantScore(query) => query.filter.collect_named(into),
-            _ => {}
+            Kind::Bool(query) => query.clauses().collect(),
+            Kind::DisMax(query) => query.queries.iter().collect(),
+            Kind::ConstantScore(query) => vec![&query.filter],
+            Kind::Nested(query) => vec![&query.query],
+            Kind::Builder(query) => query.children(),
+            _ => Vec::new(),
         }
-        into.extend(self.name().map(|name| (name, self)));
+    }
+
+    /// Whether its children match other documents than it does.
+    pub(super) fn is_join(&self) -> bool {
+        matches!(self.kind, Kind::Nested(_)) || self.builder().is_some_and(QueryBuilder::is_join)
+    }
+
+    pub(super) fn builder(&self) -> Option<&dyn QueryBuilder> {
+        if let Kind::Builder(builder) = &self.kind { Some(&**builder) } else { None }
+    }
+
+    /// Returns its builder, if that is a `T`.
+    pub(super) fn downcast<T: QueryBuilder>(&self) -> Option<&T> {
+        (self.builder()? as &dyn Any).downcast_ref()
+    }
+
+    /// Calls `visitor` with this query and all queries inside it.
+    pub fn visit<'q>(&'q self, visitor: &mut dyn FnMut(&'q Query)) {
+        visitor(self);
+        self.children().into_iter().for_each(|child| child.visit(visitor));
+    }
+
+    /// Returns the documents that this tree refers to.
+    pub fn lookups(&self) -> Vec<Lookup> {
+        let mut lookups = Vec::new();
+        self.visit(&mut |query| lookups.extend(query.builder().into_iter().flat_map(QueryBuilder::lookups)));
+        lookups
     }
 
     /// Builds the tantivy query for one shard.
@@ -374,6 +390,7 @@ impl Query {
             Kind::TermsSet(query) => query.build(context)?,
             Kind::Nested(query) => query.build(context)?,
             Kind::Geo(query) => query.build(context)?,
+            Kind::Builder(query) => query.build(context)?,
         };
         let leaves = match &self.kind {
             _ if built.is::<EmptyQuery>() => 0,
@@ -394,7 +411,7 @@ impl Query {
     pub(super) fn build_on_shard(&self, context: &QueryContext<'_>) -> Result<Built> {
         self.build(context).map_err(|cause| match cause {
             // OpenSearch reports an unparsable date in a range before it creates the query, so that error is not wrapped.
-            Error::Parse { .. } | Error::QueryShard { .. } | Error::TooManyNestedClauses { .. } => cause,
+            Error::Parse { .. } | Error::Parsing { .. } | Error::QueryShard { .. } | Error::TooManyNestedClauses { .. } => cause,
             cause => context.failed_to_create(cause),
         })
     }
@@ -480,6 +497,11 @@ impl Common {
         self.take(key, value).map_err(|cause| failed_field(query, key, value, cause))
     }
 
+    /// As [`Common::query`].
+    fn builder(self, builder: impl QueryBuilder) -> Result<Query> {
+        self.query(Kind::Builder(Arc::new(builder)))
+    }
+
     /// Creates the query after all its fields have been parsed.
     ///
     /// # Errors
@@ -517,7 +539,7 @@ fn parsing_at_of(place: Location, cause: Error) -> Error {
 }
 
 fn unknown_query(name: &str, place: Location) -> Error {
-    let hint = nearest(NAMES, name).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
+    let hint = nearest(PARSERS.iter().map(|(name, _)| *name), name).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
     let (line, column) = place;
     let cause = Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{name}]") };
     Error::Parsing { reason: format!("unknown query [{name}]{hint}"), position: Some(place), cause: Some(Box::new(cause)) }

@@ -42,6 +42,7 @@ fn zero_terms(options: &MatchOptions) -> Option<Value> {
 fn json_of(kind: &Kind, boost: f32) -> Value {
     let (name, body) = match kind {
         Kind::MatchAll => ("match_all", object([], boost)),
+        Kind::Builder(query) => (query.name(), object([], boost)),
         Kind::MatchNone => ("match_none", object([], boost)),
         Kind::Bool(query) => {
             let minimum = query.minimum_should_match.as_ref().map(|minimum| minimum.0.clone().into());
@@ -140,7 +141,7 @@ fn json_of(kind: &Kind, boost: f32) -> Value {
             PatternKind::Exact | PatternKind::Prefix => {
                 ("prefix", of_field(&query.field, object([("value", Some(query.value.clone().into()))], boost)))
             }
-            PatternKind::Wildcard => ("wildcard", of_field(&query.field, object([("wildcard", Some(query.value.clone().into()))], boost))),
+            _ => ("wildcard", of_field(&query.field, object([("wildcard", Some(query.value.clone().into()))], boost))),
         },
         Kind::SimpleQueryString(query) => {
             let fields = [
