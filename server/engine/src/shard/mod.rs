@@ -33,6 +33,7 @@ pub mod stored_document;
 #[cfg(test)]
 mod tests;
 mod translog;
+pub(crate) mod vectors;
 mod write;
 
 pub use operation::{
@@ -45,7 +46,7 @@ pub use replicate::replica::CopyProgress;
 pub use request_cache::{RequestCache, RequestCacheStats};
 pub use searcher::ShardSearcher;
 pub use seqno::{Fork, Lineage, RetentionLease, TermStart};
-pub use stats::{SearchTotals, SegmentStats, ShardStats, Total};
+pub use stats::{ContextCounter, ContextStats, SearchTotals, SegmentStats, ShardStats, Total};
 pub use store::commit_stats::CommitStats;
 pub use store::files::{CommitFile, CommitLease, CopiedCommit};
 pub use store::open::stored_segments;
@@ -318,6 +319,8 @@ impl IndexShard {
             field_data: searcher.field_data_bytes(),
             completion: searcher.suggestion_bytes(),
             request_cache: inner.request_cache.stats(),
+            scrolls: inner.counters.scrolls.stats(),
+            points_in_time: inner.counters.points_in_time.stats(),
         }
     }
 
@@ -349,13 +352,28 @@ impl IndexShard {
         self.inner.counters.count_fetch(took, groups);
     }
 
+    /// Returns the counter of scroll contexts.
+    pub fn scrolls(&self) -> &ContextCounter {
+        &self.inner.counters.scrolls
+    }
+
+    /// Returns the counter of point in time contexts.
+    pub fn points_in_time(&self) -> &ContextCounter {
+        &self.inner.counters.points_in_time
+    }
+
     /// Returns the segments of the current searcher, lowest generation number first.
     ///
     /// # Errors
     /// A durable commit that cannot be read.
     #[tandem_common::boxed]
     pub async fn segments(&self) -> Result<Vec<SegmentStats>> {
-        let searcher = self.inner.searcher.load_full();
+        self.segments_of(self.searcher()).await
+    }
+
+    /// As [`Self::segments`], for any searcher of this shard. A segment that was merged away since has a size of 0.
+    #[tandem_common::boxed]
+    pub async fn segments_of(&self, searcher: ShardSearcher) -> Result<Vec<SegmentStats>> {
         self.inner
             .with_engine(move |inner, engine| {
                 let durable = engine.durable_segments()?;
@@ -375,7 +393,9 @@ impl IndexShard {
                         }
                     })
                     .collect();
-                numbers.keep(|name| readers.iter().any(|reader| reader.segment_id().uuid_string() == name));
+                let current = inner.searcher.load();
+                let in_use = readers.iter().chain(current.searcher.segment_readers());
+                numbers.keep(|name| in_use.clone().any(|reader| reader.segment_id().uuid_string() == name));
                 found.sort_by_key(|segment| segment.generation);
                 Ok(found)
             })

@@ -81,6 +81,11 @@ impl ParsedOperation {
         &self.operation.id
     }
 
+    /// The parsed document; `None` for a delete.
+    pub(crate) fn document(&self) -> Option<&ParsedDocument> {
+        self.document.as_ref()
+    }
+
     /// Returns the original operation, to parse it again after a mapping update.
     pub fn into_operation(self) -> WriteOperation {
         self.operation

@@ -5,7 +5,7 @@ use super::field_data::FieldDataCache;
 use super::operation::GetResult;
 use super::schema::ShardSchema;
 use super::stored_document::StoredDocument;
-use crate::analysis::Similarities;
+use crate::analysis::{AnalyzerRegistry, Similarities};
 use std::collections::{BTreeMap, HashSet};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -31,6 +31,8 @@ pub struct ShardSearcher {
     pub schema: Arc<ShardSchema>,
     /// Every operation up to here is in the index, and none above.
     pub checkpoint: SeqNo,
+    /// The analyzers of the index.
+    pub analysis: Arc<AnalyzerRegistry>,
     /// The similarities that score text fields.
     pub similarities: Arc<Similarities>,
     /// The fielddata cache for text fields.
@@ -70,6 +72,12 @@ fn failed(error: impl std::fmt::Display) -> Error {
     Error::internal(format!("cannot read the index: {error}"))
 }
 
+impl std::fmt::Debug for ShardSearcher {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "ShardSearcher({})", self.number)
+    }
+}
+
 impl ShardSearcher {
     /// Wraps a tantivy searcher that contains the operations up to `checkpoint`.
     pub(crate) fn new(
@@ -77,12 +85,13 @@ impl ShardSearcher {
         searcher: tantivy::Searcher,
         schema: Arc<ShardSchema>,
         checkpoint: SeqNo,
-        (similarities, field_data, views): (Arc<Similarities>, Arc<FieldDataCache>, Arc<SegmentViews>),
+        (analysis, field_data, views): (Arc<AnalyzerRegistry>, Arc<FieldDataCache>, Arc<SegmentViews>),
     ) -> Self {
         let opened = searcher.segment_readers().iter().map(|_| Opened::default()).collect();
         let number = SEARCHERS.fetch_add(1, Ordering::Relaxed);
         let views = views.of(searcher.segment_readers());
-        ShardSearcher { shard, searcher, schema, checkpoint, similarities, field_data, number, opened, views }
+        let similarities = Arc::clone(analysis.similarities());
+        ShardSearcher { shard, searcher, schema, checkpoint, analysis, similarities, field_data, number, opened, views }
     }
 
     /// Returns the number of documents in all segments, including deleted ones.
@@ -141,6 +150,11 @@ impl ShardSearcher {
             }
         }
         Ok(None)
+    }
+
+    /// Returns the address of the live document with this id.
+    pub(crate) fn address_of(&self, id: &str) -> Result<Option<DocAddress>> {
+        Ok(self.find(id)?.map(|found| found.address))
     }
 
     /// Returns the bytes of loaded fielddata, by field path.

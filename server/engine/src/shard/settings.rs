@@ -3,7 +3,7 @@
 use std::time::Duration;
 use tandem_common::mapping::DocumentLimits;
 use tandem_common::settings::catalogue::{
-    FLUSH_THRESHOLD, GC_DELETES, GENERATION_THRESHOLD, REFRESH_INTERVAL, RETENTION_LEASE_PERIOD, RETENTION_MAX_BYTES, SEARCH_IDLE_AFTER,
+    FLUSH_THRESHOLD, GC_DELETES, GENERATION_THRESHOLD, INDEX_KNN, KNN_APPROXIMATE_THRESHOLD, REFRESH_INTERVAL, RETENTION_LEASE_PERIOD, RETENTION_MAX_BYTES, SEARCH_IDLE_AFTER,
     TRANSLOG_DURABILITY, TRANSLOG_SYNC_INTERVAL,
 };
 use tandem_common::{Setting, Settings};
@@ -32,6 +32,8 @@ pub(super) struct ShardSettings {
     pub(super) document_limits: DocumentLimits,
     pub(super) lease_period: Option<Duration>,
     pub(super) retention_bytes_max: u64,
+    /// The number of vectors from which a segment gets a graph.
+    pub(super) graph_threshold: usize,
 }
 
 impl ShardSettings {
@@ -51,6 +53,7 @@ impl ShardSettings {
             search_idle_after: SEARCH_IDLE_AFTER.get(settings).unwrap_or_default(),
             gc_deletes: GC_DELETES.get(settings).unwrap_or_default(),
             document_limits: DocumentLimits::from_settings(settings),
+            graph_threshold: usize::try_from(KNN_APPROXIMATE_THRESHOLD.get(settings)).ok().filter(|_| INDEX_KNN.get(settings)).unwrap_or(usize::MAX),
             lease_period: RETENTION_LEASE_PERIOD.get(settings),
             retention_bytes_max: u64::try_from(RETENTION_MAX_BYTES.get(settings)).unwrap_or(u64::MAX),
         }

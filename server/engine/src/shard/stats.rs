@@ -83,6 +83,50 @@ pub struct ShardStats {
     /// Statistics of the request cache, which holds the results of searches that request no hits.
     #[serde(default)]
     pub request_cache: RequestCacheStats,
+    /// Scroll contexts.
+    #[serde(default)]
+    pub scrolls: ContextStats,
+    /// Point in time contexts.
+    #[serde(default)]
+    pub points_in_time: ContextStats,
+}
+
+/// The statistics of one kind of reader context.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ContextStats {
+    /// The contexts that are open.
+    pub current: u64,
+    /// The contexts that were freed, and how long they were open.
+    pub freed: Total,
+}
+
+impl AddAssign for ContextStats {
+    fn add_assign(&mut self, other: Self) {
+        self.current += other.current;
+        self.freed += other.freed;
+    }
+}
+
+/// Counts one kind of reader context. Clones share their counts.
+#[derive(Clone, Debug, Default)]
+pub struct ContextCounter(std::sync::Arc<Mutex<ContextStats>>);
+
+impl ContextCounter {
+    /// Records a new context.
+    pub fn opened(&self) {
+        self.0.lock().current += 1;
+    }
+
+    /// Records the end of a context.
+    pub fn freed(&self, lifetime: Duration) {
+        let mut stats = self.0.lock();
+        stats.current = stats.current.saturating_sub(1);
+        stats.freed.add(lifetime);
+    }
+
+    pub(super) fn stats(&self) -> ContextStats {
+        *self.0.lock()
+    }
 }
 
 /// The totals of one search statistics group.
@@ -134,6 +178,8 @@ impl AddAssign<&ShardStats> for ShardStats {
         self.query += other.query;
         self.fetch += other.fetch;
         self.request_cache += other.request_cache;
+        self.scrolls += other.scrolls;
+        self.points_in_time += other.points_in_time;
         for (sums, others) in [(&mut self.field_data, &other.field_data), (&mut self.completion, &other.completion)] {
             for (field, bytes) in others {
                 *sums.entry(field.clone()).or_default() += bytes;
@@ -211,6 +257,8 @@ pub(super) struct Counters {
     pub(super) periodic_flushes: AtomicU64,
     pub(super) query: Counter,
     pub(super) fetch: Counter,
+    pub(super) scrolls: ContextCounter,
+    pub(super) points_in_time: ContextCounter,
     /// Totals by group. A search that names a group also counts in `query` and `fetch`.
     search_groups: Mutex<BTreeMap<String, SearchTotals>>,
     pub(super) indexing: Counter,

@@ -20,12 +20,14 @@ pub(crate) use numbers::{BlockBits, GROUP, NumberColumn, first_bits, places};
 pub(crate) use packed::{BLOCK, Steps};
 pub(crate) use runs::Run;
 
+use super::vectors::SegmentVectors;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 use tandem_common::{Error, Result};
 use tantivy::columnar::StrColumn;
 use tantivy::index::SegmentId;
+use tantivy::schema::Field;
 use tantivy::{DocId, SegmentReader};
 
 fn failed(error: impl std::fmt::Display) -> Error {
@@ -44,6 +46,7 @@ pub(crate) struct SegmentView {
     numbers: Mutex<HashMap<Box<str>, Option<Arc<NumberColumn>>>>,
     texts: Mutex<HashMap<Box<str>, Option<StrColumn>>>,
     runs: OnceLock<Option<Box<[Run]>>>,
+    vectors: OnceLock<Vec<Arc<SegmentVectors>>>,
     pub(crate) filters: KeptFilters,
     pub(crate) derived: Derived,
 }
@@ -77,6 +80,18 @@ impl SegmentView {
         let opened = segment.fast_fields().str(path).map_err(failed)?;
         self.texts.lock().insert(path.into(), opened.clone());
         Ok(opened)
+    }
+
+    /// The vectors of a field; `None` where no document has one. Blocking the first time.
+    ///
+    /// # Errors
+    /// An index that cannot be read.
+    pub(crate) fn vectors(&self, segment: &SegmentReader, field: Field) -> Result<Option<Arc<SegmentVectors>>> {
+        if self.vectors.get().is_none() {
+            let opened = SegmentVectors::open(segment).map_err(failed)?;
+            self.vectors.get_or_init(|| opened.into_iter().map(Arc::new).collect());
+        }
+        Ok(self.vectors.get().into_iter().flatten().find(|vectors| vectors.field() == field).cloned())
     }
 
     /// The runs of documents whose sequence numbers rise; `None` where there are too many to be of use. Blocking the first time.

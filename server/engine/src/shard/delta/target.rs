@@ -130,6 +130,7 @@ impl Work {
         }
         fs::write_durably(&to.join("meta.json"), &files.commit.sealed_meta)?;
         let (engine, _) = Engine::open(&to, &inner.shard, &mapping, &inner.analysis)?;
+        engine.set_graph_threshold(inner.settings.load().graph_threshold);
         let present = ShardSearcher::clone(&inner.searcher.load());
         engine.check_types(&mapping)?;
         let mut work = Work {

@@ -6,6 +6,7 @@ use crate::shard::delta::DeltaDocument;
 use crate::shard::operation::{LoggedKind, LoggedOperation};
 use crate::shard::planted::{self, Bug};
 use crate::shard::schema::DocumentMeta;
+use crate::shard::vectors::{VectorsPlugin, VectorsWriter};
 use tandem_common::mapping::{ParseMode, ParsedDocument};
 use tandem_common::planted::Bug as OfNode;
 use tandem_common::{Error, Result, SeqNo};
@@ -65,7 +66,8 @@ impl Engine {
             Some(open) => open,
             None => {
                 let begun = OpenSegment::begin(self.writer()?.new_segment()).map_err(failed)?;
-                self.open.insert(begun)
+                let plugin = VectorsPlugin::new(&self.directory, &self.graph_threshold);
+                self.open.insert(begun.with_vectors(VectorsWriter::new(&self.schema, plugin)))
             }
         };
         open.add(id, documents).map_err(failed)?;

@@ -28,6 +28,7 @@ use super::index_document::IndexDocument;
 use super::schema::ShardSchema;
 use super::searcher::ShardSearcher;
 use super::store::directory::{FilesLease, NrtDirectory, SegmentEntry, segments_of};
+use super::vectors::{self, VectorsPlugin};
 use crate::analysis::AnalyzerRegistry;
 use merge::CountingMergePolicy;
 use open_segment::OpenSegment;
@@ -35,7 +36,7 @@ use removal::{Ages, Removal};
 use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use tandem_common::env::simulation;
 use tandem_common::mapping::Mapping;
 use tandem_common::{Error, Result, SeqNo, ShardId};
@@ -68,6 +69,7 @@ pub(super) struct Engine {
     /// The document bytes added since the open segment's memory usage was last checked.
     unseen: usize,
     merges: Arc<AtomicU64>,
+    graph_threshold: Arc<AtomicUsize>,
     /// The fielddata cache of text fields, shared by all searchers.
     field_data: Arc<FieldDataCache>,
     /// The cached per-segment readers, shared by all searchers.
@@ -136,7 +138,8 @@ impl Engine {
         analysis: &Arc<AnalyzerRegistry>,
         payload: &CommitPayload,
     ) -> Result<Engine> {
-        let (index, reader) = open_index(&directory, &schema, analysis)?;
+        let graph_threshold = Arc::new(AtomicUsize::new(usize::MAX));
+        let (index, reader) = open_index(&directory, &schema, analysis, &graph_threshold)?;
         Ok(Engine {
             shard: shard.clone(),
             commits: directory.commits(),
@@ -151,6 +154,7 @@ impl Engine {
             ages: Ages::default(),
             unseen: 0,
             merges: Arc::default(),
+            graph_threshold,
             field_data: Arc::default(),
             views: Arc::default(),
             applied: payload.checkpoint,
@@ -196,7 +200,7 @@ impl Engine {
         self.commit(payload)?;
         self.writer = None;
         (self.directory, self.schema) = Self::extend(self.directory.clone(), mapping)?;
-        (self.index, self.reader) = open_index(&self.directory, &self.schema, &self.analysis)?;
+        (self.index, self.reader) = open_index(&self.directory, &self.schema, &self.analysis, &self.graph_threshold)?;
         self.unflushed = true;
         Ok(())
     }
@@ -340,7 +344,7 @@ impl Engine {
     /// A searcher on the last commit that was refreshed.
     pub(super) fn searcher(&self) -> ShardSearcher {
         let (shard, schema) = (self.shard.clone(), self.schema.clone());
-        let kept = (self.analysis.similarities().clone(), self.field_data.clone(), self.views.clone());
+        let kept = (self.analysis.clone(), self.field_data.clone(), self.views.clone());
         ShardSearcher::new(shard, self.reader.searcher(), schema, self.applied, kept)
     }
 
@@ -388,7 +392,7 @@ impl Engine {
         self.directory.ran_out_of_space();
         let payload = CommitPayload::of_meta(&self.directory.meta().unwrap_or_default())?;
         self.directory = self.directory.next_epoch()?;
-        (self.index, self.reader) = open_index(&self.directory, &self.schema, &self.analysis)?;
+        (self.index, self.reader) = open_index(&self.directory, &self.schema, &self.analysis, &self.graph_threshold)?;
         self.applied = payload.checkpoint;
         self.halfway = false;
         self.uncommitted = false;
@@ -434,6 +438,11 @@ impl Engine {
     pub(super) fn close(&mut self) {
         self.writer = None;
         self.directory.close();
+    }
+
+    /// Sets the number of vectors from which a new segment gets a graph.
+    pub(super) fn set_graph_threshold(&self, vectors: usize) {
+        self.graph_threshold.store(vectors, Ordering::Relaxed);
     }
 
     /// Returns the counter of started merges.
@@ -490,9 +499,21 @@ impl Engine {
 /// A running merge.
 pub(super) type MergeInProgress = FutureResult<Option<SegmentMeta>>;
 
-fn open_index(directory: &NrtDirectory, schema: &ShardSchema, analysis: &AnalyzerRegistry) -> Result<(Index, IndexReader)> {
+fn open_index(
+    directory: &NrtDirectory,
+    schema: &ShardSchema,
+    analysis: &AnalyzerRegistry,
+    graph_threshold: &Arc<AtomicUsize>,
+) -> Result<(Index, IndexReader)> {
     directory.set_schema(schema.tantivy());
-    let index = Index::open(directory.clone()).map_err(failed)?;
+    // Only an index with vectors names the plugin, so that earlier releases can still open the others.
+    if vectors::has_vectors(schema) {
+        set_in_meta(directory, "persisted_custom_extensions", vectors::EXTENSIONS.to_vec().into())?;
+    }
+    let mut index = Index::open(directory.clone()).map_err(failed)?;
+    if !index.load_metas().map_err(failed)?.persisted_custom_extensions.is_empty() {
+        index.register_plugin(Arc::new(VectorsPlugin::new(directory, graph_threshold)));
+    }
     analysis.register(index.tokenizers());
     analysis.register(index.fast_field_tokenizer());
     analysis.register_search_as_you_type(schema.mapping(), index.tokenizers());

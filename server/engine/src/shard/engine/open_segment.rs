@@ -6,6 +6,7 @@
 
 use super::segment_writer::SegmentWriter;
 use crate::shard::index_document::IndexDocument;
+use crate::shard::vectors::VectorsWriter;
 use std::collections::HashMap;
 use std::hash::BuildHasher as _;
 use tantivy::directory::TerminatingWrite as _;
@@ -20,6 +21,7 @@ const SEGMENT_BYTES_MAX: usize = 512 << 20;
 pub(super) struct OpenSegment {
     id: SegmentId,
     writer: SegmentWriter,
+    vectors: Option<VectorsWriter>,
     ids: Ids,
     /// The inclusive doc id ranges of deleted documents.
     removed: Vec<(DocId, DocId)>,
@@ -28,13 +30,26 @@ pub(super) struct OpenSegment {
 impl OpenSegment {
     /// Begins a segment.
     pub(super) fn begin(segment: Segment) -> tantivy::Result<Self> {
-        Ok(OpenSegment { id: segment.id(), writer: SegmentWriter::begin(segment)?, ids: Ids::default(), removed: Vec::new() })
+        Ok(OpenSegment {
+            id: segment.id(),
+            writer: SegmentWriter::begin(segment)?,
+            vectors: None,
+            ids: Ids::default(),
+            removed: Vec::new(),
+        })
+    }
+
+    pub(super) fn with_vectors(self, vectors: VectorsWriter) -> Self {
+        Self { vectors: Some(vectors), ..self }
     }
 
     /// Adds the tantivy documents of one `_id`: the root document and its nested documents.
     pub(super) fn add(&mut self, id: &str, documents: Vec<IndexDocument>) -> tantivy::Result<()> {
         let first = self.writer.max_doc();
         for document in documents {
+            if let Some(vectors) = &mut self.vectors {
+                vectors.add(self.writer.max_doc(), &document);
+            }
             self.writer.add(&document)?;
         }
         self.ids.insert(id, first, self.writer.max_doc());
@@ -55,13 +70,16 @@ impl OpenSegment {
 
     /// Whether the segment has reached its memory limit.
     pub(super) fn is_full(&self) -> bool {
-        self.writer.bytes() >= SEGMENT_BYTES_MAX
+        self.writer.bytes() + self.vectors.as_ref().map_or(0, VectorsWriter::bytes) >= SEGMENT_BYTES_MAX
     }
 
     /// Writes the segment. `stamp` must be a tantivy opstamp that no commit uses.
     pub(super) fn finish(self, stamp: Opstamp) -> tantivy::Result<SegmentMeta> {
         let max_doc = self.writer.max_doc();
         let mut segment = self.writer.finish()?.with_max_doc(max_doc);
+        if let Some(vectors) = self.vectors {
+            vectors.finish(&segment)?;
+        }
         if !self.removed.is_empty() {
             let mut alive = BitSet::with_max_value_and_full(max_doc);
             for (first, last) in self.removed {

@@ -102,6 +102,7 @@ impl Inner {
         work: impl FnOnce(&Inner, &mut Engine) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         let mut engine: OwnedMutexGuard<Engine> = self.engine.clone().lock_owned().await;
+        engine.set_graph_threshold(self.settings.load().graph_threshold);
         let owned = self.clone();
         blocking::run(move || match work(&owned, &mut engine) {
             Err(error) if engine.ran_out_of_space() || matches!(error, Error::DiskFull { .. }) => {

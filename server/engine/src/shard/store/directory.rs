@@ -362,6 +362,11 @@ impl NrtDirectory {
         Ok(contents)
     }
 
+    /// Whether this handle is of the current epoch.
+    pub(in crate::shard) fn can_write(&self) -> bool {
+        self.inner.state.lock().epoch == self.epoch
+    }
+
     /// Refuses a handle of an old epoch.
     fn check_epoch(&self, state: &State) -> io::Result<()> {
         if state.epoch == self.epoch { Ok(()) } else { Err(io::Error::other("the writer of this handle was replaced")) }

@@ -1,7 +1,7 @@
 //! Indexing of text: position increment gaps, completions, shingles and fielddata.
 
 use super::*;
-use crate::search::{Query, SearchSource, count, query_phase, suggest_phase};
+use crate::search::{Query, SearchSource, count, query_phase, suggest};
 use serde_json::{Value, json};
 use tandem_common::mapping::MappingRules;
 
@@ -53,8 +53,8 @@ async fn documents_are_suggested_by_weight_until_they_are_deleted() {
     let shard = shard(&place).await;
     let source = SearchSource::parse(&json!({"suggest": {"r": {"prefix": "FOO b", "completion": {"field": "c"}}}})).unwrap();
     let suggested = |shard: &IndexShard| {
-        let lists = suggest_phase(&shard.searcher(), &source.suggest).unwrap();
-        lists[0].iter().map(|found| (found.text.clone(), found.weight)).collect::<Vec<_>>()
+        let lists = suggest(&shard.searcher(), &source, 0, &Settings::new()).unwrap();
+        lists[0].completions().iter().map(|found| (found.text.clone(), found.weight)).collect::<Vec<_>>()
     };
     assert_eq!(suggested(&shard), [("Foo bar".to_owned(), 7), ("foo baz".to_owned(), 1)]);
     assert!(shard.stats().completion["c"] > 0);

@@ -419,6 +419,7 @@ impl IndexShard {
                 check_size(source.len() + operation.id.len() + 1024)?;
                 let limits = self.inner.settings.load().document_limits;
                 let parsed = mapping.parse_document_within(&operation.id, source, ParseMode::Strict, limits);
+                let parsed = parsed.and_then(|parsed| parsed.check_routing(operation.routing.as_deref()).map(|()| parsed));
                 Some(parsed.inspect_err(|_| {
                     self.inner.counters.rejected_documents.fetch_add(1, Ordering::Relaxed);
                 })?)
