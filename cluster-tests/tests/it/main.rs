@@ -18,6 +18,7 @@ mod joining;
 mod members;
 mod process;
 mod raft;
+mod reader_contexts;
 mod relocation;
 mod replaced;
 mod rolling;
@@ -25,6 +26,7 @@ mod scenarios;
 mod stored;
 mod tasks;
 mod transport;
+mod vectors;
 
 /// The program under test.
 const NODE: &str = env!("CARGO_BIN_EXE_node");

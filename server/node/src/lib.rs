@@ -134,6 +134,7 @@ impl Node {
             }
             indices::reconcile::start(&services.indices, &services.tasks);
             ccr::follower::start(&services, &services.tasks);
+            action::read::contexts::start(&services);
             action::monitor::disk_watch::start(&services);
             ccr::follower::autofollow::start(&services, &services.tasks);
         });

@@ -1,4 +1,4 @@
-//! The gRPC services for other nodes and for follower clusters.
+//! The gRPC services for other nodes and for other clusters.
 //!
 //! - *What it is*: one listener, and one file per service.
 //! - *Types to know*: [`serve`].
@@ -8,6 +8,7 @@
 
 mod cluster;
 mod history;
+mod remote_search;
 mod shard;
 mod sockets;
 
@@ -21,6 +22,7 @@ use tandem_common::{Action, Context, Error, Result, Subject};
 use tandem_node::ccr::CcrServices;
 use tandem_proto::cluster::cluster_server::ClusterServer;
 use tandem_proto::history::history_server::HistoryServer;
+use tandem_proto::shard::remote_search_server::RemoteSearchServer;
 use tandem_proto::shard::shard_server::ShardServer;
 use tonic::codec::CompressionEncoding;
 use tonic::service::interceptor::{InterceptedService, InterceptorLayer};
@@ -52,6 +54,10 @@ pub async fn serve(listener: TcpListener, services: CcrServices, stopping: Cance
     let shard = ShardServer::new(shard::ShardHandlers { services: services.clone() })
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
+    let search = RemoteSearchServer::new(remote_search::RemoteSearchHandlers { services: services.clone() })
+        .send_compressed(CompressionEncoding::Gzip)
+        .max_decoding_message_size(MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let cluster = ClusterServer::new(cluster::ClusterHandlers { services, stopping: stopping.clone() })
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -63,6 +69,7 @@ pub async fn serve(listener: TcpListener, services: CcrServices, stopping: Cance
         .max_concurrent_streams(STREAMS_MAX)
         .layer(InterceptorLayer::new(authenticated(members.clone())))
         .add_service(InterceptedService::new(history, members_only(&members)))
+        .add_service(InterceptedService::new(search, members_only(&members)))
         .add_service(cluster)
         .add_service(InterceptedService::new(shard, members_only(&members)))
         .serve_with_incoming_shutdown(sockets::accepted(listener), stopping.cancelled_owned())

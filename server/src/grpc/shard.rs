@@ -4,6 +4,8 @@ use super::{answer, context_of};
 use tandem_common::Action;
 use tandem_node::action::ask;
 use tandem_node::action::questions::{self, NodeQuestion};
+use tandem_node::action::read::contexts::ContextQuestion;
+use tandem_node::action::read::shard_read::ReadQuestion;
 use tandem_node::action::read::{get, phases};
 use tandem_node::action::write::route;
 use tandem_node::ccr::CcrServices;
@@ -60,6 +62,16 @@ impl Shard for ShardHandlers {
     async fn fetch(&self, request: Request<wire::FetchRequest>) -> RpcResult<wire::FetchResponse> {
         let context = context_of(&request, Action("indices:data/read/search[phase/fetch/id]"))?;
         answer(phases::answer_fetch(&self.services, &context, request.into_inner()).await)
+    }
+
+    async fn read(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
+        let context = context_of(&request, Action("indices:data/read/shard[s]"))?;
+        answer(ask::answer_wire::<ReadQuestion>(&self.services, &context, request.into_inner()).await)
+    }
+
+    async fn ask_contexts(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
+        let context = context_of(&request, Action("indices:data/read/search[context]"))?;
+        answer(ask::answer_wire::<ContextQuestion>(&self.services, &context, request.into_inner()).await)
     }
 
     async fn ask_replication(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {

@@ -21,6 +21,8 @@ mod cluster_stats;
 mod dispatch;
 mod document;
 mod errors;
+mod field_caps;
+mod explain;
 mod fields;
 mod filter_path;
 mod format;
@@ -31,6 +33,7 @@ mod listen;
 mod node_stats;
 mod nodes;
 mod params;
+mod pipelines;
 mod recovery;
 mod render;
 mod replication;
@@ -40,12 +43,14 @@ mod respond;
 mod root;
 mod routes;
 mod routing;
+mod scripts;
 mod search;
 mod segments;
 mod settings;
 mod stats;
 mod tasks;
 mod templates;
+mod term_vectors;
 mod thread_pools;
 mod update;
 
@@ -71,8 +76,9 @@ pub struct App {
 /// Every route, under the headings of `docs/api.md`.
 pub fn families() -> Vec<(&'static str, Vec<Route>)> {
     vec![
-        ("Documents", [document::routes(), get::routes(), update::routes(), bulk::routes()].concat()),
-        ("Search", [search::routes(), analyze::routes()].concat()),
+        ("Documents", [document::routes(), get::routes(), update::routes(), bulk::routes(), term_vectors::routes()].concat()),
+        ("Search", [search::routes(), explain::routes(), field_caps::routes(), pipelines::routes(), analyze::routes()].concat()),
+        ("Scripts and search templates", scripts::routes()),
         ("Indices", [indices::routes(), aliases::routes(), settings::routes(), templates::routes()].concat()),
         ("Cluster", [root::routes(), cluster::routes(), allocation::routes(), cluster_state::routes(), routing::routes()].concat()),
         (

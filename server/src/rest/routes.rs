@@ -14,23 +14,17 @@ use tandem_common::{Action, Error, Result};
 
 const SEARCH: &str = "indices:data/read/search";
 /// The actions that a client may cancel. They are read-only, so nothing is left half done.
-const CANCELLABLE: [&str; 1] = [SEARCH];
+const CANCELLABLE: [&str; 2] = [SEARCH, "indices:data/read/msearch"];
 
 /// OpenSearch APIs that Tandem lacks, and whose paths would otherwise match as an index or node name. Remove an entry when you add its API.
 const MISSING_APIS: &[&str] = &[
     "/_dangling",
     "/_data_stream",
     "/_data_stream/_stats",
-    "/_field_caps",
     "/_list",
-    "/_msearch",
-    "/_mtermvectors",
     "/_nodes/reload_secure_settings",
     "/_nodes/{first}/reload_secure_settings",
-    "/_rank_eval",
     "/_reindex",
-    "/_script_context",
-    "/_script_language",
     "/_snapshot",
     "/_upgrade",
 ];

@@ -8,6 +8,7 @@ use super::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_common::{Action, Result};
+use tandem_engine::search::SearchSource;
 use tandem_node::action::IndicesOptions;
 use tandem_node::action::admin::resolve_index::{self, ResolvedIndex};
 use tandem_node::action::read::search_shards::{self, SearchShardsResponse, SearchedIndex};
@@ -32,6 +33,7 @@ async fn search_shards(app: App, call: Call) -> Result<Answer> {
         call.indices(lenient)?,
         call.params.text("routing"),
         call.params.text("preference"),
+        SearchSource::parse_text(&call.body)?.slice,
     )
     .await?;
     Answer::ok(&search_shards_json(&found))

@@ -239,13 +239,18 @@ fn get(stats: &ShardStats) -> Value {
 }
 
 fn search(stats: &ShardStats, groups: &[String]) -> Value {
-    let mut body = json!({"open_contexts": 0});
+    let mut body = json!({"open_contexts": stats.scrolls.current + stats.points_in_time.current});
     let mut groups_json = Map::new();
     for (group, totals) in stats.search_groups.iter().filter(|(group, _)| groups.iter().any(|pattern| matches(pattern, group))) {
         groups_json.insert(group.clone(), Value::Object(search_totals(*totals)));
     }
     if let Value::Object(fields) = &mut body {
         fields.extend(search_totals(SearchTotals { query: stats.query, fetch: stats.fetch }));
+        for (kind, contexts) in [("scroll", stats.scrolls), ("point_in_time", stats.points_in_time)] {
+            fields.insert(format!("{kind}_total"), contexts.freed.count.into());
+            fields.insert(format!("{kind}_time_in_millis"), contexts.freed.millis.into());
+            fields.insert(format!("{kind}_current"), contexts.current.into());
+        }
         if !groups_json.is_empty() {
             fields.insert("groups".into(), Value::Object(groups_json));
         }

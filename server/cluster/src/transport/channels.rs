@@ -54,6 +54,7 @@ macro_rules! client {
 client!(tandem_proto::history::history_client::HistoryClient<Channel>);
 client!(tandem_proto::cluster::cluster_client::ClusterClient<Channel>);
 client!(tandem_proto::shard::shard_client::ShardClient<Channel>);
+client!(tandem_proto::shard::remote_search_client::RemoteSearchClient<Channel>);
 
 /// One call.
 pub(super) async fn unary<C: Client, Q, A>(

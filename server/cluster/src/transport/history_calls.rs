@@ -2,9 +2,11 @@
 
 use super::channels::{Identity, unary};
 use std::time::Duration;
-use tandem_common::Result;
+use tandem_common::{Error, Result};
 use tandem_proto::history as wire;
 use tandem_proto::history::history_client::HistoryClient;
+use tandem_proto::shard::remote_search_client::RemoteSearchClient;
+use tandem_proto::shard::{AskRequest, AskResponse};
 use tonic::codec::CompressionEncoding;
 use tonic::transport::Channel;
 
@@ -130,6 +132,22 @@ impl HistoryCalls {
     #[tandem_common::boxed]
     pub async fn end_delta(&self, request: wire::EndDeltaRequest, limit: Duration) -> Result<wire::EndDeltaResponse> {
         self.call(limit, request, async |mut client: Client, request| client.end_delta(request).await).await
+    }
+
+    /// Calls the `RemoteSearch` service of the same node, over the same connection.
+    pub(super) async fn search(&self, alias: &str, request: AskRequest, limit: Duration) -> Result<AskResponse> {
+        let rpc = async |mut client: RemoteSearchClient<Channel>, request| {
+            if let Some(encoding) = self.encoding {
+                client = client.accept_compressed(encoding);
+            }
+            client.ask(request).await.map_err(|status| match status.code() {
+                tonic::Code::Unimplemented => super::status::from_error(&Error::illegal_argument(format!(
+                    "remote cluster [{alias}] runs a release without cross-cluster search; upgrade it"
+                ))),
+                _ => status,
+            })
+        };
+        unary(self.channel.clone(), &self.address, &self.identity, limit, request, rpc).await
     }
 
     async fn call<Q, A>(

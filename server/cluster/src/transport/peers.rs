@@ -220,6 +220,14 @@ impl ShardCalls {
         query, QueryRequest, QueryResponse
     );
     shard_call!(
+        /// A read of one copy other than a get or a search.
+        read, AskRequest, AskResponse
+    );
+    shard_call!(
+        /// Opens, searches or frees reader contexts.
+        ask_contexts, AskRequest, AskResponse
+    );
+    shard_call!(
         /// The fetch phase.
         fetch, FetchRequest, FetchResponse
     );

@@ -13,6 +13,7 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Backoff, Error, Result, Settings};
 use tandem_proto::history as wire;
+use tandem_proto::shard::{AskRequest, AskResponse};
 use tonic::codec::CompressionEncoding;
 use tonic::transport::Channel;
 
@@ -290,6 +291,12 @@ impl RemoteCluster {
     #[tandem_common::boxed]
     pub async fn compare_history(&self, request: wire::CompareHistoryRequest, limit: Duration) -> Result<wire::CompareHistoryResponse> {
         self.ask(request, move |calls, request| async move { calls.compare_history(request, limit).await }).await
+    }
+
+    /// Sends one step of a cross-cluster search.
+    #[tandem_common::boxed]
+    pub async fn search(&self, request: AskRequest, limit: Duration) -> Result<AskResponse> {
+        self.ask(request, move |calls, request| async move { calls.search(&self.alias, request, limit).await }).await
     }
 
     /// Sends an idempotent request, with one retry after a connection error: only a request reveals that a node is gone, and another node

@@ -21,6 +21,7 @@ pub(crate) mod resolve;
 pub use read::contexts::ReaderContexts;
 
 use crate::indices::IndicesService;
+use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use tandem_cluster::ClusterService;
@@ -38,7 +39,7 @@ pub struct Services {
     pub indices: Arc<IndicesService>,
     /// Connections to other clusters.
     pub remotes: RemoteClusters,
-    /// Searchers held for other nodes between the query and fetch phases.
+    /// The searchers that are held for searches, scrolls and points in time.
     pub contexts: Arc<ReaderContexts>,
     /// Background tasks.
     pub tasks: Tasks,
@@ -103,8 +104,15 @@ pub struct ShardsHeader {
     pub failures: Vec<tandem_common::error::ShardFailure>,
 }
 
+impl ShardsHeader {
+    fn of(successful: usize, failures: Vec<tandem_common::error::ShardFailure>) -> Self {
+        let [successful, failed] = [successful, failures.len()].map(|count| u32::try_from(count).unwrap_or(u32::MAX));
+        Self { total: successful.saturating_add(failed), successful, skipped: 0, failed, failures }
+    }
+}
+
 /// Which indices an expression may name (`ignore_unavailable`, `allow_no_indices`, `expand_wildcards`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IndicesOptions {
     /// A missing or closed concrete name is left out instead of being an error.
     pub ignore_unavailable: bool,
@@ -125,7 +133,7 @@ impl Default for IndicesOptions {
 }
 
 /// An index expression: names, wildcards, exclusions; empty for all.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct IndexNames {
     /// The comma-separated parts of the expression.
     pub names: Vec<String>,

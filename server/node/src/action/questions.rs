@@ -50,6 +50,8 @@ pub enum NodeQuestion {
     Task(u64, Option<Duration>),
     /// The stores of the copies of these indices.
     Stores(Vec<IndexUuid>),
+    /// Waits until the node has applied this version of the cluster state.
+    Applied(u64),
 }
 
 /// The response to a `NodeQuestion`.
@@ -195,6 +197,10 @@ async fn answer(services: &Services, context: &Context, question: NodeQuestion) 
         NodeQuestion::HasStore(uuid, shard) => {
             let folder = services.indices.shard_folder(&(uuid, shard));
             return Ok(NodeAnswer::Flag(blocking::run(move || Ok(fs::exists(&folder))).await?));
+        }
+        NodeQuestion::Applied(version) => {
+            let applied = services.cluster.wait_for(context, |state| (state.version >= version).then_some(())).await;
+            return Ok(NodeAnswer::Flag(applied.is_some()));
         }
         NodeQuestion::Stores(uuids) => return Ok(NodeAnswer::Stores(stores::local(services, &uuids).await?)),
         NodeQuestion::PendingChanges => return Ok(NodeAnswer::PendingChanges(services.cluster.pending_changes())),

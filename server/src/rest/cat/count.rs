@@ -9,7 +9,8 @@ use serde_json::json;
 use tandem_common::{Action, Result};
 use tandem_engine::search::SearchSource;
 use tandem_node::action::IndicesOptions;
-use tandem_node::action::read::count::{self, CountRequest};
+use tandem_node::action::read::count;
+use tandem_node::action::read::search::SearchRequest;
 
 const COLUMNS: &[Column] = &[EPOCH, TIMESTAMP, number("count", &["dc", "docs.count", "docsCount"], "the document count")];
 
@@ -25,14 +26,9 @@ async fn table(app: App, call: Call) -> Result<Answer> {
         return Ok(Table::help(COLUMNS));
     }
     let hidden: &[&str] = if call.params.bool("ts", true)? { &[] } else { &["epoch", "timestamp"] };
-    let request = CountRequest {
-        indices: call.indices(IndicesOptions::default())?,
-        source: SearchSource::parse(&json!({}))?,
-        routing: None,
-        preference: None,
-    };
+    let request = SearchRequest::new(call.indices(IndicesOptions::default())?, SearchSource::parse(&json!({}))?);
     let counted = count::execute(&app.services, &call.context, request).await?;
     let [epoch, timestamp] = now_cells();
-    let count = Cell::Number(i64::try_from(counted.count).unwrap_or(i64::MAX));
+    let count = Cell::Number(i64::try_from(counted.total.map_or(0, |total| total.value)).unwrap_or(i64::MAX));
     Table::new(COLUMNS, vec![vec![epoch, timestamp, count]]).answer(&call, hidden)
 }

@@ -135,7 +135,9 @@ pub(super) const SEARCHES: [Figure; 14] = [
     figure("search.fetch_current", &["sfc", "searchFetchCurrent"], "current fetch phase ops", no_count),
     figure("search.fetch_time", &["sfti", "searchFetchTime"], "time spent in fetch phase", |stats| took(stats.fetch)),
     figure("search.fetch_total", &["sfto", "searchFetchTotal"], "total fetch ops", |stats| count(stats.fetch.count)),
-    figure("search.open_contexts", &["so", "searchOpenContexts"], "open search contexts", no_count),
+    figure("search.open_contexts", &["so", "searchOpenContexts"], "open search contexts", |stats| {
+        count(stats.scrolls.current + stats.points_in_time.current)
+    }),
     figure("search.query_current", &["sqc", "searchQueryCurrent"], "current query phase ops", no_count),
     figure("search.query_time", &["sqti", "searchQueryTime"], "time spent in query phase", |stats| took(stats.query)),
     figure("search.query_total", &["sqto", "searchQueryTotal"], "total query phase ops", |stats| count(stats.query.count)),
@@ -143,23 +145,35 @@ pub(super) const SEARCHES: [Figure; 14] = [
     figure("search.concurrent_query_time", &["scqti", "searchConcurrentQueryTime"], "time spent in concurrent query phase", no_time),
     figure("search.concurrent_query_total", &["scqto", "searchConcurrentQueryTotal"], "total concurrent query phase ops", no_count),
     figure("search.concurrent_avg_slice_count", &["casc", "searchConcurrentAvgSliceCount"], "average query concurrency", |_| "0.0".into()),
-    figure("search.scroll_current", &["scc", "searchScrollCurrent"], "open scroll contexts", no_count),
-    figure("search.scroll_time", &["scti", "searchScrollTime"], "time scroll contexts held open", no_time),
-    figure("search.scroll_total", &["scto", "searchScrollTotal"], "completed scroll contexts", no_count),
+    figure("search.scroll_current", &["scc", "searchScrollCurrent"], "open scroll contexts", |stats| count(stats.scrolls.current)),
+    figure("search.scroll_time", &["scti", "searchScrollTime"], "time scroll contexts held open", |stats| took(stats.scrolls.freed)),
+    figure("search.scroll_total", &["scto", "searchScrollTotal"], "completed scroll contexts", |stats| count(stats.scrolls.freed.count)),
 ];
 
 /// Points in time, as nodes and indices show them.
 pub(super) const POINTS_OF_NODE: [Figure; 3] = [
-    figure("search.point_in_time_current", &["scc", "searchPointInTimeCurrent"], "open point in time contexts", no_count),
-    figure("search.point_in_time_time", &["scti", "searchPointInTimeTime"], "time point in time contexts held open", no_time),
-    figure("search.point_in_time_total", &["scto", "searchPointInTimeTotal"], "completed point in time contexts", no_count),
+    figure("search.point_in_time_current", &["scc", "searchPointInTimeCurrent"], "open point in time contexts", |stats| {
+        count(stats.points_in_time.current)
+    }),
+    figure("search.point_in_time_time", &["scti", "searchPointInTimeTime"], "time point in time contexts held open", |stats| {
+        took(stats.points_in_time.freed)
+    }),
+    figure("search.point_in_time_total", &["scto", "searchPointInTimeTotal"], "completed point in time contexts", |stats| {
+        count(stats.points_in_time.freed.count)
+    }),
 ];
 
 /// Points in time, as shards show them, and how often one was woken.
 pub(super) const POINTS_OF_SHARD: [Figure; 4] = [
-    figure("search.point_in_time_current", &["spc", "searchPointInTimeCurrent"], "open point in time contexts", no_count),
-    figure("search.point_in_time_time", &["spti", "searchPointInTimeTime"], "time point in time contexts held open", no_time),
-    figure("search.point_in_time_total", &["spto", "searchPointInTimeTotal"], "completed point in time contexts", no_count),
+    figure("search.point_in_time_current", &["spc", "searchPointInTimeCurrent"], "open point in time contexts", |stats| {
+        count(stats.points_in_time.current)
+    }),
+    figure("search.point_in_time_time", &["spti", "searchPointInTimeTime"], "time point in time contexts held open", |stats| {
+        took(stats.points_in_time.freed)
+    }),
+    figure("search.point_in_time_total", &["spto", "searchPointInTimeTotal"], "completed point in time contexts", |stats| {
+        count(stats.points_in_time.freed.count)
+    }),
     figure(
         "search.search_idle_reactivate_count_total",
         &["ssirct", "searchSearchIdleReactivateCountTotal"],

@@ -1,16 +1,18 @@
-//! `_cat/segments`: what the index of each shard is made of.
+//! `_cat/segments` and `_cat/pit_segments`: the segments of each shard copy, now or at a point in time.
 
 use super::{App, Call, Cell, Column, TABLE, Table, hosts, number, on_demand, text, wants_help};
 use crate::rest::call::INDICES;
 use crate::rest::respond::Answer;
 use crate::rest::root::LUCENE_VERSION;
 use crate::rest::routes::Route;
+use crate::rest::search::pit_ids;
 use crate::rest::segments::name_of;
 use http::Method;
 use std::collections::HashMap;
 use tandem_common::{Action, NodeId, Result};
 use tandem_node::action::IndicesOptions;
 use tandem_node::action::monitor::segments::{self, SegmentStats, ShardSegments};
+use tandem_node::action::read::point_in_time;
 
 const COLUMNS: &[Column] = &[
     text("index", &["i", "idx"], "index name"),
@@ -34,7 +36,13 @@ const COLUMNS: &[Column] = &[
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("indices:monitor/segments");
     let params: &[&[&str]] = &[TABLE, INDICES];
-    ["/_cat/segments", "/_cat/segments/{index}"].into_iter().map(|path| Route::new(&[Method::GET], path, action, params, table)).collect()
+    let of_pits = Action("indices:monitor/point_in_time/segments");
+    vec![
+        Route::new(&[Method::GET], "/_cat/segments", action, params, table),
+        Route::new(&[Method::GET], "/_cat/segments/{index}", action, params, table),
+        Route::new(&[Method::GET], "/_cat/pit_segments", of_pits, &[TABLE], |app, call| pit_table(app, call, None)),
+        Route::new(&[Method::GET], "/_cat/pit_segments/_all", of_pits, &[TABLE], |app, call| pit_table(app, call, Some("_all"))),
+    ]
 }
 
 async fn table(app: App, call: Call) -> Result<Answer> {
@@ -42,9 +50,21 @@ async fn table(app: App, call: Call) -> Result<Answer> {
         return Ok(Table::help(COLUMNS));
     }
     let (_, found) = segments::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?).await?;
-    let hosts = hosts(&app, &call).await?;
+    render(&app, &call, &found).await
+}
+
+async fn pit_table(app: App, call: Call, in_path: Option<&str>) -> Result<Answer> {
+    if wants_help(&call)? {
+        return Ok(Table::help(COLUMNS));
+    }
+    let found = point_in_time::segments(&app.services, &call.context, pit_ids(&call, in_path)?).await?;
+    render(&app, &call, &found).await
+}
+
+async fn render(app: &App, call: &Call, found: &[ShardSegments]) -> Result<Answer> {
+    let hosts = hosts(app, call).await?;
     let rows = found.iter().flat_map(|shard| shard.segments.iter().map(|segment| row(shard, segment, &hosts))).collect();
-    Table::new(COLUMNS, rows).answer(&call, &[])
+    Table::new(COLUMNS, rows).answer(call, &[])
 }
 
 fn row(shard: &ShardSegments, segment: &SegmentStats, hosts: &HashMap<NodeId, String>) -> Vec<Cell> {

@@ -241,7 +241,7 @@ pub async fn answer(services: &Services, context: &Context, request: wire::GetRe
 }
 
 /// Resolves an index name or alias to exactly one index.
-fn single_index(state: &ClusterState, name: &str) -> Result<Arc<IndexMetadata>> {
+pub(super) fn single_index(state: &ClusterState, name: &str) -> Result<Arc<IndexMetadata>> {
     if name.contains('*') || name == "_all" {
         return Err(Error::IndexNotFoundForWrite { index: name.to_owned() });
     }

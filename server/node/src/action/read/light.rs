@@ -1,5 +1,6 @@
 //! Which searches take less time than a change of threads. Those run on the thread that has read the request.
 
+use serde_json::Value;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
@@ -14,6 +15,30 @@ const LIGHT: Duration = Duration::from_micros(500);
 const IN_A_ROW: u8 = 5;
 /// Of how many kinds of searches something is known. Kinds that share a place only make each other look heavier.
 const KINDS: usize = 4_096;
+
+/// The queries and options whose cost depends on their values, and which may do all their work before they check the time.
+const UNBOUNDED: &[&str] = &[
+    "fuzzy", "geo_shape", "has_child", "has_parent", "hybrid", "intervals", "knn", "more_like_this", "percolate", "regexp", "span_multi",
+    "wrapper", "xy_shape",
+];
+
+/// Whether a search has no part that could keep a network thread for long, such as a script.
+pub(super) fn is_bounded(source: &SearchSource) -> bool {
+    let mut is_bounded = source.has_light_fetch() && source.resolved.documents.is_empty();
+    source.visit_queries(&mut |query| is_bounded &= !has_unbounded(&query.to_json()));
+    is_bounded
+        && source.sort.iter().all(|sort| sort.field != "_script")
+        && source.suggest.iter().all(|suggest| suggest.type_name() == "completion")
+        && !source.aggregations.as_ref().is_some_and(|aggregations| has_unbounded(&aggregations.to_json()))
+}
+
+fn has_unbounded(json: &Value) -> bool {
+    match json {
+        Value::Object(fields) => fields.iter().any(|(key, value)| key.ends_with("script") || UNBOUNDED.contains(&key.as_str()) || has_unbounded(value)),
+        Value::Array(items) => items.iter().any(has_unbounded),
+        _ => false,
+    }
+}
 
 /// The kind of a search on a shard.
 pub(super) fn kind_of(shard: &ShardId, source: &SearchSource) -> u64 {

@@ -1,6 +1,8 @@
 //! The query phase on a copy of this node.
 
+use super::can_match;
 use super::light::{self, LightSearches};
+use crate::action::Services;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::{clock, simulation};
@@ -11,8 +13,8 @@ use tandem_common::settings::catalogue::{
 };
 use tandem_common::{Checkpoint, Error, Result, Settings, blocking};
 use tandem_engine::search::{
-    AggregationLimits, Awaited, HeldMemory, Hit, QueryResult, SearchSource, Suggestion, Wanted, fetch_phase, query_phase_cancellable,
-    reduce, suggest_phase, to_wire,
+    AggregationLimits, Awaited, HeldMemory, Hit, QueryResult, SearchSource, Suggested, Wanted, fetch_phase, query_phase_cancellable,
+    reduce, suggest, to_wire,
 };
 use tandem_engine::shard::{IndexShard, ShardSearcher};
 
@@ -29,7 +31,7 @@ const SEARCH_SETTINGS: [&Definition; 5] = [
 ];
 
 /// The query phase response: (result, suggestions, searcher checkpoint, number of awaited checkpoints on this shard).
-pub(super) type Answered = (QueryResult, Vec<Vec<Suggestion>>, Option<Checkpoint>, usize);
+pub(super) type Answered = (QueryResult, Vec<Suggested>, Option<Checkpoint>, usize);
 
 /// The result of the query phase on a local copy.
 pub(super) struct QueriedHere {
@@ -38,6 +40,8 @@ pub(super) struct QueriedHere {
     /// The fetched hits, if `with_hits` was set.
     pub(super) hits: Vec<Hit>,
     pub(super) answer: Answered,
+    /// Whether the shard counts as skipped.
+    pub(super) skipped: bool,
     took: Duration,
 }
 
@@ -50,9 +54,32 @@ pub(super) struct LocalQuery {
     pub(super) limits: AggregationLimits,
     /// Whether to run the fetch phase in the same call.
     pub(super) with_hits: bool,
+    /// The searcher of a reader context; `None` for the current one.
+    pub(super) searcher: Option<ShardSearcher>,
+    /// Whether the shard may count as skipped.
+    pub(super) pre_filter: bool,
 }
 
 impl LocalQuery {
+    pub(super) fn new(
+        services: &Services,
+        shard: Arc<IndexShard>,
+        source: Arc<SearchSource>,
+        now_millis: i64,
+        settings: Arc<Settings>,
+    ) -> Self {
+        Self {
+            shard,
+            source,
+            now_millis,
+            settings,
+            limits: services.aggregation_limits(),
+            with_hits: false,
+            searcher: None,
+            pre_filter: false,
+        }
+    }
+
     /// Runs the query. With `light`, a query that is expected to be fast runs inline on this thread.
     ///
     /// # Errors
@@ -62,7 +89,9 @@ impl LocalQuery {
             Some(awaited) => show(&self.shard, awaited).await?,
             None => 0,
         };
-        self.shard.begin_search().await;
+        if self.searcher.is_none() {
+            self.shard.begin_search().await;
+        }
         let Some(light) = light else { return self.run_beside(awaited).await };
         let kind = light::kind_of(self.shard.shard_id(), &self.source);
         if light.expects(kind) && self.ends_when_told() && !simulation::is_active() {
@@ -80,7 +109,8 @@ impl LocalQuery {
 
     /// Returns whether the search reacts to cancellation promptly.
     fn ends_when_told(&self) -> bool {
-        self.source.aggregations.is_none() || self.shard.searcher().documents() <= AGGREGATED_DOCUMENTS_MAX
+        light::is_bounded(&self.source)
+            && (self.source.aggregations.is_none() || self.shard.searcher().documents() <= AGGREGATED_DOCUMENTS_MAX)
     }
 
     /// Runs the query on the blocking pool.
@@ -95,7 +125,7 @@ impl LocalQuery {
 
     fn search(&self, wanted: &Wanted, awaited: usize) -> Result<QueriedHere> {
         let Self { shard, source, settings, now_millis, .. } = self;
-        let searcher = shard.searcher();
+        let searcher = self.searcher.clone().unwrap_or_else(|| shard.searcher());
         let began = clock::now();
         let mut result = match source.is_only_suggest() {
             true => QueryResult::nothing(),
@@ -106,12 +136,15 @@ impl LocalQuery {
         if wanted.was_given_up() {
             return Err(Error::TaskCancelled { reason: "nobody waits for the search".to_owned() });
         }
-        let suggested = suggest_phase(&searcher, &source.suggest)?;
+        let suggested = suggest(&searcher, source, *now_millis, settings)?;
         shard.count_query(clock::now().saturating_duration_since(began), &source.stats_groups);
         let checkpoint = source.reports_checkpoint.then(|| checkpoint_of(shard, &searcher));
         let hits = if self.with_hits { self.fetch_all(&searcher, &mut result)? } else { Vec::new() };
+        let may_skip = self.pre_filter && result.top_docs.is_empty() && result.total.unwrap_or(0) == 0;
+        let tested = can_match::Shard { searcher: &searcher, settings, now_millis: *now_millis };
+        let skipped = may_skip && source.query.as_ref().is_some_and(|query| tested.rules_out(&query.to_json()));
         let took = clock::now().saturating_duration_since(began);
-        Ok(QueriedHere { shard: Arc::clone(shard), searcher, hits, answer: (result, suggested, checkpoint, awaited), took })
+        Ok(QueriedHere { shard: Arc::clone(shard), searcher, hits, answer: (result, suggested, checkpoint, awaited), skipped, took })
     }
 
     /// Fetches the hits of a single-shard search, whose top docs are already final.
@@ -133,6 +166,8 @@ impl LocalQuery {
         let enabled = REQUEST_CACHE_ENABLE.get(&self.settings);
         let Some(mut key) = self.source.cache_key(enabled) else { return search() };
         key.extend(tandem_common::json::to_bytes(&SEARCH_SETTINGS.map(|setting| self.settings.get(setting.key)))?);
+        // `_index` differs for searches from other clusters.
+        key.extend(searcher.shard.index.bytes());
         if let Some(known) = self.shard.request_cache().get(searcher, &key) {
             return Ok(known);
         }
@@ -158,7 +193,7 @@ impl Drop for Waiting {
 }
 
 /// Waits for the awaited operations that belong to this shard's history, and refreshes if needed. Returns how many there are.
-async fn show(shard: &IndexShard, awaited: &Awaited) -> Result<usize> {
+pub(super) async fn show(shard: &IndexShard, awaited: &Awaited) -> Result<usize> {
     let until = clock::now() + awaited.timeout;
     let mut shown = 0;
     for Checkpoint { history, seq_no } in &awaited.checkpoints {

@@ -1,6 +1,6 @@
 //! The two phases of a search on one copy, on this node or on another.
 
-use super::contexts::ReaderContexts;
+use super::contexts::{ContextAnswer, Kind, Reader, ReaderContext, Step};
 use super::copies::{self, Copy, Preference};
 use super::local_query::{Answered, LocalQuery, QueriedHere};
 use super::shards::{self, Target};
@@ -12,20 +12,22 @@ use tandem_cluster::transport::ShardCalls;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
-use tandem_common::{Checkpoint, Context, Error, IndexUuid, Result, blocking};
-use tandem_engine::search::{Hit, QueryResult, SearchSource, Suggestion, TopDoc, fetch_phase, from_wire, to_wire};
+use tandem_common::{Checkpoint, Context, Error, IndexUuid, NodeId, Result, blocking};
+use tandem_engine::search::{Hit, QueryResult, SearchSource, Suggested, TopDoc, fetch_phase, from_wire, to_wire};
 use tandem_engine::shard::{IndexShard, ShardSearcher};
 use tandem_proto::shard as wire;
 
 /// The query phase result of one copy, with its searcher.
 pub(super) struct Found {
     pub(super) snapshot: Snapshot,
+    pub(super) node: NodeId,
+    pub(super) skipped: bool,
     /// The searcher's checkpoint, if requested.
     pub(super) checkpoint: Option<Checkpoint>,
     /// How many of the awaited operations belong to this shard. All of those are visible to the searcher.
     pub(super) awaited: usize,
     pub(super) result: QueryResult,
-    pub(super) suggested: Vec<Vec<Suggestion>>,
+    pub(super) suggested: Vec<Suggested>,
 }
 
 /// A searcher held until the fetch phase.
@@ -38,6 +40,8 @@ pub(super) enum Snapshot {
         calls: ShardCalls,
         context_id: u64,
     },
+    /// A context that was opened before the query phase. Whoever opened it frees it.
+    Reader(Reader),
     /// The hits were already fetched with the query phase.
     Fetched(Vec<Hit>),
     /// No fetch phase follows.
@@ -63,6 +67,8 @@ pub(super) struct Asking<'a> {
     pub(super) keep: Keep,
     /// Whether the search targets a single shard.
     pub(super) is_single: bool,
+    /// Whether shards may count as skipped.
+    pub(super) pre_filter: bool,
 }
 
 /// Tries the query phase on each copy of a shard until one succeeds. Retries briefly if no copy is available.
@@ -91,27 +97,31 @@ pub(super) async fn query_any(asking: &Asking<'_>, target: &Target) -> Result<Fo
 
 /// The query phase on one copy of a shard.
 async fn query(asking: &Asking<'_>, (index, number): (&IndexMetadata, u32), copy: &Copy, source: &Arc<SearchSource>) -> Result<Found> {
-    let Asking { services, context, now_millis, keep, .. } = *asking;
+    let Asking { services, context, now_millis, keep, pre_filter, .. } = *asking;
+    let node = copy.node.clone();
     let Some(address) = &copy.address else {
-        let query = LocalQuery {
-            shard: services.indices.serving(context, &(index.uuid.clone(), number)).await?,
-            source: Arc::clone(source),
-            now_millis,
-            settings: Arc::clone(&index.settings),
-            limits: services.aggregation_limits(),
-            with_hits: keep == Keep::Hits,
-        };
+        let shard = services.indices.serving(context, &(index.uuid.clone(), number)).await?;
+        let query = LocalQuery::new(services, shard, Arc::clone(source), now_millis, Arc::clone(&index.settings));
+        let query = LocalQuery { with_hits: keep == Keep::Hits, pre_filter, ..query };
         let may_be_light = asking.is_single.then_some(&*services.light_searches);
-        let QueriedHere { shard, searcher, hits, answer: (result, suggested, checkpoint, awaited), .. } = query.run(may_be_light).await?;
+        let QueriedHere { shard, searcher, hits, skipped, answer: (result, suggested, checkpoint, awaited), .. } =
+            query.run(may_be_light).await?;
         let snapshot = match keep {
             Keep::Nothing => Snapshot::None,
             Keep::Searcher => Snapshot::Here { shard, searcher },
             Keep::Hits => Snapshot::Fetched(hits),
         };
-        return Ok(Found { snapshot, checkpoint, awaited, result, suggested });
+        return Ok(Found { snapshot, node, skipped, checkpoint, awaited, result, suggested });
     };
     let keep = keep != Keep::Nothing;
-    let request = wire::QueryRequest { index_uuid: index.uuid.to_string(), shard: number, source: to_bytes(&**source)?, now_millis, keep };
+    let request = wire::QueryRequest {
+        index_uuid: index.uuid.to_string(),
+        shard: number,
+        source: to_bytes(&**source)?,
+        now_millis,
+        keep,
+        pre_filter,
+    };
     let calls = services.cluster.peers().shards(address);
     let answer = services.cluster.while_member(address, calls.query(request, context.remaining())).await?;
     let (mut result, suggested, checkpoint, awaited): Answered = decode(&answer.result)?;
@@ -122,16 +132,16 @@ async fn query(asking: &Asking<'_>, (index, number): (&IndexMetadata, u32), copy
         result.aggregations = Some(from_wire(&answer.aggregations)?);
     }
     let snapshot = if keep { Snapshot::There { calls, context_id: answer.context_id } } else { Snapshot::None };
-    Ok(Found { snapshot, checkpoint, awaited, result, suggested })
+    Ok(Found { snapshot, node, skipped: answer.skipped, checkpoint, awaited, result, suggested })
 }
 
-/// Loads the top docs from the searcher that found them, in their order.
+/// Loads the top docs from the searcher that found them, in their order. The first `hits` are hits, the others suggestions.
 pub(super) async fn fetch(
     services: &Services,
     context: &Context,
     snapshot: Snapshot,
     source: &Arc<SearchSource>,
-    top_docs: Vec<TopDoc>,
+    (top_docs, hits): (Vec<TopDoc>, usize),
     now_millis: i64,
 ) -> Result<Vec<Hit>> {
     match snapshot {
@@ -141,12 +151,18 @@ pub(super) async fn fetch(
             let fetched = services.cluster.while_member(calls.address(), calls.fetch(request, context.remaining())).await?;
             decode(&fetched.hits)
         }
+        Snapshot::Reader(reader) => {
+            match reader.run(services, context, Step::Fetch { source: Arc::clone(source), now_millis, top_docs, hits }).await? {
+                ContextAnswer::Hits(hits) => Ok(hits),
+                _ => Err(ContextAnswer::unexpected()),
+            }
+        }
         Snapshot::Fetched(hits) => Ok(hits),
         Snapshot::None => Err(Error::internal("the searcher of a winner was not kept")),
     }
 }
 
-async fn fetch_here(
+pub(super) async fn fetch_here(
     services: &Services,
     shard: Arc<IndexShard>,
     searcher: ShardSearcher,
@@ -155,7 +171,7 @@ async fn fetch_here(
     now_millis: i64,
 ) -> Result<Vec<Hit>> {
     let state = services.cluster.state();
-    let settings = state.indices.get(&searcher.shard.index).map(|index| Arc::clone(&index.settings)).unwrap_or_default();
+    let settings = state.indices.get(&shard.shard_id().index).map(|index| Arc::clone(&index.settings)).unwrap_or_default();
     blocking::run(move || {
         let began = clock::now();
         let found = fetch_phase(&searcher, &source, &top_docs, now_millis, &settings)?;
@@ -183,18 +199,14 @@ pub(super) fn release(services: &Services, snapshot: Snapshot) {
 #[tandem_common::boxed]
 pub async fn answer_query(services: &Services, context: &Context, request: wire::QueryRequest) -> Result<wire::QueryResponse> {
     let key = (IndexUuid(request.index_uuid), request.shard);
-    let state = services.cluster.state();
-    let index = state.index_by_uuid(&key.0);
-    let index = index.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{}] is not known here", key.0) })?;
+    let settings = shards::index_settings(services, &key.0)?;
     let shard = services.indices.serving(context, &key).await?;
-    let source: Arc<SearchSource> = Arc::new(decode(&request.source)?);
-    let settings = Arc::clone(&index.settings);
-    let query =
-        LocalQuery { shard, source, now_millis: request.now_millis, settings, limits: services.aggregation_limits(), with_hits: false };
-    let QueriedHere { shard, searcher, answer, .. } = query.run(None).await?;
+    let query = LocalQuery::new(services, shard, Arc::new(decode(&request.source)?), request.now_millis, settings);
+    let QueriedHere { shard, searcher, answer, skipped, .. } = LocalQuery { pre_filter: request.pre_filter, ..query }.run(None).await?;
     let aggregations = answer.0.aggregations.as_deref().map(to_wire).transpose()?.unwrap_or_default();
-    let context_id = if request.keep { services.contexts.keep(shard, searcher)? } else { 0 };
-    Ok(wire::QueryResponse { context_id, result: to_bytes(&answer)?, aggregations: aggregations.into() })
+    let context_id =
+        if request.keep { services.contexts.insert(services, Kind::Search, None, ReaderContext::new(key.0, shard, searcher))? } else { 0 };
+    Ok(wire::QueryResponse { context_id, result: to_bytes(&answer)?, aggregations: aggregations.into(), skipped })
 }
 
 /// Handles a fetch phase request from another node.
@@ -203,12 +215,12 @@ pub async fn answer_query(services: &Services, context: &Context, request: wire:
 /// The searcher is no longer held, or the fetch fails.
 #[tandem_common::boxed]
 pub async fn answer_fetch(services: &Services, _context: &Context, request: wire::FetchRequest) -> Result<wire::FetchResponse> {
-    let contexts: &ReaderContexts = &services.contexts;
-    let (shard, searcher) = contexts.take(request.context_id)?;
+    let reader = services.contexts.take(Kind::Search, request.context_id)?;
     if request.top_docs.is_empty() {
         return Ok(wire::FetchResponse::default());
     }
     let source: Arc<SearchSource> = Arc::new(decode(&request.source)?);
+    let (shard, searcher) = (Arc::clone(&reader.shard), reader.searcher.clone());
     let hits = fetch_here(services, shard, searcher, source, decode(&request.top_docs)?, request.now_millis).await?;
     Ok(wire::FetchResponse { hits: to_bytes(&hits)? })
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tandem_cluster::state::ShardRouting;
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::{Context, Result, pattern};
-use tandem_engine::search::SearchSource;
+use tandem_engine::search::{SearchSource, Slice};
 
 /// One shard and its copies that serve.
 #[derive(Clone, Debug)]
@@ -54,13 +54,14 @@ pub async fn execute(
     indices: IndexNames,
     routing: Option<&str>,
     preference: Option<&str>,
+    slice: Option<Slice>,
 ) -> Result<SearchShardsResponse> {
     let state = services.cluster.state();
     let mut found = SearchShardsResponse { state: Arc::clone(&state), indices: BTreeMap::new(), shards: Vec::new() };
     let mut targets = shards::targets_for(Purpose::Metadata, services, &indices, &SearchSource::default(), routing)?;
     copies::retain_named(&mut targets, preference)?;
     Preference::parse(preference)?;
-    for target in targets {
+    for (target, _) in shards::in_slice(targets, slice.as_ref()) {
         let index = &target.index;
         found.indices.entry(index.name.clone()).or_insert_with(|| searched(&state, &indices, index));
         let copies = state.copies(&index.uuid, target.shard).iter().filter(|copy| copy.node.is_some()).cloned().collect();

@@ -3,13 +3,13 @@
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::error::ShardFailure;
 use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
-use tandem_common::{Error, Result, pattern};
-use tandem_engine::search::{Query, SearchSource};
+use tandem_common::{Error, IndexUuid, Result, Settings, pattern};
+use tandem_engine::search::{Query, SearchSource, Slice};
 
 /// A shard and the search to run on it.
 pub(super) struct Target {
@@ -49,6 +49,22 @@ pub(super) fn targets_for(
     }
     targets.sort_by(|a, b| (a.shard, &a.index.name).cmp(&(b.shard, &b.index.name)));
     Ok(targets)
+}
+
+/// Returns the targets that have a part in the slice, each with its position among the targets of its index and their number.
+pub(super) fn in_slice(targets: Vec<Target>, slice: Option<&Slice>) -> Vec<(Target, (u32, u32))> {
+    let mut counts: BTreeMap<IndexUuid, u32> = BTreeMap::new();
+    let mut placed = Vec::with_capacity(targets.len());
+    for target in targets {
+        let count = counts.entry(target.index.uuid.clone()).or_default();
+        placed.push((target, (*count, 0)));
+        *count += 1;
+    }
+    placed.retain_mut(|(target, (position, count))| {
+        *count = counts[&target.index.uuid];
+        slice.is_none_or(|slice| slice.includes_shard(*position, *count))
+    });
+    placed
 }
 
 /// Returns `indices.query.bool.max_clause_count`, or `None` if it is not set.
@@ -93,13 +109,21 @@ fn alias_routing(names: &IndexNames, index: &IndexMetadata, given: Option<&str>)
     if let Some(given) = given {
         values.retain(|value| given.split(',').any(|given| given == *value));
     }
-    Some(values.join(","))
+    // As in OpenSearch, an empty intersection restricts nothing.
+    (!values.is_empty()).then(|| values.join(","))
 }
 
-fn filtered(source: &SearchSource, filter: &Value) -> Result<SearchSource> {
+/// Restricts a search by an alias filter.
+pub(super) fn filtered(source: &SearchSource, filter: &Value) -> Result<SearchSource> {
     let query = source.query.as_ref().map_or_else(|| json!({"match_all": {}}), Query::to_json);
     let both = json!({"bool": {"must": [query], "filter": [filter]}});
     Ok(SearchSource { query: Some(Query::parse(&both)?), alias_filter: Some(Query::parse(filter)?), ..source.clone() })
+}
+
+/// Returns the settings of an index that another node has named.
+pub(super) fn index_settings(services: &Services, uuid: &IndexUuid) -> Result<Arc<Settings>> {
+    let settings = services.cluster.state().index_by_uuid(uuid).map(|index| Arc::clone(&index.settings));
+    settings.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{uuid}] is not known here") })
 }
 
 /// The failure of one shard.

@@ -1,0 +1,88 @@
+//! The requests about reader contexts that a node answers.
+
+use super::open::OpenShard;
+use super::registry::{Kind, PitInfo};
+use super::steps::{self, Queried, Step};
+use crate::action::Services;
+use crate::action::ask::{FIGURES_LIMIT, Question, ask};
+use futures::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use tandem_cluster::transport::ShardCalls;
+use tandem_common::{Context, Error, Result};
+use tandem_engine::search::{Hit, Statistics};
+use tandem_engine::shard::SegmentStats;
+use tandem_proto::shard as wire;
+
+/// A request about the reader contexts of one node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum ContextQuestion {
+    /// Opens a context.
+    Open(OpenShard),
+    /// Runs a step on the context with this id.
+    Run(Kind, u64, Step),
+    /// Frees these contexts.
+    Free(Kind, Vec<u64>),
+    /// Frees all contexts of a kind.
+    FreeAll(Kind),
+    /// Records which point in time these contexts belong to.
+    Register(Vec<u64>, PitInfo),
+    /// Lists the points in time.
+    PointsInTime,
+}
+
+/// The response to a `ContextQuestion`.
+#[derive(Debug, Serialize, Deserialize)]
+pub enum ContextAnswer {
+    Done,
+    /// The id of the new context.
+    Opened(u64),
+    Statistics(Statistics),
+    Queried(Box<Queried>),
+    Hits(Vec<Hit>),
+    Segments(Vec<SegmentStats>),
+    /// The number of contexts that were freed.
+    Freed(usize),
+    PointsInTime(Vec<PitInfo>),
+}
+
+impl ContextAnswer {
+    /// Returns the error for a response that does not fit its request.
+    pub fn unexpected() -> Error {
+        Error::internal("unexpected response about a reader context")
+    }
+}
+
+impl Question for ContextQuestion {
+    type Services = Services;
+    type Answer = ContextAnswer;
+
+    fn answer<'a>(self, services: &'a Services, context: &'a Context) -> BoxFuture<'a, Result<ContextAnswer>> {
+        let contexts = &services.contexts;
+        Box::pin(async move {
+            Ok(match self {
+                Self::Open(request) => ContextAnswer::Opened(request.open_here(services, context).await?),
+                Self::Run(kind, id, step) => steps::run(services, kind, id, step).await?,
+                Self::Free(kind, ids) => ContextAnswer::Freed(ids.into_iter().filter(|id| contexts.take(kind, *id).is_ok()).count()),
+                Self::FreeAll(kind) => ContextAnswer::Freed(contexts.clear(kind)),
+                Self::Register(ids, pit) => {
+                    contexts.register(&ids, &pit);
+                    ContextAnswer::Done
+                }
+                Self::PointsInTime => ContextAnswer::PointsInTime(contexts.points_in_time()),
+            })
+        })
+    }
+
+    fn send(calls: &ShardCalls, request: wire::AskRequest, limit: Duration) -> BoxFuture<'_, Result<wire::AskResponse>> {
+        calls.ask_contexts(request, limit)
+    }
+}
+
+/// Asks every node of this cluster whose release has scrolls and points in time.
+#[tandem_common::boxed]
+pub(crate) async fn ask_all(services: &Services, context: &Context, question: ContextQuestion) -> Vec<Result<ContextAnswer>> {
+    let state = services.cluster.state();
+    let nodes = state.nodes.values().filter(|node| node.feature_level >= 3);
+    futures::future::join_all(nodes.map(|node| ask(services, context, &node.id, question.clone(), FIGURES_LIMIT))).await
+}

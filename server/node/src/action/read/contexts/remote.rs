@@ -1,0 +1,131 @@
+//! Reader contexts in other clusters. The remote node at the end of the connection opens them, and forwards each step to the node that
+//! has the context. So one address suffices, and shard results are reduced in one place, exactly as for local indices.
+
+use super::open::{OpenRequest, Outcomes, open_in_cluster};
+use super::questions::{ContextAnswer, ContextQuestion};
+use crate::action::ask::ask;
+use crate::action::read::field_caps::{self, FieldCapsRequest, FieldCapsResponse};
+use crate::action::write::wire::decode;
+use crate::action::{IndexNames, Services};
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_cluster::transport::RemoteCluster;
+use tandem_common::env::clock;
+use tandem_common::json::to_bytes;
+use tandem_common::{Context, Error, NodeId, Result, pattern};
+use tandem_proto::shard as wire;
+
+/// The `_clusters` section of a response.
+#[derive(Clone, Copy, Debug)]
+pub struct Clusters {
+    /// The clusters that the search names, including this one.
+    pub total: u32,
+    /// Those that failed and have `skip_unavailable`.
+    pub skipped: u32,
+}
+
+#[derive(Serialize, Deserialize)]
+enum RemoteQuestion {
+    Open(OpenRequest),
+    FieldCaps(FieldCapsRequest),
+    Forward(NodeId, ContextQuestion),
+}
+
+/// A remote cluster and its part of an index expression.
+type RemoteNames = (Arc<RemoteCluster>, Vec<String>);
+
+/// Splits an expression by cluster. A name whose prefix matches no alias is a local name.
+pub(in crate::action::read) fn split(services: &Services, names: &[String]) -> (Vec<String>, Vec<RemoteNames>) {
+    let mut remotes: Vec<RemoteNames> =
+        services.remotes.list(&services.cluster.state()).into_iter().map(|cluster| (cluster, Vec::new())).collect();
+    let mut local = Vec::new();
+    for name in names {
+        let mut is_remote = false;
+        if let Some((alias, index)) = name.split_once(':') {
+            for (_, names) in remotes.iter_mut().filter(|(cluster, _)| pattern::matches(alias, cluster.alias())) {
+                names.push(index.to_owned());
+                is_remote = true;
+            }
+        }
+        if !is_remote {
+            local.push(name.clone());
+        }
+    }
+    remotes.retain(|(_, names)| !names.is_empty());
+    (local, remotes)
+}
+
+/// Whether an expression names an index of another cluster.
+pub(crate) fn names_remote(services: &Services, indices: &IndexNames) -> bool {
+    indices.names.iter().any(|name| name.contains(':')) && !split(services, &indices.names).1.is_empty()
+}
+
+/// Opens contexts in another cluster. Returns `None` if the cluster is skipped.
+pub(super) async fn open(context: &Context, cluster: &RemoteCluster, request: OpenRequest) -> Result<Option<Outcomes>> {
+    let alias = cluster.alias();
+    // A silent cluster must leave time to search the others.
+    let mut outcomes: Outcomes = match send(cluster, &RemoteQuestion::Open(request), context.remaining() / 2).await {
+        Ok(answer) => decode(&answer)?,
+        Err(error) if cluster.settings().skip_unavailable => {
+            tracing::debug!(alias, %error, "a search skips a remote cluster");
+            return Ok(None);
+        }
+        Err(error) => return Err(error),
+    };
+    for outcome in &mut outcomes {
+        match outcome {
+            Ok(reader) => reader.host.cluster = Some(alias.to_owned()),
+            Err(failure) => failure.index = format!("{alias}:{}", failure.index),
+        }
+    }
+    Ok(Some(outcomes))
+}
+
+/// Asks a node of another cluster.
+#[tandem_common::boxed]
+pub(super) async fn forward(
+    services: &Services,
+    context: &Context,
+    alias: &str,
+    node: NodeId,
+    question: ContextQuestion,
+) -> Result<ContextAnswer> {
+    let cluster = services.remotes.get(&services.cluster.state(), alias)?;
+    decode(&send(&cluster, &RemoteQuestion::Forward(node, question), context.remaining()).await?)
+}
+
+/// Describes the fields of another cluster's indices.
+pub(in crate::action::read) async fn field_caps(
+    context: &Context,
+    cluster: &RemoteCluster,
+    request: FieldCapsRequest,
+) -> Result<FieldCapsResponse> {
+    decode(&send(cluster, &RemoteQuestion::FieldCaps(request), context.remaining()).await?)
+}
+
+async fn send(cluster: &RemoteCluster, question: &RemoteQuestion, limit: Duration) -> Result<Bytes> {
+    let sent = clock::timeout(limit, cluster.search(wire::AskRequest { question: to_bytes(question)? }, limit)).await;
+    let silent = || Error::Timeout { reason: format!("remote cluster [{}] did not answer in time", cluster.alias()) };
+    Ok(sent.ok_or_else(silent)??.answer)
+}
+
+/// Handles a request from another cluster, which may use only the contexts whose ids it knows.
+///
+/// # Errors
+/// The request cannot be parsed, or it fails.
+#[tandem_common::boxed]
+pub async fn answer_remote(services: &Services, context: &Context, request: wire::AskRequest) -> Result<wire::AskResponse> {
+    let answer = match decode(&request.question)? {
+        RemoteQuestion::FieldCaps(request) => to_bytes(&field_caps::in_cluster(services, context, request).await?)?,
+        RemoteQuestion::Open(request) => to_bytes(&open_in_cluster(services, context, request).await?)?,
+        RemoteQuestion::Forward(node, question @ (ContextQuestion::Run(..) | ContextQuestion::Free(..))) => {
+            to_bytes(&ask(services, context, &node, question, context.remaining()).await?)?
+        }
+        RemoteQuestion::Forward(..) => {
+            return Err(Error::Forbidden { reason: "the request is not allowed for another cluster".to_owned() });
+        }
+    };
+    Ok(wire::AskResponse { answer })
+}

@@ -1,0 +1,37 @@
+//! Resolves `indices_boost` to the boost of each index.
+
+use crate::action::resolve::{self, Purpose};
+use crate::action::{IndexNames, IndicesOptions};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_cluster::ClusterState;
+use tandem_common::{Result, pattern};
+use tandem_engine::search::SearchSource;
+
+/// The boosts of the indices of this cluster. The first entry that names an index applies.
+pub(super) struct Boosts(BTreeMap<String, f32>);
+
+impl Boosts {
+    pub(super) fn resolve(state: &ClusterState, source: &SearchSource, options: IndicesOptions) -> Result<Self> {
+        let mut boosts = BTreeMap::new();
+        for (name, boost) in &source.indices_boost {
+            for index in resolve::indices(state, &IndexNames { names: vec![name.clone()], options }, Purpose::Open)? {
+                boosts.entry(index.name.clone()).or_insert(*boost);
+            }
+        }
+        Ok(Self(boosts))
+    }
+
+    /// Returns the source for the shards of an index. An index of another cluster is matched by its name, with or without `alias:`.
+    pub(super) fn apply(&self, source: &Arc<SearchSource>, index: &str) -> Arc<SearchSource> {
+        let boost = self.0.get(index).copied().or_else(|| {
+            let (_, bare) = index.split_once(':')?;
+            let entry = source.indices_boost.iter().find(|(name, _)| pattern::matches(name, index) || pattern::matches(name, bare));
+            entry.map(|(_, boost)| *boost)
+        });
+        match boost {
+            Some(_) => Arc::new(SearchSource { index_boost: boost, ..SearchSource::clone(source) }),
+            None => Arc::clone(source),
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! `indices:data/read/search`: a query over shards.
+//!
+//! Query then fetch: each shard finds its top docs and holds its searcher (`query`). The results are merged, and the winning hits are
+//! fetched from the same searchers (`merge`). Further searches find the inner hits of collapsed groups (`expand`).
+
+mod boosts;
+mod expand;
+mod merge;
+mod query;
+mod request;
+mod response;
+mod suggestions;
+
+pub use request::{SearchRequest, SearchType};
+pub use response::{PhaseTook, SearchResponse, ShardProfile, TotalHits};
+pub use suggestions::{SuggestedOption, SuggestedOptions, SuggestionEntry};
+pub use tandem_engine::search::{Hit, SearchSource};
+
+pub(super) use merge::Merge;
+pub(super) use query::query_reader;
+
+use super::contexts::{self, Kind, OpenRequest, Reader};
+use super::{lookups, point_in_time};
+use crate::action::Services;
+use crate::action::admin::search_pipelines;
+use crate::action::resolve::{self, Purpose};
+use query::{Search, Shards};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tandem_common::env::clock;
+use tandem_common::error::ShardFailure;
+use tandem_common::settings::catalogue::DEFAULT_SEARCH_TIMEOUT;
+use tandem_common::{Context, Result};
+use tandem_engine::search::{Fusion, ScrollCursor, TrackTotalHits};
+
+/// Runs a search.
+///
+/// # Errors
+/// A bad query (`search_phase_execution_exception` when the shards refuse it), no such index.
+#[tandem_common::boxed]
+pub async fn execute(services: &Services, context: &Context, request: SearchRequest) -> Result<SearchResponse> {
+    let began = clock::now();
+    let mut request = request;
+    request.validate()?;
+    if request.source.timeout.is_none() {
+        request.source.timeout = DEFAULT_SEARCH_TIMEOUT.get(&services.cluster_settings());
+    }
+    request.source.fusion = fusion(services, &request)?;
+    let response = run(services, context, request).await?;
+    Ok(SearchResponse { took: clock::now().saturating_duration_since(began), ..response })
+}
+
+/// Resolves the search pipeline of a request.
+fn fusion(services: &Services, request: &SearchRequest) -> Result<Option<Fusion>> {
+    let state = services.cluster.state();
+    // Only local indices that are searched by name contribute a default. The search itself reports a missing one.
+    let has_default = !state.search_pipelines.is_empty() && request.source.pit.is_none();
+    let indices = if has_default { resolve::indices(&state, &request.indices, Purpose::Open).unwrap_or_default() } else { Vec::new() };
+    search_pipelines::resolve(&state, request.pipeline.as_deref(), request.source.search_pipeline.as_ref(), &indices)
+}
+
+/// Runs a valid search, without the default timeout.
+#[tandem_common::boxed]
+pub(super) async fn run(services: &Services, context: &Context, request: SearchRequest) -> Result<SearchResponse> {
+    let mut request = request;
+    let mut source = std::mem::take(&mut request.source);
+    // An older node would ignore the options that it does not know, and it runs every search type as `query_then_fetch`.
+    if let Err(error) = services.cluster.state().require_feature_level(3, "an option of this search") {
+        if source.uses_level_3() {
+            return Err(error);
+        }
+        request.search_type = SearchType::QueryThenFetch;
+    }
+    if let Some(id) = source.pit.as_ref().map(|pit| pit.id.clone()) {
+        // The cache holds results of the current searcher only.
+        source.request_cache = Some(false);
+        let response = on_readers(services, context, &request, source, &point_in_time::readers_of(&id)?, &[]).await?;
+        return Ok(SearchResponse { pit_id: Some(id), ..response });
+    }
+    if request.scroll.is_some()
+        || request.search_type == SearchType::DfsQueryThenFetch
+        || contexts::names_remote(services, &request.indices)
+    {
+        return on_new_readers(services, context, &request, source).await;
+    }
+    lookups::resolve(services, context, &request.indices, &mut source).await?;
+    let search = Search { services, context, request: &request, shards: Shards::AnyCopy, now_millis: clock::wall_millis() };
+    search.run(Arc::new(source)).await
+}
+
+/// Opens reader contexts and searches them. Only those of a scroll stay open.
+#[tandem_common::boxed]
+async fn on_new_readers(services: &Services, context: &Context, request: &SearchRequest, source: SearchSource) -> Result<SearchResponse> {
+    let mut source = source;
+    let kind = if request.scroll.is_some() { Kind::Scroll } else { Kind::Search };
+    if kind == Kind::Scroll {
+        source.scroll = Some(ScrollCursor::default());
+        source.track_total_hits = Some(TrackTotalHits::Exact);
+    }
+    let open = OpenRequest {
+        kind,
+        keep_alive: request.scroll,
+        indices: request.indices.clone(),
+        routing: request.routing.clone(),
+        preference: request.preference.clone(),
+        slice: source.slice.clone(),
+        awaited: source.awaited.clone(),
+        cluster: None,
+    };
+    let opened = contexts::open(services, context, open).await?;
+    let mut response = on_readers(services, context, request, source, &opened.readers, &opened.failures).await?;
+    response.clusters = opened.clusters;
+    if kind == Kind::Scroll && !opened.readers.is_empty() {
+        response.scroll_id = Some(contexts::encode_id(&opened.readers)?);
+        opened.keep();
+    }
+    Ok(response)
+}
+
+#[tandem_common::boxed]
+async fn on_readers(
+    services: &Services,
+    context: &Context,
+    request: &SearchRequest,
+    source: SearchSource,
+    readers: &[Reader],
+    failures: &[ShardFailure],
+) -> Result<SearchResponse> {
+    let mut source = source;
+    let local: BTreeSet<&str> = readers.iter().filter(|reader| reader.host.cluster.is_none()).map(|reader| reader.index.as_str()).collect();
+    lookups::resolve_in(services, context, &Vec::from_iter(local), &[], &mut source).await?;
+    let search = Search { services, context, request, shards: Shards::Readers { readers, failures }, now_millis: clock::wall_millis() };
+    if request.search_type == SearchType::QueryThenFetch || readers.len() < 2 {
+        return search.run(Arc::new(source)).await;
+    }
+    let began = clock::now();
+    let statistics = search.statistics(readers, &source).await;
+    Arc::make_mut(&mut source.resolved).statistics = Some(statistics);
+    let dfs = clock::now().saturating_duration_since(began);
+    let mut response = search.run(Arc::new(source)).await?;
+    response.phase_took.dfs = Some(dfs);
+    Ok(response)
+}

@@ -1,0 +1,153 @@
+//! Sends the query phase of a search to its shards.
+
+use super::boosts::Boosts;
+use super::merge::{Merge, Outcome, ShardResult};
+use super::{SearchRequest, SearchResponse, expand};
+use crate::action::Services;
+use crate::action::read::contexts::{ContextAnswer, Queried, Reader, Step};
+use crate::action::read::copies::{self, Preference};
+use crate::action::read::phases::{self, Asking, Found, Keep, Snapshot};
+use crate::action::read::{can_match, shards};
+use futures::future::join_all;
+use std::sync::Arc;
+use tandem_common::env::clock;
+use tandem_common::error::ShardFailure;
+use tandem_common::settings::catalogue::DEFAULT_ALLOW_PARTIAL_RESULTS;
+use tandem_common::{Context, Result};
+use tandem_engine::search::{SearchSource, Statistics};
+
+/// The maximum number of attempts when copies are lost between the query and fetch phases.
+const TRIES: u32 = 3;
+
+/// What a search reads.
+#[derive(Clone, Copy)]
+pub(super) enum Shards<'a> {
+    /// The current searcher of any copy of each shard that the request names.
+    AnyCopy,
+    /// Open contexts, and the shards where none could be opened.
+    Readers { readers: &'a [Reader], failures: &'a [ShardFailure] },
+}
+
+/// A running search. The source is passed separately, because collapsed groups are searched with others.
+pub(super) struct Search<'a> {
+    pub(super) services: &'a Services,
+    pub(super) context: &'a Context,
+    pub(super) request: &'a SearchRequest,
+    pub(super) shards: Shards<'a>,
+    pub(super) now_millis: i64,
+}
+
+impl Search<'_> {
+    /// Runs all phases.
+    pub(super) async fn run(&self, source: Arc<SearchSource>) -> Result<SearchResponse> {
+        let mut response = self.query_then_fetch(&source).await?;
+        if source.size() > 0 || source.aggregations.is_some() {
+            let results = response.shards.successful.saturating_sub(response.shards.skipped);
+            response.reduce_phases = self.request.reduce_phases(results as usize);
+        }
+        if source.collapse.is_some() {
+            let began = clock::now();
+            expand::groups(self, &source, &mut response.hits).await?;
+            response.phase_took.expand = clock::now().saturating_duration_since(began);
+        }
+        Ok(response)
+    }
+
+    /// If a copy, and with it its searcher, is lost between the two phases, the search restarts on the remaining copies.
+    #[tandem_common::boxed]
+    pub(super) async fn query_then_fetch(&self, source: &Arc<SearchSource>) -> Result<SearchResponse> {
+        let Self { services, context, request, now_millis, .. } = *self;
+        let allow_partial_results =
+            request.allow_partial_results.unwrap_or_else(|| DEFAULT_ALLOW_PARTIAL_RESULTS.get(&services.cluster_settings()));
+        let mut tries = 1;
+        loop {
+            let began = clock::now();
+            let outcomes = match self.shards {
+                Shards::AnyCopy => self.query_copies(source).await?,
+                Shards::Readers { readers, failures } => self.query_readers(source, readers, failures).await?,
+            };
+            let queried = clock::now();
+            let merged = Merge { services, context, source, now_millis, allow_partial_results }.run(outcomes).await?;
+            if merged.lost_a_copy() && tries < TRIES && matches!(self.shards, Shards::AnyCopy) {
+                tracing::debug!("a search begins again");
+                tries += 1;
+                continue;
+            }
+            let mut response = merged.finish()?;
+            response.phase_took.query = queried.saturating_duration_since(began);
+            response.phase_took.fetch = clock::now().saturating_duration_since(queried);
+            return Ok(response);
+        }
+    }
+
+    async fn query_copies(&self, source: &Arc<SearchSource>) -> Result<Vec<Outcome>> {
+        let Self { services, context, request, now_millis, .. } = *self;
+        let mut targets = shards::targets(services, &request.indices, source, request.routing.as_deref())?;
+        copies::retain_named(&mut targets, request.preference.as_deref())?;
+        let preference = &Preference::parse(request.preference.as_deref())?;
+        let boosts = &Boosts::resolve(&services.cluster.state(), source, request.indices.options)?;
+        let is_single = targets.len() == 1;
+        let keep = match source.suggest.is_empty() {
+            true if source.size() == 0 => Keep::Nothing,
+            true if is_single => Keep::Hits,
+            _ => Keep::Searcher,
+        };
+        let pre_filter = can_match::applies(source, targets.len(), request.pre_filter_shard_size);
+        let asking = &Asking { services, context, preference, now_millis, keep, is_single, pre_filter };
+        let running = targets.into_iter().map(|mut target| async move {
+            let index = target.index.name.clone();
+            target.source = boosts.apply(&target.source, &index);
+            let found = phases::query_any(asking, &target).await?;
+            Ok(ShardResult { source: boosts.apply(source, &index), index, shard: target.shard, found })
+        });
+        Ok(join_all(running).await)
+    }
+
+    async fn query_readers(&self, source: &Arc<SearchSource>, readers: &[Reader], failures: &[ShardFailure]) -> Result<Vec<Outcome>> {
+        let Self { services, context, request, now_millis, .. } = *self;
+        let mut options = request.indices.options;
+        options.ignore_unavailable |= readers.iter().any(|reader| reader.host.cluster.is_some());
+        let boosts = Boosts::resolve(&services.cluster.state(), source, options)?;
+        let pre_filter = can_match::applies(source, readers.len(), request.pre_filter_shard_size);
+        let running = readers.iter().map(|reader| {
+            let source = boosts.apply(source, &reader.qualified_index());
+            query_reader(services, context, reader, Step::Query { source, now_millis, pre_filter })
+        });
+        let mut outcomes = join_all(running).await;
+        outcomes.extend(failures.iter().cloned().map(Err));
+        Ok(outcomes)
+    }
+
+    /// Sums the term statistics of all shards. The failure of a shard is left for the query phase to report.
+    pub(super) async fn statistics(&self, readers: &[Reader], source: &SearchSource) -> Statistics {
+        let step = Step::Dfs { source: Arc::new(source.clone()), now_millis: self.now_millis };
+        let mut sum = Statistics::default();
+        for answer in join_all(readers.iter().map(|reader| reader.run(self.services, self.context, step.clone()))).await {
+            if let Ok(ContextAnswer::Statistics(statistics)) = answer {
+                sum.add(statistics);
+            }
+        }
+        sum
+    }
+}
+
+/// Runs the query phase on a reader context.
+#[tandem_common::boxed]
+pub(in crate::action::read) async fn query_reader(services: &Services, context: &Context, reader: &Reader, step: Step) -> Outcome {
+    let sent = if let Step::Query { source, .. } = &step { Some(Arc::clone(source)) } else { None };
+    let ContextAnswer::Queried(queried) = reader.run(services, context, step).await.map_err(|error| reader.failure(error))? else {
+        return Err(reader.failure(ContextAnswer::unexpected()));
+    };
+    let Queried { answer: (mut result, suggested, checkpoint, awaited), aggregations, skipped, page } = *queried;
+    result.aggregations = aggregations;
+    let found = Found {
+        snapshot: Snapshot::Reader(reader.clone()),
+        node: reader.host.node.clone(),
+        checkpoint,
+        awaited,
+        result,
+        suggested,
+        skipped,
+    };
+    Ok(ShardResult { index: reader.qualified_index(), shard: reader.shard, source: sent.or(page.map(Arc::new)).unwrap_or_default(), found })
+}

@@ -1,0 +1,22 @@
+//! The `RemoteSearch` service: searches that another cluster coordinates.
+
+use super::{answer, context_of};
+use tandem_common::Action;
+use tandem_node::action::read::contexts;
+use tandem_node::ccr::CcrServices;
+use tandem_proto::shard::remote_search_server::RemoteSearch;
+use tandem_proto::shard::{AskRequest, AskResponse};
+use tonic::{Request, Response, Status};
+
+/// Serves the indices of this cluster to the searches of others.
+pub(super) struct RemoteSearchHandlers {
+    pub(super) services: CcrServices,
+}
+
+#[tonic::async_trait]
+impl RemoteSearch for RemoteSearchHandlers {
+    async fn ask(&self, request: Request<AskRequest>) -> Result<Response<AskResponse>, Status> {
+        let context = context_of(&request, Action("indices:data/read/search"))?;
+        answer(contexts::answer_remote(&self.services, &context, request.into_inner()).await)
+    }
+}
