@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Walks the official Python and JavaScript clients of OpenSearch through running servers.
+# Walks the official Python and JavaScript clients of OpenSearch, the DSL packages and elasticdump through running servers.
 #
 #   scripts/clients.sh LEADER_URL [FOLLOWER_URL LEADER_SEED]
 #
@@ -15,24 +15,23 @@ if [[ $# -ne 1 && $# -ne 3 ]]; then
   exit 2
 fi
 
-py_version=3.2.0 js_version=3.9.0
+py_packages=("opensearch-py[async]==3.2.0" opensearch-dsl==2.1.0 django-opensearch-dsl==0.8.0 "django>=5.2,<5.3")
+js_packages=(@opensearch-project/opensearch@3.9.0 elasticdump@6.125.1)
 home=$root/target/clients
 install() {
-  if [[ ! -e $home/py-$py_version ]]; then
-    python3 -m venv "$home/py"
-    "$home/py/bin/pip" install --quiet --disable-pip-version-check "opensearch-py==$py_version"
-    touch "$home/py-$py_version"
-  fi
-  if [[ ! -e $home/js-$js_version ]]; then
-    mkdir -p "$home/js"
-    (cd "$home/js" && npm install --no-audit --no-fund --silent "@opensearch-project/opensearch@$js_version")
-    touch "$home/js-$js_version"
-  fi
+  local wanted="${py_packages[*]} ${js_packages[*]}"
+  [[ -e $home/installed && $(<"$home/installed") == "$wanted" ]] && return
+  python3 -m venv "$home/py" &&
+    "$home/py/bin/pip" install --quiet --disable-pip-version-check "${py_packages[@]}" &&
+    npm install --prefix "$home/js" --no-audit --no-fund --silent "${js_packages[@]}" &&
+    echo "$wanted" >"$home/installed"
 }
-mkdir -p "$home"
+mkdir -p "$home/js"
 install || { echo "the clients could not be installed" >&2; exit 2; }
 
 status=0
+export CLIENTS_HOME=$home/js
 "$home/py/bin/python" "$root/cluster-tests/clients/check_py.py" "$@" || status=1
-CLIENTS_HOME=$home/js node "$root/cluster-tests/clients/check_js.mjs" "$@" || status=1
+"$home/py/bin/python" -B "$root/cluster-tests/clients/check_reading.py" "${@:1:2}" || status=1
+node "$root/cluster-tests/clients/check_js.mjs" "$@" || status=1
 exit $status

@@ -86,6 +86,20 @@ const leaderChecks = (client) => ({
     equal(pick(result, 'total', 'successful', 'failed', 'aborted'), { total: DOCUMENTS, successful: DOCUMENTS, failed: 0, aborted: false });
     equal((await client.count({ index: INDEX })).body.count, DOCUMENTS);
   },
+  async 'scroll helper'() {
+    const found = [];
+    for await (const one of client.helpers.scrollDocuments({ index: INDEX, size: 900, body: {} })) {
+      found.push(one);
+    }
+    found.sort((a, b) => a.number - b.number);
+    equal(found, Array.from({ length: DOCUMENTS }, (_, number) => document(number)));
+  },
+  async 'msearch helper'() {
+    const searches = client.helpers.msearch({ operations: 2 });
+    const found = await Promise.all([3, 4].map((number) => searches.search({ index: INDEX }, { query: { term: { number } } })));
+    searches.stop();
+    equal(found.map((one) => one.documents), [[document(3)], [document(4)]]);
+  },
   async 'bulk helper reports items'() {
     const dropped = [];
     const result = await client.helpers.bulk({
