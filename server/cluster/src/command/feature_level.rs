@@ -4,7 +4,7 @@ use super::{Command, CreateIndex, NewTemplate};
 use crate::state::{ClusterState, TemplateParts};
 use tandem_common::mapping::{Mapping, level_3_feature};
 use tandem_common::settings::SettingValue;
-use tandem_common::settings::catalogue::{DEFAULT_SEARCH_PIPELINE, INDEX_KNN};
+use tandem_common::settings::catalogue::{DEFAULT_SEARCH_PIPELINE, INDEX_KNN, PERCOLATE_UNMAPPED_AS_TEXT};
 use tandem_common::{Result, Settings, json};
 
 impl Command {
@@ -67,7 +67,8 @@ fn in_mapping(mapping: &Mapping) -> Option<String> {
 fn in_settings(settings: &Settings) -> Option<String> {
     let mut set = settings.iter().filter(|(_, value)| **value != SettingValue::Null).map(|(key, _)| key);
     let has_pipeline = DEFAULT_SEARCH_PIPELINE.text(settings) != DEFAULT_SEARCH_PIPELINE.default;
-    let key = set.find(|key| key.starts_with(INDEX_KNN.key)).or(has_pipeline.then_some(DEFAULT_SEARCH_PIPELINE.key))?;
+    let is_new = |key: &&str| key.starts_with(INDEX_KNN.key) || *key == PERCOLATE_UNMAPPED_AS_TEXT.key;
+    let key = set.find(is_new).or(has_pipeline.then_some(DEFAULT_SEARCH_PIPELINE.key))?;
     Some(format!("setting [{key}]"))
 }
 
