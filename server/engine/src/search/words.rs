@@ -1,4 +1,4 @@
-//! Finds the top docs for a disjunction of terms.
+//! Finds the top docs for a disjunction of terms, which may span fields and contain `dis_max`.
 //!
 //! With frequent terms, nearly every window of documents has a competitive one, so skipping costs more than it saves. Instead, the scores
 //! of a window are summed in an array, term at a time, rarest term first. Once the most frequent term alone cannot reach the minimum
@@ -7,15 +7,16 @@
 use super::collect::Best;
 use super::filter::SegmentContext;
 use super::patience::Patience;
-use super::query::{Boosted, FieldScored};
+use super::query::{Boosted, DisMax, FieldScored, matching};
 use super::scored::{Admitted, Sequence};
 use super::sort_keys::index_error;
 use crate::shard::searcher::ShardSearcher;
 use tandem_common::Result;
+use tandem_common::mapping::FieldType;
 use tantivy::fieldnorm::FieldNormReader;
 use tantivy::postings::BlockSegmentPostings;
 use tantivy::query::{Bm25Weight, BooleanQuery, Occur, Query as IndexQuery, TermQuery};
-use tantivy::schema::IndexRecordOption;
+use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, Score, SegmentReader, Term};
 
 /// The number of documents in a scoring window.
@@ -27,8 +28,15 @@ const RARER: u32 = 64;
 /// How many postings a full block has.
 const POSTINGS: usize = 128;
 
-/// A disjunction of terms on one field.
-pub(super) struct Words(Vec<(Term, Bm25Weight)>);
+/// With `dis_max`, windows pay off once there is a posting for so many documents.
+const DOCUMENTS_PER_POSTING: u64 = 64;
+
+/// A disjunction of terms with positive scores.
+pub(super) enum Words {
+    Word(Term, Bm25Weight),
+    /// Scores its best clause, plus the tie breaker times the others. A sum has the tie breaker 1.
+    Group(Vec<Words>, Score),
+}
 
 impl Words {
     /// Returns `None` unless `query` is such a disjunction.
@@ -36,21 +44,44 @@ impl Words {
     /// # Errors
     /// An index that cannot be read.
     pub(super) fn of(shard: &ShardSearcher, query: &dyn IndexQuery) -> Result<Option<Words>> {
-        let Some(field) = query.downcast_ref::<FieldScored>() else { return Ok(None) };
-        let Some(boolean) = field.inner.downcast_ref::<BooleanQuery>() else { return Ok(None) };
-        if boolean.clauses().len() < 2 || boolean.get_minimum_number_should_match() > 1 {
-            return Ok(None);
+        if matching(query).is::<TermQuery>() { Ok(None) } else { Self::within(shard, query, None, 1.0) }
+    }
+
+    fn within(shard: &ShardSearcher, query: &dyn IndexQuery, field: Option<&FieldScored>, boost: Score) -> Result<Option<Words>> {
+        if let Some(field) = query.downcast_ref::<FieldScored>() {
+            return Self::within(shard, &*field.inner, Some(field), boost);
         }
-        let mut words = Vec::with_capacity(boolean.clauses().len());
-        for (occur, clause) in boolean.clauses() {
-            let boosted = clause.downcast_ref::<Boosted>().filter(|_| *occur == Occur::Should);
-            let Some((term, boost)) = boosted.and_then(|word| Some((word.inner.downcast_ref::<TermQuery>()?.term(), word.boost))) else {
+        if let Some(boosted) = query.downcast_ref::<Boosted>().filter(|boosted| boost * boosted.boost > 0.0) {
+            return Self::within(shard, &*boosted.inner, field, boost * boosted.boost);
+        }
+        if let (Some(word), Some(field)) = (query.downcast_ref::<TermQuery>(), field) {
+            let name = shard.searcher.schema().get_field_name(word.term().field());
+            // Other fields are scored without term frequencies, or have no block maxima.
+            if !shard
+                .schema
+                .mapping()
+                .field(name)
+                .is_some_and(|(_, leaf)| leaf.field_type.is_text() && leaf.field_type != FieldType::MatchOnlyText)
+            {
                 return Ok(None);
-            };
-            let weight = Bm25Weight::for_terms(&field.statistics(&shard.searcher), std::slice::from_ref(term)).map_err(index_error)?;
-            words.push((term.clone(), weight.boost_by(boost)));
+            }
+            let weight = Bm25Weight::for_terms(&field.statistics(&shard.searcher), std::slice::from_ref(word.term()))
+                .map_err(index_error)?
+                .boost_by(boost);
+            return Ok(Some(Words::Word(word.term().clone(), weight)));
         }
-        Ok(Some(Words(words)))
+        let is_union = |boolean: &BooleanQuery| {
+            boolean.get_minimum_number_should_match() <= 1 && boolean.clauses().iter().all(|(occur, _)| *occur == Occur::Should)
+        };
+        let (clauses, tie_breaker): (Vec<&dyn IndexQuery>, _) = match (query.downcast_ref::<BooleanQuery>(), query.downcast_ref::<DisMax>())
+        {
+            (Some(boolean), _) if is_union(boolean) => (boolean.clauses().iter().map(|(_, clause)| &**clause).collect(), 1.0),
+            (_, Some(best)) if best.tie_breaker >= 0.0 => (best.clauses.iter().map(|clause| &**clause).collect(), best.tie_breaker),
+            _ => return Ok(None),
+        };
+        let clauses: Option<Vec<Words>> =
+            clauses.into_iter().map(|clause| Self::within(shard, clause, field, boost)).collect::<Result<_>>()?;
+        Ok(clauses.map(|clauses| Words::Group(clauses, tie_breaker)))
     }
 
     /// Opens the postings of the terms in a segment. Returns `None` if tantivy's scorer would be faster.
@@ -58,46 +89,99 @@ impl Words {
     /// # Errors
     /// An index that cannot be read.
     pub(super) fn open(&self, segment: &SegmentReader) -> Result<Option<WordLists>> {
-        let mut lists = Vec::with_capacity(self.0.len());
-        let Some(field) = self.0.first().map(|(term, _)| term.field()) else { return Ok(None) };
-        let index = segment.inverted_index(field).map_err(index_error)?;
-        for (term, weight) in &self.0 {
-            if let Some(info) = index.get_term_info(term)? {
-                let postings = index.read_block_postings_from_terminfo(&info, IndexRecordOption::WithFreqs)?;
-                lists.push(WordList {
-                    postings,
+        let mut sum = WordLists::default();
+        let postings = self.open_into(segment, &mut sum)?;
+        sum.lists.sort_by_key(|list| list.postings.doc_freq());
+        let pays_off = match sum.lists.as_slice() {
+            _ if !sum.maxima.is_empty() => postings * DOCUMENTS_PER_POSTING >= u64::from(segment.max_doc()),
+            [rarest, .., most_frequent] => most_frequent.postings.doc_freq() / RARER <= rarest.postings.doc_freq(),
+            _ => false,
+        };
+        Ok(pays_off.then_some(sum))
+    }
+
+    /// Returns the number of postings.
+    fn open_into(&self, segment: &SegmentReader, sum: &mut WordLists) -> Result<u64> {
+        match self {
+            Words::Word(term, weight) => {
+                let index = segment.inverted_index(term.field()).map_err(index_error)?;
+                let Some(info) = index.get_term_info(term)? else { return Ok(0) };
+                let lengths = segment.fieldnorms_readers().get_field(term.field()).map_err(index_error)?;
+                sum.lists.push(WordList {
+                    postings: index.read_block_postings_from_terminfo(&info, IndexRecordOption::WithFreqs)?,
                     at: 0,
+                    field: term.field(),
+                    lengths: lengths.unwrap_or_else(|| FieldNormReader::constant(segment.max_doc(), 1)),
                     once: std::array::from_fn(|length| weight.score(length as u8, 1)),
                     weight: weight.clone(),
                 });
+                Ok(info.doc_freq.into())
+            }
+            Words::Group(clauses, 1.0) => clauses.iter().map(|clause| clause.open_into(segment, sum)).sum(),
+            Words::Group(clauses, tie_breaker) => {
+                let mut opened: Vec<WordLists> = clauses.iter().map(|_| WordLists::default()).collect();
+                let postings = clauses.iter().zip(&mut opened).map(|(clause, sum)| clause.open_into(segment, sum)).sum();
+                opened.retain(|sum| !sum.lists.is_empty() || !sum.maxima.is_empty());
+                sum.maxima.push(Maximum { clauses: opened, tie_breaker: *tie_breaker, windows: Default::default() });
+                postings
             }
         }
-        lists.sort_by_key(|list| list.postings.doc_freq());
-        let frequency = |list: Option<&WordList>| list.map_or(0, |list| list.postings.doc_freq());
-        if lists.len() < 2 || frequency(lists.last()) / RARER > frequency(lists.first()) {
-            return Ok(None);
-        }
-        let lengths = segment.fieldnorms_readers().get_field(field).map_err(index_error)?;
-        Ok(Some(WordLists { lists, lengths: lengths.unwrap_or_else(|| FieldNormReader::constant(segment.max_doc(), 1)) }))
     }
 }
 
-/// The postings of several terms in one segment, rarest term first.
+/// The postings of clauses whose scores add up, in one segment.
+#[derive(Default)]
 pub(super) struct WordLists {
     lists: Vec<WordList>,
-    lengths: FieldNormReader,
+    maxima: Vec<Maximum>,
+}
+
+/// A `dis_max` in one segment.
+struct Maximum {
+    clauses: Vec<WordLists>,
+    tie_breaker: Score,
+    /// The scores of the current clause, their maximum and their sum. All are 0 between windows.
+    windows: [Vec<Score>; 3],
+}
+
+impl Maximum {
+    fn add(&mut self, first: DocId, scores: &mut [Score]) {
+        self.windows.iter_mut().for_each(|window| window.resize(STRETCH, 0.0));
+        let [own, best, sum] = &mut self.windows;
+        for clause in &mut self.clauses {
+            clause.add(first, own, None);
+            for ((own, best), sum) in own.iter_mut().zip(&mut *best).zip(&mut *sum) {
+                (*best, *sum, *own) = (best.max(*own), *sum + *own, 0.0);
+            }
+        }
+        for ((score, best), sum) in scores.iter_mut().zip(best).zip(sum) {
+            *score += *best + (*sum - *best) * self.tie_breaker;
+            (*best, *sum) = (0.0, 0.0);
+        }
+    }
 }
 
 struct WordList {
     postings: BlockSegmentPostings,
     /// The index of the next posting in the loaded block.
     at: usize,
+    field: Field,
+    lengths: FieldNormReader,
     weight: Bm25Weight,
     /// The score for a term frequency of 1, by fieldnorm id.
     once: [Score; 256],
 }
 
 impl WordLists {
+    /// As [`WordList::add`]. Only the last list can know that no other term will add to a document.
+    fn add(&mut self, first: DocId, scores: &mut [Score], alone: Option<Score>) {
+        self.maxima.iter_mut().for_each(|maximum| maximum.add(first, scores));
+        if let Some((last, others)) = self.lists.split_last_mut() {
+            others.iter_mut().for_each(|list| list.add(first, scores, None));
+            last.add(first, scores, alone);
+        }
+    }
+
     /// # Errors
     /// An index that cannot be read.
     pub(super) fn find(
@@ -108,16 +192,15 @@ impl WordLists {
         admitted: &mut Admitted<'_>,
         patience: &Patience<'_>,
     ) -> Result<()> {
+        // tantivy's block maxima can be too low for a field that many documents lack, which is common in searches across fields.
+        let is_one_field = self.maxima.is_empty() && self.lists.windows(2).all(|pair| pair[0].field == pair[1].field);
         let mut scores = vec![0.0; STRETCH];
         let mut wanted = best.score_wanted(sequence.lowest());
         for first in (0..place.segment.max_doc()).step_by(STRETCH) {
             if patience.ends() {
                 break;
             }
-            if let Some((most_frequent, others)) = self.lists.split_last_mut() {
-                others.iter_mut().for_each(|list| list.add(first, &mut scores, &self.lengths, None));
-                most_frequent.add(first, &mut scores, &self.lengths, Some(wanted));
-            }
+            self.add(first, &mut scores, is_one_field.then_some(wanted));
             for (part, some) in scores.chunks(64).enumerate() {
                 // `fold` instead of `any`, because an early exit prevents vectorization.
                 let least = wanted.max(0.0);
@@ -142,7 +225,8 @@ impl WordLists {
 impl WordList {
     /// Adds this term's scores to the window `scores`, which starts at doc id `first`. In blocks whose maximum score does not exceed
     /// `alone`, adds only to documents that already have a score.
-    fn add(&mut self, first: DocId, scores: &mut [Score], lengths: &FieldNormReader, alone: Option<Score>) {
+    fn add(&mut self, first: DocId, scores: &mut [Score], alone: Option<Score>) {
+        let lengths = &self.lengths;
         loop {
             let only_others = alone.is_some_and(|wanted| self.postings.block_max_score(lengths, &self.weight) <= wanted);
             let docs = self.postings.docs();

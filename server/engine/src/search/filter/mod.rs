@@ -10,7 +10,7 @@ mod postings;
 pub(super) use matcher::NO_BLOCK;
 
 use super::patience::Patience;
-use super::query::{Between, Fitting, Glob, matching};
+use super::query::{Between, DisMax, Fitting, Glob, matching};
 use super::sort_columns::{Spot, spot_of_address};
 use super::sort_keys::index_error;
 use crate::shard::columns::{Asked, BLOCK, BlockBits, KeptMatches, NumberColumn, SegmentView, first_bits, places};
@@ -139,6 +139,9 @@ impl Filter {
             if entry.is_fast() {
                 return Ok(Filter::Fitting(entry.name().to_owned(), fitting.glob.clone(), Arc::clone(&fitting.inner)).recurring());
             }
+        }
+        if let Some(best) = query.downcast_ref::<DisMax>() {
+            return Ok(Filter::Any(best.clauses.iter().map(|clause| Self::of(shard, &**clause)).collect::<Result<_>>()?));
         }
         if let Some(boolean) = query.downcast_ref::<BooleanQuery>()
             && let Some(filter) = Self::boolean(shard, boolean)?

@@ -104,6 +104,7 @@ impl BoolQuery {
         if wanted > self.should.len() {
             return Ok(super::nothing());
         }
+        super::scoring::guard_formulas(&mut clauses, wanted);
         Ok(Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted)))
     }
 }

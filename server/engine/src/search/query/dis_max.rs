@@ -1,9 +1,9 @@
 //! `dis_max`: the best of several scores, and a share of the others.
 
+use super::transparent::DisMax;
 use super::{Built, Common, Kind, Query, QueryContext, number, parsing_at, unsupported};
 use tandem_common::Result;
 use tandem_common::json::{Node, NodeValue};
-use tantivy::query::DisjunctionMaxQuery;
 
 #[derive(Clone, Debug)]
 pub(super) struct DisMaxQuery {
@@ -40,6 +40,6 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
 impl DisMaxQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let built = self.queries.iter().map(|query| query.build(context)).collect::<Result<Vec<_>>>()?;
-        Ok(Box::new(DisjunctionMaxQuery::with_tie_breaker(built, self.tie_breaker)))
+        Ok(DisMax::of(built, self.tie_breaker))
     }
 }

@@ -1,22 +1,26 @@
 //! Fuzzy matching: expands a term to the indexed terms within the edit distance of `fuzziness`.
 
-use super::field::text_term;
 use super::rewrite::Rewrite;
-use super::similarity::by_bm25;
+use super::similarity::is_constant;
 use super::{Built, EXPANSIONS_MAX, QueryContext, text as shown, whole};
-use std::collections::BTreeMap;
+use levenshtein_automata::{DFA, Distance, LevenshteinAutomatonBuilder, SINK_STATE};
+use std::collections::BTreeSet;
+use std::sync::OnceLock;
 use tandem_common::json::Node;
-use tandem_common::mapping::{FieldType, LeafField};
+use tandem_common::mapping::LeafField;
 use tandem_common::{Error, Result};
 use tantivy::Term;
-use tantivy::query::FuzzyTermQuery;
+use tantivy::schema::Field;
 
 /// The default of `max_expansions`.
 const EXPANSIONS_DEFAULT: usize = 50;
 
+/// The automaton takes about 50 kilobytes for each character of the word.
+const WORD_LENGTH_MAX: usize = 1_024;
+
 /// The maximum edit distance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fuzziness {
+pub(in crate::search) enum Fuzziness {
     /// One edit for terms of at least `low` characters, two for at least `high`.
     Auto { low: usize, high: usize },
     /// A fixed number of edits.
@@ -41,9 +45,9 @@ impl Default for FuzzyOptions {
 
 impl Fuzziness {
     /// `AUTO`
-    pub(super) const AUTO: Fuzziness = Fuzziness::Auto { low: 3, high: 6 };
+    pub(in crate::search) const AUTO: Fuzziness = Fuzziness::Auto { low: 3, high: 6 };
 
-    fn parse(value: &Node<'_>) -> Result<Fuzziness> {
+    pub(in crate::search) fn parse(value: &Node<'_>) -> Result<Fuzziness> {
         let shown = shown(value)?;
         let text = shown.to_uppercase();
         let refused = || Error::illegal_argument(format!("Invalid fuzziness value: {shown}"));
@@ -70,7 +74,7 @@ impl Fuzziness {
         }
     }
 
-    fn edits(self, word: &str) -> u8 {
+    pub(in crate::search) fn edits(self, word: &str) -> u8 {
         match self {
             Fuzziness::Edits(edits) => edits,
             Fuzziness::Auto { low, high } => match word.chars().count() {
@@ -83,6 +87,10 @@ impl Fuzziness {
 }
 
 impl FuzzyOptions {
+    pub(super) fn rewrite_method(&self) -> Rewrite {
+        self.rewrite.unwrap_or(Rewrite::TopTermsBlended(self.expansions_max))
+    }
+
     /// Parses a fuzzy option. Returns false if `key` is not one.
     pub(super) fn take(&mut self, key: &str, value: &Node<'_>) -> Result<bool> {
         let size = |value: &Node<'_>| whole(value).map(|number| usize::try_from(number).unwrap_or(0));
@@ -110,41 +118,87 @@ pub(super) fn fuzzy_query(
     word: &str,
     options: &FuzzyOptions,
 ) -> Result<Option<Built>> {
-    let edits = options.fuzziness.map_or(0, |fuzziness| fuzziness.edits(word));
-    if edits == 0 && (options.fuzziness.is_none() || options.rewrite.is_none()) {
-        return Ok((leaf.field_type == FieldType::Keyword && options.fuzziness.is_some()).then(|| by_bm25(text_term(term))));
+    let Some(fuzziness) = options.fuzziness else { return Ok(None) };
+    check_expensive(context)?;
+    if fuzziness.edits(word) == 0 && options.rewrite.is_none() && !is_constant(context, leaf) {
+        return Ok(None);
     }
-    let near = near_words(context, term, word, edits, options)?;
-    let length = word.chars().count();
-    let closeness = |found: &str, edits: u8| {
-        let shorter = found.chars().count().min(length).max(1);
-        1.0 - f32::from(edits) / shorter as f32
-    };
-    let mut words: Vec<(f32, String)> = near.into_iter().map(|(found, edits)| (closeness(&found, edits), found)).collect();
-    words.sort_by(|a, b| b.0.total_cmp(&a.0).then_with(|| a.1.cmp(&b.1)));
-    let terms = words.iter().map(|(closeness, found)| (closeness.max(0.0), Term::from_field_text(term.field(), found))).collect();
-    let rewrite = options.rewrite.unwrap_or(Rewrite::TopTermsBlended(options.expansions_max));
-    rewrite.build(context, leaf, term.field(), terms).map(Some)
+    options.rewrite_method().build(context, leaf, term.field(), near_terms(context, term.field(), word, options)?).map(Some)
 }
 
-/// Returns the indexed terms within `edits` edits, each with its edit distance.
-fn near_words(context: &QueryContext<'_>, term: &Term, word: &str, edits: u8, options: &FuzzyOptions) -> Result<BTreeMap<String, u8>> {
-    let prefix: String = word.chars().take(options.prefix_length).collect();
-    let mut near = BTreeMap::new();
-    for distance in 0..=edits {
-        let automaton =
-            FuzzyTermQuery::new(term.clone(), distance, options.transpositions).automaton().map_err(crate::search::index_error)?;
-        for segment in context.shard.searcher.segment_readers() {
-            let index = segment.inverted_index(term.field()).map_err(crate::search::index_error)?;
-            let mut stream = index.terms().search(&automaton).into_stream()?;
-            while stream.advance() {
-                if let Ok(found) = std::str::from_utf8(stream.key())
-                    && found.starts_with(&prefix)
-                {
-                    near.entry(found.to_owned()).or_insert(distance);
-                }
-            }
+pub(super) fn check_expensive(context: &QueryContext<'_>) -> Result<()> {
+    context.check_expensive("[fuzzy] queries cannot be executed when 'search.allow_expensive_queries' is set to false.")
+}
+
+/// Returns the indexed terms within the edit distance of `word`, each with its similarity from 0 to 1, the most similar first.
+pub(super) fn near_terms(context: &QueryContext<'_>, field: Field, word: &str, options: &FuzzyOptions) -> Result<Vec<(f32, Term)>> {
+    let automaton = Levenshtein::new(word, options)?;
+    let mut near = BTreeSet::new();
+    for segment in context.shard.searcher.segment_readers() {
+        let index = segment.inverted_index(field).map_err(crate::search::index_error)?;
+        let mut stream = index.terms().search(&automaton).into_stream()?;
+        while stream.advance() {
+            near.insert(String::from_utf8_lossy(stream.key()).into_owned());
         }
     }
-    Ok(near)
+    let length = word.chars().count();
+    let similarity = |found: &str| {
+        let shorter = found.chars().count().min(length).max(1);
+        1.0 - f32::from(automaton.distance(found.as_bytes()).unwrap_or(0)) / shorter as f32
+    };
+    let mut ranked: Vec<(f32, &String)> = near.iter().map(|found| (similarity(found), found)).collect();
+    ranked.sort_by(|a, b| b.0.total_cmp(&a.0));
+    Ok(ranked.into_iter().map(|(similarity, found)| (similarity.max(0.0), Term::from_field_text(field, found))).collect())
+}
+
+/// Accepts the terms that start with an exact prefix and continue within an edit distance.
+pub(super) struct Levenshtein {
+    prefix: Vec<u8>,
+    rest: DFA,
+}
+
+impl Levenshtein {
+    pub(super) fn new(word: &str, options: &FuzzyOptions) -> Result<Self> {
+        static BUILDERS: [OnceLock<LevenshteinAutomatonBuilder>; 6] = [const { OnceLock::new() }; 6];
+        let (prefix, rest) = word.split_at(word.char_indices().nth(options.prefix_length).map_or(word.len(), |(at, _)| at));
+        if rest.chars().count() > WORD_LENGTH_MAX {
+            return Err(Error::illegal_argument(format!("a fuzzy term cannot be longer than [{WORD_LENGTH_MAX}] characters")));
+        }
+        let edits = options.fuzziness.map_or(0, |fuzziness| fuzziness.edits(word)).min(2);
+        let builder = &BUILDERS[usize::from(edits) * 2 + usize::from(options.transpositions)];
+        let rest = builder.get_or_init(|| LevenshteinAutomatonBuilder::new(edits, options.transpositions)).build_dfa(rest);
+        Ok(Levenshtein { prefix: prefix.into(), rest })
+    }
+
+    /// Returns the edit distance of a term that it accepts.
+    pub(super) fn distance(&self, term: &[u8]) -> Option<u8> {
+        match self.rest.eval(term.strip_prefix(self.prefix.as_slice())?) {
+            Distance::Exact(edits) => Some(edits),
+            Distance::AtLeast(_) => None,
+        }
+    }
+}
+
+impl tantivy_fst::Automaton for Levenshtein {
+    /// How much of the prefix has been read, and the state of the rest.
+    type State = (usize, u32);
+
+    fn start(&self) -> Self::State {
+        (0, self.rest.initial_state())
+    }
+
+    fn is_match(&self, (read, state): &Self::State) -> bool {
+        *read == self.prefix.len() && matches!(self.rest.distance(*state), Distance::Exact(_))
+    }
+
+    fn can_match(&self, (_, state): &Self::State) -> bool {
+        *state != SINK_STATE
+    }
+
+    fn accept(&self, &(read, state): &Self::State, byte: u8) -> Self::State {
+        match self.prefix.get(read) {
+            Some(expected) => (read + 1, if *expected == byte { state } else { SINK_STATE }),
+            None => (read, self.rest.transition(state, byte)),
+        }
+    }
 }

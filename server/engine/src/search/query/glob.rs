@@ -1,6 +1,10 @@
 //! The terms that `prefix` and `wildcard` mean, told one by one.
 
-use tandem_common::{Error, Result};
+use super::automaton::TermAutomaton;
+use std::sync::Arc;
+
+/// If fewer characters can start a term, walking the term dictionary with the automaton is faster than testing each term.
+const BRANCHES_MIN: usize = 16;
 
 /// A pattern for whole terms.
 #[derive(Clone, Debug)]
@@ -8,37 +12,33 @@ pub(in crate::search) struct Glob {
     /// What stands between the stars; all terms begin with the first.
     parts: Vec<String>,
     /// For patterns with more than stars.
-    regex: Option<regex::bytes::Regex>,
+    automaton: Option<Arc<TermAutomaton>>,
 }
 
 impl Glob {
-    /// `wildcard` with stars, question marks and escapes.
-    ///
-    /// # Errors
-    /// A pattern that is too large.
-    pub(super) fn wildcard(pattern: &str, regex: &str) -> Result<Glob> {
-        let (mut parts, mut is_plain, mut letters) = (vec![String::new()], true, pattern.chars());
+    /// `wildcard` with stars and escapes.
+    pub(super) fn wildcard(pattern: &str) -> Glob {
+        let (mut parts, mut part, mut letters) = (Vec::new(), String::new(), pattern.chars());
         while let Some(letter) = letters.next() {
             match letter {
-                '*' => parts.push(String::new()),
-                '?' => is_plain = false,
-                '\\' if is_plain => parts.last_mut().into_iter().for_each(|part| part.push(letters.next().unwrap_or('\\'))),
-                _ if is_plain => parts.last_mut().into_iter().for_each(|part| part.push(letter)),
-                _ => {}
+                '*' => parts.push(std::mem::take(&mut part)),
+                '\\' => part.push(letters.next().unwrap_or('\\')),
+                _ => part.push(letter),
             }
         }
-        if !is_plain {
-            // What comes before the first sign that is no letter still holds.
-            parts.truncate(1);
-        }
-        let refused = |error: regex::Error| Error::illegal_argument(format!("[{pattern}] cannot be searched for: {error}"));
-        let regex = (!is_plain).then(|| regex::bytes::Regex::new(&format!("^(?:{regex})$"))).transpose().map_err(refused)?;
-        Ok(Glob { parts, regex })
+        parts.push(part);
+        Glob { parts, automaton: None }
+    }
+
+    /// Any other pattern, unless it rules out most terms at once.
+    pub(super) fn of_automaton(automaton: &Arc<TermAutomaton>) -> Option<Glob> {
+        let (prefix, branches) = automaton.common_prefix();
+        (branches >= BRANCHES_MIN).then(|| Glob { parts: vec![prefix], automaton: Some(Arc::clone(automaton)) })
     }
 
     /// Everything that begins like this.
     pub(super) fn prefix(text: &str) -> Glob {
-        Glob { parts: vec![text.to_owned(), String::new()], regex: None }
+        Glob { parts: vec![text.to_owned(), String::new()], automaton: None }
     }
 
     /// What all fitting terms begin with.
@@ -48,13 +48,13 @@ impl Glob {
 
     /// Whether every term that begins like this fits.
     pub(in crate::search) fn is_prefix(&self) -> bool {
-        matches!(self.parts.as_slice(), [_, rest] if rest.is_empty()) && self.regex.is_none()
+        matches!(self.parts.as_slice(), [_, rest] if rest.is_empty())
     }
 
     /// Whether a term fits.
     pub(in crate::search) fn fits(&self, term: &[u8]) -> bool {
-        if let Some(regex) = &self.regex {
-            return regex.is_match(term);
+        if let Some(automaton) = &self.automaton {
+            return automaton.matches(term);
         }
         let [first, between @ .., last] = self.parts.as_slice() else {
             return self.parts.first().is_some_and(|whole| whole.as_bytes() == term);
@@ -75,17 +75,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn stars_stand_for_anything_and_question_marks_for_a_letter() {
-        for (pattern, regex, fitting, others) in [
-            ("*-dev", "", vec!["-dev", "lib-dev"], vec!["lib-devel", "dev"]),
-            ("a*b*c", "", vec!["abc", "a-b-b-c"], vec!["ab", "acb", "bc"]),
-            ("ab*ba", "", vec!["abba", "ab.ba"], vec!["aba"]),
-            ("*", "", vec!["", "x"], vec![]),
-            ("whole", "", vec!["whole"], vec!["whol", "wholes"]),
-            (r"a\*b", "", vec!["a*b"], vec!["ab", "axb"]),
-            ("l?b*", "l(.|\n)b(.|\n)*", vec!["lib", "l\u{e4}bc"], vec!["lb", "alib"]),
+    fn stars_stand_for_anything() {
+        for (pattern, fitting, others) in [
+            ("*-dev", vec!["-dev", "lib-dev"], vec!["lib-devel", "dev"]),
+            ("a*b*c", vec!["abc", "a-b-b-c"], vec!["ab", "acb", "bc"]),
+            ("ab*ba", vec!["abba", "ab.ba"], vec!["aba"]),
+            ("*", vec!["", "x"], vec![]),
+            ("whole", vec!["whole"], vec!["whol", "wholes"]),
+            (r"a\*b", vec!["a*b"], vec!["ab", "axb"]),
         ] {
-            let glob = Glob::wildcard(pattern, regex).unwrap();
+            let glob = Glob::wildcard(pattern);
             assert!(fitting.iter().all(|term| glob.fits(term.as_bytes())), "{pattern}");
             assert!(others.iter().all(|term| !glob.fits(term.as_bytes())), "{pattern}");
             assert!(fitting.iter().all(|term| term.starts_with(glob.beginning())), "{pattern}");

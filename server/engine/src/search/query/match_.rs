@@ -1,16 +1,20 @@
 //! `match`: a full-text query on one field.
 
-use super::field::{FieldTarget, exact_term, normalized, not_searchable, term_query, word_query};
+use super::common_terms::Cutoff;
+use super::field::{FieldTarget, normalized, not_searchable, term_query, word_query};
 use super::fuzzy::{FuzzyOptions, fuzzy_query};
+use super::fuzzy_query::FuzzyQuery;
 use super::minimum_should_match::MinimumShouldMatch;
 use super::text::{Word, scored, words};
-use super::{Built, Common, Kind, Query, QueryContext, everything, flag, nothing, parsing_at, single_field, text, text_of, unsupported};
+use super::{
+    Built, Common, Kind, Query, QueryBuilder, QueryContext, everything, flag, nothing, parsing_at, single_field, text, text_of, unsupported,
+};
 use serde_json::Value;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::mapping::{FieldType, LeafField};
 use tandem_common::{Error, Result};
 use tantivy::Term;
-use tantivy::query::{BooleanQuery, Occur};
+use tantivy::query::{BooleanQuery, EmptyQuery, Occur};
 
 #[derive(Clone, Debug)]
 pub(super) struct MatchQuery {
@@ -31,6 +35,7 @@ pub(super) struct MatchOptions {
     /// Whether a phrase closes the gaps that stop words leave.
     pub(super) ignores_position_increments: bool,
     pub(super) fuzzy: FuzzyOptions,
+    pub(super) cutoff_frequency: Option<f32>,
 }
 
 /// Parses `operator` or `default_operator`.
@@ -46,6 +51,21 @@ impl MatchOptions {
     /// Returns the query to use when analysis yields no terms.
     pub(super) fn zero_terms_query(&self) -> Built {
         if self.zero_terms_all { everything() } else { nothing() }
+    }
+
+    /// Joins the queries of the words by `operator` and `minimum_should_match`. Returns `None` if there are none.
+    pub(super) fn combine(&self, mut clauses: Vec<Built>) -> Result<Option<Built>> {
+        if clauses.len() < 2 {
+            return Ok(clauses.pop());
+        }
+        // With `AND` there are no optional clauses, so a positive minimum cannot be met.
+        let (occur, optional) = if self.all_words { (Occur::Must, 0) } else { (Occur::Should, clauses.len()) };
+        let wanted = self.minimum_should_match.as_ref().map_or(Ok(0), |minimum| minimum.of(optional))?;
+        if wanted > optional {
+            return Ok(Some(nothing()));
+        }
+        let clauses = clauses.into_iter().map(|clause| (occur, clause)).collect();
+        Ok(Some(Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted.max(1).min(optional)))))
     }
 
     /// Parses a match option. Returns false if `key` is not one.
@@ -65,8 +85,9 @@ impl MatchOptions {
             "slop" => {
                 self.slop = u32::try_from(super::whole(value)?).map_err(|_| Error::illegal_argument("No negative slop allowed."))?;
             }
-            // Accepted but ignored: synonyms generate no phrase queries, and frequent terms get no special treatment.
-            "auto_generate_synonyms_phrase_query" | "cutoff_frequency" => {}
+            "cutoff_frequency" => self.cutoff_frequency = Some(super::number(value)? as f32),
+            // Without effect: synonyms generate no phrase queries.
+            "auto_generate_synonyms_phrase_query" => {}
             _ => return self.fuzzy.take(key, value),
         }
         Ok(true)
@@ -139,12 +160,6 @@ pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, tex
         return Ok(Analyzed::Done(term_query(context, field, text)?));
     };
     let splits = leaf.options().splits_queries && context.shard.schema.leaf_field(number).is_some();
-    if leaf.field_type == FieldType::Keyword
-        && options.fuzzy.fuzziness.is_some()
-        && let Some(term) = exact_term(context, number, leaf, text)?
-    {
-        return Ok(Analyzed::Words(vec![(0, term)]));
-    }
     if !leaf.field_type.is_text() && !splits {
         return match term_query(context, field, text) {
             Ok(built) => Ok(Analyzed::Done(built)),
@@ -155,7 +170,10 @@ pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, tex
     let Some(index_field) = context.shard.schema.leaf_field(number) else { return Err(not_searchable(leaf)) };
     let found = match &options.analyzer {
         None if splits => split_at_blanks(context, leaf, &text_of(text)),
-        analyzer => words(context, query, analyzer.as_deref().unwrap_or(&leaf.options().search_analyzer), &text_of(text))?,
+        analyzer => {
+            let for_phrases = leaf.options().search_quote_analyzer.as_ref().filter(|_| query.starts_with("match_phrase"));
+            words(context, query, analyzer.as_ref().or(for_phrases).unwrap_or(&leaf.options().search_analyzer), &text_of(text))?
+        }
     };
     if found.is_empty() {
         return Ok(Analyzed::NoTerms);
@@ -177,6 +195,12 @@ impl MatchQuery {
 
 /// Returns `None` if analysis yields no terms.
 pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Option<Built>> {
+    if options.fuzzy.fuzziness.is_some()
+        && !leaf_of(context, field).is_some_and(|leaf| leaf.field_type.is_text() || leaf.options().splits_queries)
+    {
+        let built = FuzzyQuery::new(field, text_of(text), options.fuzzy).build(context);
+        return if options.lenient && built.is_err() { Ok(Some(nothing())) } else { built.map(Some) };
+    }
     let terms = match analyzed(context, "match", field, text, options)? {
         Analyzed::Done(built) => {
             context.count_leaves(context.leaves_of(field))?;
@@ -188,6 +212,10 @@ pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value,
     context.count_words(terms.iter().map(|(_, term)| term))?;
     let Some(leaf) = leaf_of(context, field) else { return Ok(Some(nothing())) };
     let all: Vec<Term> = terms.iter().map(|(_, term)| term.clone()).collect();
+    if let Some(frequency) = options.cutoff_frequency.filter(|_| options.fuzzy.fuzziness.is_none() && leaf.field_type == FieldType::Text) {
+        let frequent = MatchOptions { minimum_should_match: None, ..options.clone() };
+        return Cutoff { frequency, rare: options.clone(), frequent }.build(context, leaf, &all).map(Some);
+    }
     let mut clauses = Vec::with_capacity(terms.len());
     for (_, term) in terms {
         let word = term.value().as_str().unwrap_or_default().to_owned();
@@ -196,27 +224,7 @@ pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value,
             None => word_query(context, leaf, &term),
         });
     }
-    let count = clauses.len();
-    let inner: Built = match (clauses.pop(), count) {
-        (Some(only), 1) => only,
-        (last, _) => {
-            clauses.extend(last);
-            let occur = if options.all_words { Occur::Must } else { Occur::Should };
-            let wanted = match &options.minimum_should_match {
-                Some(minimum) if !options.all_words => minimum.of(count)?,
-                // With `AND` there are no optional clauses, so a positive minimum cannot be met.
-                Some(minimum) if minimum.of(0)? > 0 => return Ok(Some(nothing())),
-                _ => 0,
-            };
-            if wanted > count {
-                return Ok(Some(nothing()));
-            }
-            let wanted = if options.all_words { 0 } else { wanted.max(1) };
-            let clauses = clauses.into_iter().map(|clause| (occur, clause)).collect();
-            Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted))
-        }
-    };
-    Ok(Some(scored(context, leaf, &all, inner)))
+    Ok(options.combine(clauses)?.map(|inner| if inner.is::<EmptyQuery>() { inner } else { scored(context, leaf, &all, inner) }))
 }
 
 pub(super) fn leaf_of<'c>(context: &QueryContext<'c>, field: &str) -> Option<&'c LeafField> {

@@ -109,7 +109,7 @@ fn word_of(term: &Term) -> String {
 
 /// The beginning of words as the term that `search_as_you_type` keeps for it; `None` for other fields, and for a beginning
 /// that is too long to be kept.
-pub(super) fn typed_prefix(context: &QueryContext<'_>, leaf: &LeafField, word: &str) -> Option<Built> {
+pub(super) fn typed_prefix_term<'c>(context: &QueryContext<'c>, leaf: &LeafField, word: &str) -> Option<(&'c LeafField, Term)> {
     let path = match leaf.field_type {
         FieldType::SearchAsYouType => format!("{}._index_prefix", leaf.path),
         FieldType::Shingle => format!("{}._index_prefix", leaf.path.rsplit_once('.')?.0),
@@ -119,9 +119,14 @@ pub(super) fn typed_prefix(context: &QueryContext<'_>, leaf: &LeafField, word: &
     if !(1..=TYPED_LENGTH_MAX).contains(&word.encode_utf16().count()) {
         return None;
     }
-    let (number, _) = context.shard.schema.mapping().field(&path)?;
+    let (number, prefixes) = context.shard.schema.mapping().field(&path)?;
     let field = context.shard.schema.leaf_field(number)?;
-    let term = Term::from_field_text(field, word);
+    Some((prefixes, Term::from_field_text(field, word)))
+}
+
+/// The query for [`typed_prefix_term`].
+pub(super) fn typed_prefix(context: &QueryContext<'_>, leaf: &LeafField, word: &str) -> Option<Built> {
+    let (_, term) = typed_prefix_term(context, leaf, word)?;
     if leaf.field_type == FieldType::Prefix {
         // Asked for by its own name it is a text like others.
         return Some(scored(context, leaf, std::slice::from_ref(&term), word_query(context, leaf, &term)));

@@ -2,12 +2,14 @@
 
 use super::field::word_query;
 use super::match_::{Analyzed, MatchOptions, analyzed, leaf_of, parse_text_query};
-use super::similarity::{by_similarity, sloppy_phrase};
+use super::multi_match::best_of;
+use super::positional::PositionalQuery;
+use super::similarity::by_similarity;
 use super::text::scored;
 use super::{Built, Common, Kind, Query, QueryContext, nothing, unsupported};
 use serde_json::Value;
 use tandem_common::json::Node;
-use tandem_common::mapping::{FieldType, IndexOptions};
+use tandem_common::mapping::{FieldType, IndexOptions, LeafField};
 use tandem_common::{Error, Result};
 use tantivy::Term;
 use tantivy::query::PhraseQuery;
@@ -54,32 +56,40 @@ pub(super) fn build_phrase(context: &QueryContext<'_>, field: &str, text: &Value
             stacked.iter_mut().for_each(|term| term.0 = position);
         }
     }
-    // Words next to each other stand in the index as runs, the longest of which are the rarest.
-    if leaf.field_type == FieldType::SearchAsYouType && options.slop == 0 && options.analyzer.is_none() && terms.len() > 1 {
-        let is_run = terms.windows(2).all(|pair| matches!(pair, [a, b] if b.0 == a.0 + 1));
-        let runs = (2..=terms.len().min(4)).rev().map(|size| format!("{}._{size}gram", leaf.path));
-        let longest = runs.into_iter().find(|name| context.shard.schema.mapping().field(name).is_some());
-        if let Some(name) = longest.filter(|_| is_run) {
-            return build_phrase(context, &name, text, options);
-        }
+    if let Some(shingles) = shingle_field(context, leaf, &terms, options) {
+        return build_phrase(context, &shingles, text, options);
     }
     context.count_leaves(1)?;
     let all: Vec<Term> = terms.iter().map(|(_, term)| term.clone()).collect();
-    let inner: Built = if terms.len() == 1 {
-        match terms.pop() {
-            Some((_, term)) => word_query(context, leaf, &term),
-            None => return Ok(Some(nothing())),
-        }
-    } else if leaf.options().index_options == IndexOptions::Positions {
-        match options.slop {
-            0 => by_similarity(context, leaf, &all, Box::new(PhraseQuery::new_with_offset(terms))),
-            slop => sloppy_phrase(context, leaf, terms, slop),
-        }
-    } else if options.lenient {
-        return Ok(Some(nothing()));
+    let positions = terms.chunk_by(|one, next| one.0 == next.0).count();
+    let inner = if positions == 1 {
+        best_of(all.iter().map(|term| word_query(context, leaf, term)).collect(), 0.0).unwrap_or_else(nothing)
+    } else if leaf.options().index_options != IndexOptions::Positions {
+        return without_positions(field, options).map(Some);
+    } else if options.slop == 0 && terms.windows(2).all(|pair| pair[0].0 + 1 == pair[1].0) {
+        by_similarity(context, leaf, &all, Box::new(PhraseQuery::new_with_offset(terms)))
     } else {
-        let reason = format!("field:[{field}] was indexed without position data; cannot run PhraseQuery");
-        return Err(Error::IllegalState { reason });
+        return Ok(Some(Box::new(PositionalQuery::of_phrase(context, (leaf, all[0].field()), terms, options.slop)?)));
     };
     Ok(Some(scored(context, leaf, &all, inner)))
+}
+
+/// Returns the subfield of a `search_as_you_type` field with the longest shingles that fit an exact phrase. Those are the rarest.
+pub(super) fn shingle_field(
+    context: &QueryContext<'_>,
+    leaf: &LeafField,
+    terms: &[(usize, Term)],
+    options: &MatchOptions,
+) -> Option<String> {
+    let is_exact = options.slop == 0 && options.analyzer.is_none() && terms.windows(2).all(|pair| pair[0].0 + 1 == pair[1].0);
+    if leaf.field_type != FieldType::SearchAsYouType || !is_exact {
+        return None;
+    }
+    (2..=terms.len().min(4)).rev().map(|size| format!("{}._{size}gram", leaf.path)).find(|name| leaf_of(context, name).is_some())
+}
+
+/// Refuses a phrase on a field without positions, unless the query is lenient.
+pub(super) fn without_positions(field: &str, options: &MatchOptions) -> Result<Built> {
+    let reason = format!("field:[{field}] was indexed without position data; cannot run PhraseQuery");
+    if options.lenient { Ok(nothing()) } else { Err(Error::IllegalState { reason }) }
 }

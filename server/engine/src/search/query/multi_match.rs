@@ -1,17 +1,19 @@
 //! `multi_match`: a full-text query on several fields.
 
+use super::cross_fields::build_cross_fields;
 use super::field::FieldTarget;
 use super::match_::{MatchOptions, build_match};
 use super::match_bool_prefix::build_bool_prefix;
 use super::match_phrase::build_phrase;
+use super::match_phrase_prefix::build_phrase_prefix;
 use super::text::fields_matching;
+use super::transparent::DisMax;
 use super::{Built, Common, Kind, Query, QueryContext, boosted, nothing, number, parsing_at, text, texts, unsupported};
 use serde_json::Value;
 use tandem_common::json::Node;
 use tandem_common::mapping::FieldType;
 use tandem_common::settings::catalogue::QUERY_DEFAULT_FIELD;
 use tandem_common::{Error, Result};
-use tantivy::query::DisjunctionMaxQuery;
 
 #[derive(Clone, Debug)]
 pub(super) struct MultiMatchQuery {
@@ -23,20 +25,46 @@ pub(super) struct MultiMatchQuery {
     pub(super) options: MatchOptions,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum MultiMatchKind {
+    #[default]
     BestFields,
     MostFields,
+    CrossFields,
     Phrase,
+    PhrasePrefix,
     BoolPrefix,
 }
 
 impl MultiMatchKind {
+    pub(super) fn read(value: &Node<'_>) -> Result<Self> {
+        let name = text(value)?;
+        let all = [Self::BestFields, Self::MostFields, Self::CrossFields, Self::Phrase, Self::PhrasePrefix, Self::BoolPrefix];
+        let found = all.into_iter().find(|kind| kind.name() == name);
+        found.ok_or_else(|| Error::parse(format!("failed to parse [multi_match] query type [{name}]. unknown type.")))
+    }
+
+    pub(super) fn default_tie_breaker(self) -> f32 {
+        if matches!(self, Self::MostFields | Self::BoolPrefix) { 1.0 } else { 0.0 }
+    }
+
+    /// Builds the query on one field. Returns `None` for a text without terms.
+    pub(super) fn build(self, context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Option<Built>> {
+        match self {
+            Self::BestFields | Self::MostFields | Self::CrossFields => build_match(context, field, text, options),
+            Self::Phrase => build_phrase(context, field, text, options),
+            Self::PhrasePrefix => build_phrase_prefix(context, field, text, options),
+            Self::BoolPrefix => build_bool_prefix(context, field, text, options),
+        }
+    }
+
     pub(super) fn name(self) -> &'static str {
         match self {
             MultiMatchKind::BestFields => "best_fields",
             MultiMatchKind::MostFields => "most_fields",
+            MultiMatchKind::CrossFields => "cross_fields",
             MultiMatchKind::Phrase => "phrase",
+            MultiMatchKind::PhrasePrefix => "phrase_prefix",
             MultiMatchKind::BoolPrefix => "bool_prefix",
         }
     }
@@ -59,20 +87,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             "fields" => {
                 query.fields = texts("multi_match", key, value)?.iter().map(|field| field_and_boost(field)).collect::<Result<_>>()?;
             }
-            "type" => {
-                query.kind = match text(value)?.as_str() {
-                    "best_fields" => MultiMatchKind::BestFields,
-                    "most_fields" => MultiMatchKind::MostFields,
-                    "phrase" => MultiMatchKind::Phrase,
-                    "bool_prefix" => MultiMatchKind::BoolPrefix,
-                    other @ ("cross_fields" | "phrase_prefix") => {
-                        return Err(parsing_at(value.place, format!("[multi_match] type [{other}] is not supported")));
-                    }
-                    other => {
-                        return Err(Error::parse(format!("failed to parse [multi_match] query type [{other}]. unknown type.")));
-                    }
-                }
-            }
+            "type" => query.kind = MultiMatchKind::read(value)?,
             "tie_breaker" => query.tie_breaker = Some(number(value)? as f32),
             _ if common.take(key, value)? => {}
             _ if query.options.take(key, value)? => {
@@ -86,6 +101,11 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     }
     if let Some(key) = refused.filter(|_| query.kind == MultiMatchKind::BoolPrefix) {
         return Err(parsing_at(body.close, format!("[{key}] not allowed for type [bool_prefix]")));
+    }
+    if query.options.fuzzy.fuzziness.is_some()
+        && matches!(query.kind, MultiMatchKind::CrossFields | MultiMatchKind::Phrase | MultiMatchKind::PhrasePrefix)
+    {
+        return Err(parsing_at(body.close, format!("Fuzziness not allowed for type [{}]", query.kind.name())));
     }
     common.query(Kind::MultiMatch(query))
 }
@@ -119,10 +139,11 @@ pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> 
     let mut found: Vec<(String, f32)> = Vec::new();
     let mut has_patterns = fields.is_empty();
     if fields.is_empty() {
-        let searchable = mapping
-            .leaves()
-            .iter()
-            .filter(|leaf| !matches!(leaf.field_type, FieldType::Boolean | FieldType::Alias) && leaf.options().index);
+        let searchable = mapping.leaves().iter().filter(|leaf| {
+            !matches!(leaf.field_type, FieldType::Boolean | FieldType::Alias)
+                && !leaf.field_type.has_dedicated_query()
+                && leaf.options().index
+        });
         found.extend(searchable.map(|leaf| (leaf.path.to_string(), 1.0)));
     }
     for (name, boost) in fields {
@@ -146,23 +167,21 @@ impl MultiMatchQuery {
         let mut options = self.options.clone();
         // A pattern may match fields of unexpected types, which must not fail the query.
         options.lenient |= has_patterns;
+        let tie_breaker = self.tie_breaker.unwrap_or(self.kind.default_tie_breaker());
+        if self.kind == MultiMatchKind::CrossFields {
+            return Ok(build_cross_fields(context, &fields, &self.text, &options, tie_breaker)?.unwrap_or_else(nothing));
+        }
         let mut built: Vec<Built> = Vec::new();
         for (field, boost) in &fields {
-            let query = match self.kind {
-                MultiMatchKind::Phrase => build_phrase(context, field, &self.text, &options)?,
-                MultiMatchKind::BoolPrefix => build_bool_prefix(context, field, &self.text, &options)?,
-                MultiMatchKind::BestFields | MultiMatchKind::MostFields => build_match(context, field, &self.text, &options)?,
-            };
+            let query = self.kind.build(context, field, &self.text, &options)?;
             built.push(boosted(query.unwrap_or_else(|| options.zero_terms_query()), *boost));
         }
-        let adds_up = matches!(self.kind, MultiMatchKind::MostFields | MultiMatchKind::BoolPrefix);
-        let tie_breaker = self.tie_breaker.unwrap_or(if adds_up { 1.0 } else { 0.0 });
         Ok(best_of(built, tie_breaker).unwrap_or_else(nothing))
     }
 }
 
-fn best_of(mut queries: Vec<Built>, tie_breaker: f32) -> Option<Built> {
-    if queries.len() < 2 { queries.pop() } else { Some(Box::new(DisjunctionMaxQuery::with_tie_breaker(queries, tie_breaker))) }
+pub(super) fn best_of(mut queries: Vec<Built>, tie_breaker: f32) -> Option<Built> {
+    if queries.len() < 2 { queries.pop() } else { Some(DisMax::of(queries, tie_breaker)) }
 }
 
 /// Builds one query string clause for each mapped field, combined as a `dis_max` with `tie_breaker`. Returns `None` if the clause has no

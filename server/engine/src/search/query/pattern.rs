@@ -1,26 +1,24 @@
-//! `prefix`, `wildcard`, and terms whatever their case: terms that fit a pattern.
+//! Terms that fit a pattern: `prefix`, `wildcard`, `regexp`, and `term` with `case_insensitive`.
 
-use super::automaton::AutomatonQuery;
+use super::automaton::{AutomatonQuery, Expression, RegexpOptions, TermAutomaton, check_length, column_query};
 use super::exists::scored_by_field_names;
 use super::field::{FieldTarget, normalized, not_searchable};
 use super::flat_object::takes_patterns;
 use super::glob::Glob;
 use super::match_bool_prefix::typed_prefix;
 use super::rewrite::Rewrite;
-use super::transparent::Fitting;
-use super::{Built, Common, Kind, Query, QueryContext, constant, everything, flag, nothing, single_field, text_of, unsupported};
-use serde_json::Value;
-use std::collections::HashSet;
+use super::transparent::{Between, Fitting};
+use super::{Built, Common, Kind, Query, QueryContext, constant, everything, flag, nothing, single_field, text, unsupported};
+use crate::search::index_error;
+use std::collections::BTreeSet;
+use std::ops::Bound;
 use std::sync::Arc;
-use tandem_common::json::{Node, NodeValue};
+use tandem_common::json::Node;
 use tandem_common::mapping::field_types::flat_entry;
 use tandem_common::mapping::{FieldType, LeafField};
 use tandem_common::{Error, Result};
-use tantivy::SegmentReader;
-use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
-
-const ANY_LETTER: &str = "(?s:.)";
-const ANY_TEXT: &str = "(?s:.)*";
+use tantivy::Term;
+use tantivy::schema::Field;
 
 #[derive(Clone, Debug)]
 pub(super) struct PatternQuery {
@@ -36,6 +34,7 @@ pub(super) enum PatternKind {
     Exact,
     Prefix,
     Wildcard,
+    Regexp(RegexpOptions),
 }
 
 impl PatternKind {
@@ -44,6 +43,7 @@ impl PatternKind {
             PatternKind::Exact => "term",
             PatternKind::Prefix => "prefix",
             PatternKind::Wildcard => "wildcard",
+            PatternKind::Regexp(_) => "regexp",
         }
     }
 }
@@ -51,34 +51,37 @@ impl PatternKind {
 pub(super) fn parse(name: &str, body: &Node<'_>) -> Result<Query> {
     let kind = if name == "prefix" { PatternKind::Prefix } else { PatternKind::Wildcard };
     let mut common = Common::new();
-    let Some((field, value)) = single_field(name, body, &mut common)? else {
-        return Err(Error::illegal_argument("field name is null or empty"));
-    };
+    let (field, body) = single_field(name, body, &mut common)?.ok_or_else(|| Error::illegal_argument("field name is null or empty"))?;
     let (mut case_insensitive, mut rewrite) = (false, None);
-    let value = match &value.value {
-        NodeValue::Object(_) => {
-            let options = value;
-            let mut found = Value::Null;
-            for field in options.fields() {
-                let (key, value) = field?;
-                match key {
-                    "value" => found = value.to_value()?,
-                    "prefix" if kind == PatternKind::Prefix => found = value.to_value()?,
-                    "wildcard" if kind == PatternKind::Wildcard => found = value.to_value()?,
-                    "case_insensitive" => case_insensitive = flag(value)?,
-                    "rewrite" => rewrite = Rewrite::read(value)?,
-                    _ if common.take(key, value)? => {}
-                    _ => return Err(unsupported(name, key, value)),
-                }
-            }
-            found
+    let value = read_value(name, body, &["value", name], &mut |key, value| {
+        match key {
+            "case_insensitive" => case_insensitive = flag(value)?,
+            "rewrite" => rewrite = Rewrite::read(value)?,
+            _ => return common.take(key, value),
         }
-        _ => value.to_value()?,
-    };
-    if value.is_null() || value.is_array() {
-        return Err(Error::illegal_argument("value cannot be null"));
+        Ok(true)
+    })?;
+    let value = value.ok_or_else(|| Error::illegal_argument("value cannot be null"))?;
+    common.query(Kind::Pattern(PatternQuery { field: field.to_owned(), value, kind, case_insensitive, rewrite }))
+}
+
+/// Reads a scalar, or an object that has it under one of `keys`. `option` parses the other entries, and returns false for unknown ones.
+pub(super) fn read_value(
+    query: &str,
+    body: &Node<'_>,
+    keys: &[&str],
+    option: &mut dyn FnMut(&str, &Node<'_>) -> Result<bool>,
+) -> Result<Option<String>> {
+    let mut found = body;
+    for field in body.fields() {
+        let (key, value) = field?;
+        if keys.contains(&key) {
+            found = value;
+        } else if !option(key, value)? {
+            return Err(unsupported(query, key, value));
+        }
     }
-    common.query(Kind::Pattern(PatternQuery { field: field.to_owned(), value: text_of(&value), kind, case_insensitive, rewrite }))
+    if found.is_null() || found.is_object() || found.is_array() { Ok(None) } else { text(found).map(Some) }
 }
 
 impl PatternQuery {
@@ -88,83 +91,111 @@ impl PatternQuery {
     }
 
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let target = FieldTarget::find(context, &self.field);
-        let matches = |text: &str| {
-            let regex = regex::Regex::new(&format!("^(?:{})$", self.regex(&self.value))).ok();
-            if regex.is_some_and(|regex| regex.is_match(text)) { everything() } else { nothing() }
+        let of_constant = |value: &str| -> Result<Built> {
+            Ok(if self.automaton(context, "", &self.value)?.matches(value.as_bytes()) { everything() } else { nothing() })
         };
-        let mut glob = None;
-        let (field, regex) = match target {
-            FieldTarget::Unmapped => return Ok(nothing()),
-            FieldTarget::IndexName => return Ok(matches(&context.shard.shard.index)),
-            FieldTarget::Raw(field) => (field, self.regex(&self.value)),
-            FieldTarget::Flat(flat) => (flat.entries, format!("{}{}", regex::escape(&flat_entry(flat.path, "")), self.regex(&self.value))),
+        let of_terms = |field, start: &str| -> Result<Built> {
+            self.check_expensive(context)?;
+            Ok(constant(Box::new(AutomatonQuery { field, automaton: self.automaton(context, start, &self.value)? })))
+        };
+        match FieldTarget::find(context, &self.field) {
+            FieldTarget::Unmapped => Ok(nothing()),
+            _ if matches!((self.kind, self.field.as_str()), (PatternKind::Regexp(_), "_id" | "_index")) => {
+                Err(self.wrong_type(context, &self.field))
+            }
+            FieldTarget::IndexName => of_constant(&context.shard.shard.index),
+            FieldTarget::Raw(field) => of_terms(field, ""),
+            FieldTarget::Flat(flat) => of_terms(flat.entries, &flat_entry(flat.path, "")),
             FieldTarget::Leaf(_, leaf) if leaf.field_type == FieldType::ConstantKeyword => {
-                return Ok(matches(leaf.options().constant.as_deref().unwrap_or_default()));
+                of_constant(leaf.options().constant.as_deref().unwrap_or_default())
             }
-            FieldTarget::Leaf(number, leaf) if takes_patterns(&target) => {
-                if self.kind == PatternKind::Prefix
-                    && !self.case_insensitive
-                    && let Some(typed) = typed_prefix(context, leaf, &self.value)
-                {
-                    return Ok(typed);
-                }
-                let field = context.shard.schema.leaf_field(number).ok_or_else(|| not_searchable(leaf))?;
-                let pattern = normalized(context, leaf, &self.value);
-                let regex = self.regex(&pattern);
-                if leaf.field_type == FieldType::Wildcard && !leaf.options().doc_values && regex == ANY_TEXT {
-                    return scored_by_field_names(context, leaf);
-                }
-                if leaf.field_type == FieldType::Keyword && !self.case_insensitive {
-                    glob = Some(match self.kind {
-                        PatternKind::Prefix => Glob::prefix(&pattern),
-                        PatternKind::Exact | PatternKind::Wildcard => Glob::wildcard(&pattern, &regex)?,
-                    });
-                }
-                if !context.shard.schema.tantivy().get_field_entry(field).is_indexed() {
-                    return self.column_query(leaf, &regex);
-                }
-                (field, regex)
+            target @ FieldTarget::Leaf(number, leaf) if takes_patterns(&target) => {
+                self.build_on_leaf(context, leaf, context.shard.schema.leaf_field(number).ok_or_else(|| not_searchable(leaf))?)
             }
-            FieldTarget::Leaf(_, leaf) => return Err(self.wrong_type(context, leaf.field_type.name())),
-            FieldTarget::Column(_) => return Err(self.wrong_type(context, &self.field)),
-        };
-        let automaton = context.automata.borrow_mut().get(regex).ok_or_else(|| {
-            Error::illegal_argument(format!("[{}] cannot be searched for: the pattern is too complex to determinize", self.value))
-        })?;
-        let query = AutomatonQuery { field, automaton };
-        if let (Some(rewrite), FieldTarget::Leaf(_, leaf)) = (self.rewrite, target)
-            && rewrite != Rewrite::ConstantScore
-            && (leaf.field_type.is_text() || leaf.field_type == FieldType::Keyword)
+            FieldTarget::Leaf(_, leaf) => Err(self.wrong_type(context, leaf.field_type.name())),
+            FieldTarget::Column(_) => Err(self.wrong_type(context, &self.field)),
+        }
+    }
+
+    fn build_on_leaf(&self, context: &QueryContext<'_>, leaf: &LeafField, field: Field) -> Result<Built> {
+        let is_prefix = self.kind == PatternKind::Prefix;
+        if is_prefix
+            && !self.case_insensitive
+            && let Some(typed) = typed_prefix(context, leaf, &self.value)
         {
-            let terms = query.terms(&context.shard.searcher, context.clauses_max + 1).map_err(crate::search::index_error)?;
+            return Ok(typed);
+        }
+        let pattern = normalized(context, leaf, &self.value);
+        if leaf.field_type == FieldType::Wildcard {
+            let matches_all = match self.kind {
+                PatternKind::Exact => false,
+                PatternKind::Prefix => pattern.is_empty(),
+                PatternKind::Wildcard => !pattern.is_empty() && pattern.bytes().all(|byte| byte == b'*'),
+                PatternKind::Regexp(_) => pattern == ".*",
+            };
+            if matches_all && !leaf.options().doc_values {
+                return scored_by_field_names(context, leaf);
+            }
+        } else if !(is_prefix && is_cheap_prefix(leaf, &pattern)) {
+            self.check_expensive(context)?;
+        }
+        let automaton = self.automaton(context, "", &pattern)?;
+        if !context.shard.schema.tantivy().get_field_entry(field).is_indexed() {
+            return Ok(column_query(&leaf.path, move |value| automaton.matches(value)));
+        }
+        let query = AutomatonQuery { field, automaton };
+        let is_keyword = leaf.field_type == FieldType::Keyword;
+        if let Some(rewrite) =
+            self.rewrite.filter(|rewrite| *rewrite != Rewrite::ConstantScore && (is_keyword || leaf.field_type.is_text()))
+        {
+            let terms = query.terms(&context.shard.searcher, context.clauses_max + 1).map_err(index_error)?;
             return rewrite.build(context, leaf, field, terms.into_iter().map(|term| (1.0, term)).collect());
         }
+        let glob = match self.kind {
+            _ if !is_keyword => None,
+            PatternKind::Prefix if !self.case_insensitive => Some(Glob::prefix(&pattern)),
+            PatternKind::Wildcard if !self.case_insensitive && !pattern.contains('?') => Some(Glob::wildcard(&pattern)),
+            _ => Glob::of_automaton(&query.automaton),
+        };
         Ok(constant(match glob {
             Some(glob) => Box::new(Fitting { field, glob, inner: Arc::new(query) }),
             None => Box::new(query),
         }))
     }
 
-    /// Documents with a text in a column that fits; without terms its dictionary is gone through.
-    fn column_query(&self, leaf: &LeafField, regex: &str) -> Result<Built> {
-        let regex = regex::Regex::new(&format!("^(?:{regex})$"))
-            .map_err(|error| Error::illegal_argument(format!("[{}] cannot be searched for: {error}", self.value)))?;
-        let path = leaf.path.to_string();
-        let predicate = move |segment: &SegmentReader| {
-            let column = segment.fast_fields().str(&path)?;
-            let mut fitting = HashSet::new();
-            if let Some(column) = &column {
-                let mut terms = column.dictionary().stream()?;
-                while terms.advance() {
-                    if std::str::from_utf8(terms.key()).is_ok_and(|text| regex.is_match(text)) {
-                        fitting.insert(terms.term_ord());
-                    }
-                }
-            }
-            Ok(move |doc: u32| column.as_ref().is_some_and(|column| column.term_ords(doc).any(|ord| fitting.contains(&ord))))
+    /// Returns the first `limit` matching terms.
+    pub(super) fn terms(&self, context: &QueryContext<'_>, field: Field, limit: usize) -> Result<Vec<Term>> {
+        AutomatonQuery { field, automaton: self.automaton(context, "", &self.value)? }
+            .terms(&context.shard.searcher, limit)
+            .map_err(index_error)
+    }
+
+    /// Returns the automaton for the literal `start` followed by `pattern`.
+    pub(super) fn automaton(&self, context: &QueryContext<'_>, start: &str, pattern: &str) -> Result<Arc<TermAutomaton>> {
+        let PatternQuery { kind, case_insensitive, .. } = *self;
+        check_length(start.len() + pattern.len())?;
+        context.automata.borrow_mut().get(format!("{kind:?} {case_insensitive} {start:?} {pattern}"), || {
+            let literal = || Expression::literal(pattern, case_insensitive);
+            let usual = RegexpOptions { case_insensitive, ..RegexpOptions::default() };
+            let (expression, shown, options) = match kind {
+                PatternKind::Exact => (literal(), pattern.to_owned(), usual),
+                PatternKind::Prefix => (Expression::Sequence(vec![literal(), Expression::any_text()]), format!("{pattern}*"), usual),
+                PatternKind::Wildcard => (Expression::wildcard(pattern, case_insensitive), pattern.to_owned(), usual),
+                PatternKind::Regexp(options) => (Expression::regexp(pattern, options)?, format!("/{pattern}/"), options),
+            };
+            TermAutomaton::new(&Expression::Sequence(vec![Expression::literal(start, false), expression]), shown, options)
+        })
+    }
+
+    fn check_expensive(&self, context: &QueryContext<'_>) -> Result<()> {
+        let hint = match self.kind {
+            PatternKind::Exact => return Ok(()),
+            PatternKind::Prefix => " For optimised prefix queries on text fields please enable [index_prefixes].",
+            PatternKind::Wildcard | PatternKind::Regexp(_) => "",
         };
-        Ok(constant(Box::new(DocPredicateQuery::from(FunctionPredicate::from(predicate)))))
+        let name = self.kind.name();
+        context
+            .check_expensive(&format!("[{name}] queries cannot be executed when 'search.allow_expensive_queries' is set to false.{hint}"))
     }
 
     fn wrong_type(&self, context: &QueryContext<'_>, type_name: &str) -> Error {
@@ -172,48 +203,36 @@ impl PatternQuery {
         let reason = format!("Can only use {kind} queries on keyword and text fields - not on [{field}] which is of type [{type_name}]");
         context.query_shard(reason, None)
     }
+}
 
-    /// The pattern as a regular expression, letter by letter.
-    fn regex(&self, value: &str) -> String {
-        let mut regex = String::new();
-        let mut escaped = false;
-        for letter in value.chars() {
-            match letter {
-                '\\' if self.kind == PatternKind::Wildcard && !escaped => {
-                    escaped = true;
-                    continue;
-                }
-                // Several stars are one.
-                '*' if self.kind == PatternKind::Wildcard && !escaped && regex.ends_with(ANY_TEXT) => {}
-                '*' if self.kind == PatternKind::Wildcard && !escaped => regex.push_str(ANY_TEXT),
-                '?' if self.kind == PatternKind::Wildcard && !escaped => regex.push_str(ANY_LETTER),
-                letter => self.push_letter(letter, &mut regex),
-            }
-            escaped = false;
-        }
-        if escaped {
-            // With nothing to escape a backslash stands for itself.
-            self.push_letter('\\', &mut regex);
-        }
-        if self.kind == PatternKind::Prefix {
-            regex.push_str(ANY_TEXT);
-        }
-        regex
-    }
+/// Whether OpenSearch answers a prefix from `index_prefixes`. It may be one character shorter than `min_chars`.
+pub(super) fn is_cheap_prefix(leaf: &LeafField, prefix: &str) -> bool {
+    leaf.options().index_prefixes.is_some_and(|(least, most)| (least.saturating_sub(1)..=most).contains(&prefix.encode_utf16().count()))
+}
 
-    fn push_letter(&self, letter: char, regex: &mut String) {
-        let mut buffer = [0; 4];
-        let plain = |letter: char, regex: &mut String, buffer: &mut [u8; 4]| regex.push_str(&regex::escape(letter.encode_utf8(buffer)));
-        let other = if letter.is_lowercase() { letter.to_uppercase().next() } else { letter.to_lowercase().next() };
-        match other.filter(|other| self.case_insensitive && *other != letter) {
-            Some(other) => {
-                regex.push('(');
-                plain(letter, regex, &mut buffer);
-                regex.push('|');
-                plain(other, regex, &mut buffer);
-                regex.push(')');
-            }
-            None => plain(letter, regex, &mut buffer),
-        }
+/// Returns the first `limit` terms with a prefix.
+pub(super) fn terms_with_prefix(context: &QueryContext<'_>, field: Field, prefix: &str, limit: usize) -> Result<Vec<Term>> {
+    let [first, last] =
+        [prefix.to_owned(), format!("{prefix}{}", char::MAX)].map(|text| Bound::Included(Term::from_field_text(field, &text)));
+    terms_between(context, field, &Between::new(first, last), limit)
+}
+
+/// Returns the first `limit` terms in a range of texts.
+pub(super) fn terms_between(context: &QueryContext<'_>, field: Field, range: &Between, limit: usize) -> Result<Vec<Term>> {
+    let mut texts = BTreeSet::new();
+    for segment in context.shard.searcher.segment_readers() {
+        let index = segment.inverted_index(field).map_err(index_error)?;
+        let from = match &range.lower {
+            Bound::Included(term) => index.terms().range().ge(term.serialized_value_bytes()),
+            Bound::Excluded(term) => index.terms().range().gt(term.serialized_value_bytes()),
+            Bound::Unbounded => index.terms().range(),
+        };
+        let mut stream = match &range.upper {
+            Bound::Included(term) => from.le(term.serialized_value_bytes()).into_stream()?,
+            Bound::Excluded(term) => from.lt(term.serialized_value_bytes()).into_stream()?,
+            Bound::Unbounded => from.into_stream()?,
+        };
+        texts.extend(std::iter::from_fn(|| stream.next().map(|(key, _)| String::from_utf8_lossy(key).into_owned())).take(limit));
     }
+    Ok(texts.iter().take(limit).map(|text| Term::from_field_text(field, text)).collect())
 }

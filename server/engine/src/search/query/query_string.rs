@@ -1,29 +1,37 @@
 //! `query_string` and the URL parameter `q`: Lucene's query syntax over one or several fields.
 
+use super::automaton::RegexpOptions;
+use super::cross_fields::build_cross_fields;
 use super::excluded::excluded;
+use super::field::FieldTarget;
+use super::flat_object::takes_patterns;
 use super::fuzzy::{Fuzziness, FuzzyOptions};
-use super::match_::{MatchOptions, build_match, is_and_operator, is_text};
+use super::fuzzy_query::FuzzyQuery;
+use super::match_::{MatchOptions, is_and_operator, is_text, leaf_of};
 use super::match_bool_prefix::build_bool_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
-use super::multi_match::{expanded, field_and_boost, is_mapped, or_default_fields, over_fields};
+use super::multi_match::{MultiMatchKind, expanded, field_and_boost, is_mapped, or_default_fields, over_fields};
 use super::pattern::{PatternKind, PatternQuery};
 use super::query_syntax::{Clause, Node, Occurs, Syntax, escaped, parse_syntax, prefix_of};
 use super::range::RangeQuery;
+use super::regexp::check_regexp_length;
 use super::rewrite::Rewrite;
-use super::text::boolean_clauses;
+use super::text::{boolean_clauses, normalized_for};
 use super::transparent::{Boosted, Constant};
 use super::{
-    Built, Common, Kind, Query, QueryContext, boosted, everything, exists, flag, nothing, number, parsing_at, text as shown, texts,
-    unsupported,
+    Built, Common, Kind, Query, QueryBuilder, QueryContext, boosted, everything, exists, flag, nothing, number, parsing_at, text as shown,
+    texts, unsupported,
 };
 use serde_json::Value;
 use tandem_common::json;
+use tandem_common::mapping::FieldType;
+use tandem_common::mapping::field_types::parse_zone;
 use tandem_common::settings::catalogue::QUERY_STRING_LENIENT;
 use tandem_common::{Error, Result};
 use tantivy::query::{BooleanQuery, Occur};
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct QueryStringQuery {
     pub(super) text: String,
     /// Names or patterns, with their boosts; empty for the default fields of the index.
@@ -40,27 +48,17 @@ pub(super) struct QueryStringQuery {
     allow_leading_wildcard: bool,
     analyze_wildcard: bool,
     rewrite: Option<Rewrite>,
+    pub(super) kind: MultiMatchKind,
+    regexp: RegexpOptions,
+    quote_analyzer: Option<String>,
+    quote_field_suffix: Option<String>,
+    time_zone: Option<String>,
 }
 
 pub(super) fn parse(body: &json::Node<'_>) -> Result<Query> {
     let mut common = Common::new();
-    let mut text = None;
-    let mut query = QueryStringQuery {
-        text: String::new(),
-        fields: Vec::new(),
-        all_words: false,
-        lenient: None,
-        analyzer: None,
-        phrase_slop: 0,
-        tie_breaker: 0.0,
-        minimum_should_match: None,
-        escape: false,
-        enable_position_increments: true,
-        fuzzy: FuzzyOptions::default(),
-        allow_leading_wildcard: true,
-        analyze_wildcard: false,
-        rewrite: None,
-    };
+    let (mut text, mut tie_breaker) = (None, None);
+    let mut query = QueryStringQuery { enable_position_increments: true, allow_leading_wildcard: true, ..QueryStringQuery::default() };
     for field in body.fields() {
         let (key, value) = field?;
         if (value.is_object() || value.is_array()) && key != "fields" {
@@ -79,7 +77,14 @@ pub(super) fn parse(body: &json::Node<'_>) -> Result<Query> {
             "lenient" => query.lenient = Some(flag(value)?),
             "analyzer" => query.analyzer = Some(shown(value)?),
             "phrase_slop" => query.phrase_slop = u32::try_from(super::whole(value)?).unwrap_or(0),
-            "tie_breaker" => query.tie_breaker = number(value)? as f32,
+            "tie_breaker" => tie_breaker = Some(number(value)? as f32),
+            "type" => query.kind = MultiMatchKind::read(value)?,
+            "quote_analyzer" => query.quote_analyzer = Some(shown(value)?),
+            "quote_field_suffix" => query.quote_field_suffix = Some(shown(value)?),
+            "time_zone" => {
+                drop(parse_zone(query.time_zone.insert(shown(value)?)).map_err(|cause| Error::illegal_argument(cause.to_string()))?)
+            }
+            "max_determinized_states" => query.regexp.states_max = usize::try_from(super::whole(value)?).unwrap_or(0),
             "minimum_should_match" => query.minimum_should_match = Some(MinimumShouldMatch(shown(value)?)),
             "escape" => query.escape = flag(value)?,
             "enable_position_increments" => query.enable_position_increments = flag(value)?,
@@ -88,19 +93,25 @@ pub(super) fn parse(body: &json::Node<'_>) -> Result<Query> {
             "rewrite" => query.rewrite = Rewrite::read(value)?,
             "fuzzy_prefix_length" => drop(query.fuzzy.take("prefix_length", value)?),
             "fuzzy_max_expansions" => drop(query.fuzzy.take("max_expansions", value)?),
-            "fuzzy_transpositions" | "fuzzy_rewrite" => drop(query.fuzzy.take(key, value)?),
-            // Without effect: automata are bounded by memory, and synonyms are searched term by term.
-            "max_determinized_states" | "auto_generate_synonyms_phrase_query" => {}
+            "fuzziness" | "fuzzy_transpositions" | "fuzzy_rewrite" => drop(query.fuzzy.take(key, value)?),
+            // Without effect: synonyms are searched term by term.
+            "auto_generate_synonyms_phrase_query" => {}
             _ if common.take(key, value)? => {}
             _ => return Err(unsupported("query_string", key, value)),
         }
     }
     query.text = text.ok_or_else(|| parsing_at(body.close, "[query_string] must be provided with a [query]"))?;
+    query.tie_breaker = tie_breaker.unwrap_or(query.kind.default_tie_breaker());
     common.query(Kind::QueryString(query))
 }
 
 impl QueryStringQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        for (option, analyzer) in [("analyzer", &self.analyzer), ("quote_analyzer", &self.quote_analyzer)] {
+            if let Some(name) = analyzer.as_ref().filter(|name| context.shard.analysis.analyzer(name).is_none()) {
+                return Err(context.query_shard(format!("[query_string] {option} [{name}] not found"), None));
+            }
+        }
         let text = self.text.trim();
         if text.is_empty() {
             return Ok(nothing());
@@ -180,21 +191,26 @@ impl Builder<'_> {
             Node::In(field, inner) => self.node(inner, &[(field.clone(), 1.0)]),
             Node::Boosted(inner, boost) => Ok(self.node(inner, fields)?.map(|query| boosted(query, *boost))),
             Node::Exists(field) => Ok(Some(exists::ExistsQuery::of(field).build(self.context))),
-            Node::Words(text) => self.over_fields(fields, |field| build_match(self.context, field, &text.as_str().into(), &self.options())),
+            Node::Words(text) if self.query.kind == MultiMatchKind::CrossFields => {
+                build_cross_fields(self.context, &self.resolve(fields)?, &text.as_str().into(), &self.options(), self.query.tie_breaker)
+            }
+            Node::Words(text) => self.over_fields(fields, |field| self.words(field, text)),
             Node::Fuzzy(text, edits) => {
-                let mut options = self.options();
-                options.fuzzy.fuzziness = Some(edits.map_or(Fuzziness::AUTO, Fuzziness::Edits));
-                // A stop word is removed by analysis, but can still have fuzzy matches.
-                let unanalyzed = MatchOptions { analyzer: Some("keyword".to_owned()), ..options.clone() };
-                self.over_fields(fields, |field| match build_match(self.context, field, &text.as_str().into(), &options)? {
-                    None => build_match(self.context, field, &text.to_lowercase().into(), &unanalyzed),
-                    built => Ok(built),
+                let fuzziness = edits.map(Fuzziness::Edits).or(self.query.fuzzy.fuzziness).or(Some(Fuzziness::AUTO));
+                let options = FuzzyOptions { fuzziness, ..self.query.fuzzy };
+                self.over_fields(fields, |field| {
+                    FuzzyQuery::new(field, self.normalized(field, text), options).build(self.context).map(Some)
                 })
             }
-            Node::Phrase(text, slop) => {
-                let mut options = self.options();
-                options.slop = slop.unwrap_or(self.query.phrase_slop);
-                self.over_fields(fields, |field| build_phrase(self.context, field, &text.as_str().into(), &options))
+            Node::Phrase(text, slop) => self.phrase(text, slop.unwrap_or(self.query.phrase_slop), fields),
+            Node::Regexp(pattern) => {
+                check_regexp_length(self.context, pattern, "[query_string]")?;
+                self.over_fields(fields, |field| {
+                    if !takes_patterns(&FieldTarget::find(self.context, field)) {
+                        return Ok(Some(nothing()));
+                    }
+                    self.multi_term(field, pattern, PatternKind::Regexp(self.query.regexp))
+                })
             }
             Node::Pattern(pattern) => self.pattern(pattern, fields),
             Node::Range { lower, upper } => self.over_fields(fields, |field| {
@@ -202,9 +218,22 @@ impl Builder<'_> {
                     Some((text, included)) => (Some(Value::from(text.as_str())), *included),
                     None => (None, true),
                 };
-                RangeQuery::between(field, bound(lower), bound(upper)).build(self.context).map(Some)
+                self.range(field, bound(lower), bound(upper))
             }),
         }
+    }
+
+    fn words(&self, field: &str, text: &str) -> Result<Option<Built>> {
+        if self.query.time_zone.is_some()
+            && leaf_of(self.context, field).is_some_and(|leaf| matches!(leaf.field_type, FieldType::Date | FieldType::DateNanos))
+        {
+            return self.range(field, (Some(text.into()), true), (Some(text.into()), true));
+        }
+        self.query.kind.build(self.context, field, &text.into(), &self.options())
+    }
+
+    fn range(&self, field: &str, lower: (Option<Value>, bool), upper: (Option<Value>, bool)) -> Result<Option<Built>> {
+        RangeQuery { time_zone: self.query.time_zone.clone(), ..RangeQuery::between(field, lower, upper) }.build(self.context).map(Some)
     }
 
     fn pattern(&self, pattern: &str, fields: &[(String, f32)]) -> Result<Option<Built>> {
@@ -218,16 +247,37 @@ impl Builder<'_> {
         {
             return Err(Error::QuerySyntax { reason: "'*' or '?' not allowed as first character in WildcardQuery".to_owned() });
         }
-        let analyzed_prefix = prefix_of(pattern).filter(|_| self.query.analyze_wildcard).map(Value::from);
+        let prefix = prefix_of(pattern);
+        self.over_fields(fields, |field| match prefix.as_deref() {
+            Some(prefix) if self.query.analyze_wildcard && is_text(self.context, field) => {
+                build_bool_prefix(self.context, field, &prefix.into(), &self.options())
+            }
+            Some(prefix) => self.multi_term(field, prefix, PatternKind::Prefix),
+            None => self.multi_term(field, pattern, PatternKind::Wildcard),
+        })
+    }
+
+    fn multi_term(&self, field: &str, pattern: &str, kind: PatternKind) -> Result<Option<Built>> {
+        PatternQuery { rewrite: self.query.rewrite, ..PatternQuery::new(field, self.normalized(field, pattern), kind) }
+            .build(self.context)
+            .map(Some)
+    }
+
+    fn normalized(&self, field: &str, text: &str) -> String {
+        normalized_for(self.context, field, self.query.analyzer.as_deref(), text)
+    }
+
+    fn phrase(&self, text: &str, slop: u32, fields: &[(String, f32)]) -> Result<Option<Built>> {
+        let analyzer = self.query.quote_analyzer.as_ref().or(self.query.analyzer.as_ref()).cloned();
+        let options = MatchOptions { slop, analyzer, ..self.options() };
         self.over_fields(fields, |field| {
-            let value = match &analyzed_prefix {
-                _ if !is_text(self.context, field) => pattern.to_owned(),
-                Some(prefix) => return build_bool_prefix(self.context, field, prefix, &self.options()),
-                // Terms of text fields are assumed to be lowercase, so lowercase the pattern too.
-                None => pattern.to_lowercase(),
-            };
-            let query = PatternQuery { rewrite: self.query.rewrite, ..PatternQuery::new(field, value, PatternKind::Wildcard) };
-            query.build(self.context).map(Some)
+            let quoted = self.query.quote_field_suffix.as_ref().map(|suffix| format!("{field}{suffix}"));
+            build_phrase(
+                self.context,
+                quoted.as_deref().filter(|name| is_mapped(self.context, name)).unwrap_or(field),
+                &text.into(),
+                &options,
+            )
         })
     }
 
@@ -237,22 +287,26 @@ impl Builder<'_> {
             analyzer: self.query.analyzer.clone(),
             lenient: self.lenient,
             ignores_position_increments: !self.query.enable_position_increments,
-            fuzzy: self.query.fuzzy,
             ..MatchOptions::default()
         }
     }
 
-    /// Builds a query for each field and combines them as a `dis_max`.
-    fn over_fields(&self, fields: &[(String, f32)], build: impl Fn(&str) -> Result<Option<Built>>) -> Result<Option<Built>> {
+    /// Expands the patterns among field names.
+    fn resolve(&self, fields: &[(String, f32)]) -> Result<Vec<(String, f32)>> {
         let (mut found, _) = expanded(self.context, fields)?;
         let mapping = self.context.shard.schema.mapping();
         let is_implied = |name: &str| mapping.field(name).is_some_and(|(_, leaf)| leaf.field_type.is_implied());
         // Implicit subfields are searched only when named explicitly.
         found.retain(|(name, _)| !is_implied(name) || fields.iter().any(|(asked, _)| asked == name));
+        Ok(found)
+    }
+
+    /// Builds a query for each field and combines them as a `dis_max`.
+    fn over_fields(&self, fields: &[(String, f32)], build: impl Fn(&str) -> Result<Option<Built>>) -> Result<Option<Built>> {
         let is_single = matches!(fields, [(name, _)] if !name.contains('*'));
-        over_fields(self.context, &found, self.query.tie_breaker, |field| match build(field) {
+        over_fields(self.context, &self.resolve(fields)?, self.query.tie_breaker, |field| match build(field) {
             // A value that is invalid for the field matches nothing.
-            Err(_) if self.lenient || !is_single => Ok(Some(nothing())),
+            Err(error) if self.lenient || !(is_single || matches!(error, Error::Named { .. })) => Ok(Some(nothing())),
             built => built,
         })
     }

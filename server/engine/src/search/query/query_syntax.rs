@@ -42,6 +42,8 @@ pub(super) enum Node {
     Phrase(String, Option<u32>),
     /// `wor?d*`, backslashes still in it.
     Pattern(String),
+    /// `/wor.d+/`, without the slashes.
+    Regexp(String),
     /// `word~`, with the number of changes.
     Fuzzy(String, Option<u8>),
     /// `[a TO b}`: the text and whether it is inside; `None` for `*`.
@@ -259,7 +261,8 @@ impl Parser<'_> {
             Some('"') => self.phrase()?,
             Some('[' | '{') => self.range()?,
             Some('<' | '>') => self.comparison()?,
-            Some(letter) if ")]}^~:/".contains(letter) => return Err(self.error()),
+            Some('/') => self.regexp()?,
+            Some(letter) if ")]}^~:".contains(letter) => return Err(self.error()),
             Some(_) => self.term()?,
             None => return Err(self.error()),
         };
@@ -305,11 +308,24 @@ impl Parser<'_> {
         Ok(Node::Phrase(text, slop))
     }
 
+    fn regexp(&mut self) -> Result<Node, Syntax> {
+        self.at += 1;
+        let mut pattern = String::new();
+        while !self.take('/') {
+            if self.take('\\') {
+                pattern.push('\\');
+            }
+            pattern.push(self.peek().ok_or_else(|| self.error())?);
+            self.at += 1;
+        }
+        Ok(Node::Regexp(pattern))
+    }
+
     /// A word up to what ends it; the second is the word with its backslashes.
     fn word(&mut self) -> Result<(String, String), Syntax> {
         let (mut word, mut raw) = (String::new(), String::new());
         while let Some(letter) = self.peek() {
-            if letter.is_whitespace() || "()[]{}\"^~:".contains(letter) {
+            if letter.is_whitespace() || "()[]{}\"^~:/".contains(letter) {
                 break;
             }
             raw.push(letter);

@@ -21,6 +21,9 @@ use tantivy::Term;
 use tantivy::query::BooleanQuery;
 use tantivy::schema::Field;
 
+const EXPENSIVE: &str =
+    "[range] queries on [text] or [keyword] fields cannot be executed when 'search.allow_expensive_queries' is set to false.";
+
 #[derive(Clone, Debug)]
 pub(super) struct RangeQuery {
     pub(super) field: String,
@@ -108,6 +111,7 @@ impl RangeQuery {
                 return Err(Error::illegal_argument(format!("Field [{field}] of type [{field}] does not support range queries")));
             }
             FieldTarget::Flat(flat) => {
+                context.check_expensive(EXPENSIVE)?;
                 let (lower, upper) = (self.lower.as_ref().map(text_of), self.upper.as_ref().map(text_of));
                 let bound = |text: &'_ Option<String>, included: bool| match text.clone() {
                     None => Bound::Unbounded,
@@ -137,14 +141,14 @@ impl RangeQuery {
             FieldType::Ip => self.ip_range(field),
             field_type if field_type.is_whole_number() => Ok(column_range(field, self.whole_bounds(field_type)?)),
             field_type if field_type.is_range() => self.range_field(context, leaf),
-            _ => Ok(self.text_range(context, field, leaf)),
+            _ => context.check_expensive(EXPENSIVE).map(|()| self.text_range(context, field, leaf)),
         }
     }
 
     /// Whether ranges mean anything to a field.
     fn check_type(&self, leaf: &LeafField) -> Result<()> {
         match leaf.field_type {
-            FieldType::Binary | FieldType::GeoPoint | FieldType::Completion => {
+            other if other.has_dedicated_query() || matches!(other, FieldType::Binary | FieldType::Completion) => {
                 let (field, type_name) = (&self.field, leaf.field_type.name());
                 Err(Error::illegal_argument(format!("Field [{field}] of type [{type_name}] does not support range queries")))
             }

@@ -2,9 +2,9 @@
 
 use super::field::{text_term, word_query};
 use super::similarity::by_bm25;
-use super::text::{field_documents, with_statistics};
+use super::text::{field_counts, with_frequency};
 use super::transparent::Constant;
-use super::{Built, QueryContext, any_of, boosted, constant, text};
+use super::{Built, QueryContext, any_of, boosted, constant, nothing, text};
 use tandem_common::json::Node;
 use tandem_common::mapping::{FieldType, LeafField};
 use tandem_common::{Error, Result};
@@ -53,6 +53,7 @@ impl Rewrite {
     /// More scoring terms than a query may have clauses.
     pub(super) fn build(self, context: &QueryContext<'_>, leaf: &LeafField, field: Field, mut terms: Vec<(f32, Term)>) -> Result<Built> {
         match self {
+            _ if terms.is_empty() => return Ok(nothing()),
             Rewrite::ConstantScore => return Ok(constant(any_of(terms.into_iter().map(|(_, term)| term)))),
             Rewrite::ScoringBoolean => context.check_clauses(terms.len())?,
             Rewrite::TopTerms(size) | Rewrite::TopTermsBoost(size) | Rewrite::TopTermsBlended(size) => {
@@ -61,18 +62,18 @@ impl Rewrite {
         }
         let frequencies: Vec<u64> = terms.iter().map(|(_, term)| context.shard.searcher.doc_freq(term).unwrap_or(0)).collect();
         let highest = frequencies.iter().copied().max().unwrap_or(0);
-        let documents = field_documents(context, leaf).max(highest);
-        let scored = |inner, frequency| with_statistics(context, leaf, inner, (documents, field, Some(frequency)));
-        // An expanded term has a score also in fields where a plain one has none.
+        let counts = (field, field_counts(context, leaf, field));
+        // An expanded term has a score also in fields where a plain one has none. Those have no term frequencies.
         let found = |term: &Term| match leaf.field_type {
-            FieldType::MatchOnlyText | FieldType::Keyword => by_bm25(text_term(term)),
+            FieldType::MatchOnlyText | FieldType::Keyword => by_bm25(any_of([term.clone()])),
             _ => word_query(context, leaf, term),
         };
         let clauses = terms.iter().zip(frequencies).map(|((boost, term), frequency)| match self {
             Rewrite::TopTermsBoost(_) => Constant::of(text_term(term), *boost),
             Rewrite::TopTermsBlended(_) => boosted(found(term), *boost),
-            _ => scored(boosted(found(term), *boost), frequency),
+            _ => with_frequency(context, counts, [term], frequency, boosted(found(term), *boost)),
         });
-        Ok(scored(Box::new(BooleanQuery::union(clauses.collect())), highest))
+        let blended = terms.iter().map(|(_, term)| term).filter(|_| matches!(self, Rewrite::TopTermsBlended(_)));
+        Ok(with_frequency(context, counts, blended, highest, Box::new(BooleanQuery::union(clauses.collect()))))
     }
 }

@@ -3,7 +3,7 @@
 //! The index library knows one set of parameters for BM25. From its score follows how often the word is in the text, since
 //! everything else in the formula is known; and from that the score by another formula.
 
-use super::sloppy_phrase::SloppyPhrase;
+use super::text::term_counts;
 use super::transparent::Boosted;
 use super::{Built, QueryContext, constant};
 use crate::analysis::{Model, Similarity, WordStatistics};
@@ -20,7 +20,7 @@ const K1: Score = 1.2;
 const B: Score = 0.75;
 
 /// Its formula has a factor k1 + 1 that OpenSearch 3 dropped.
-const WITHOUT_K1_PLUS_1: Score = 1.0 / 2.2;
+pub(in crate::search) const WITHOUT_K1_PLUS_1: Score = 1.0 / 2.2;
 
 /// Whether a word of this field counts 1 wherever it is.
 pub(super) fn is_constant(context: &QueryContext<'_>, leaf: &LeafField) -> bool {
@@ -38,16 +38,11 @@ pub(super) fn by_similarity(context: &QueryContext<'_>, leaf: &LeafField, terms:
         return constant(inner);
     }
     match context.shard.similarities.of(leaf.options().similarity.as_deref()) {
-        Similarity::Model(model) if model != Model::DEFAULT => Box::new(Rescored { inner: Arc::from(inner), terms: terms.into(), model }),
+        Similarity::Model(model) if model != Model::DEFAULT => {
+            let counted = |term: &Term| (term.clone(), term_counts(context, term, model).map_or(0, |counts| counts.occurrences));
+            Box::new(Rescored { inner: Arc::from(inner), terms: terms.iter().map(counted).collect(), model })
+        }
         _ => by_bm25(inner),
-    }
-}
-
-/// A phrase with slop, scored as its field asks for.
-pub(super) fn sloppy_phrase(context: &QueryContext<'_>, leaf: &LeafField, terms: Vec<(usize, Term)>, slop: u32) -> Built {
-    match context.shard.similarities.of(leaf.options().similarity.as_deref()) {
-        Similarity::Model(model) if !is_constant(context, leaf) => Box::new(SloppyPhrase::new(terms, slop, model)),
-        _ => constant(Box::new(SloppyPhrase::new(terms, slop, Model::DEFAULT))),
     }
 }
 
@@ -62,7 +57,7 @@ fn damping(length: Score) -> Score {
 }
 
 /// How often a term is in all documents together. The index does not keep the sum.
-fn occurrences(searcher: &Searcher, term: &Term) -> tantivy::Result<u64> {
+pub(super) fn occurrences(searcher: &Searcher, term: &Term) -> tantivy::Result<u64> {
     let mut sum = 0;
     for segment in searcher.segment_readers() {
         let index = segment.inverted_index(term.field())?;
@@ -75,44 +70,37 @@ fn occurrences(searcher: &Searcher, term: &Term) -> tantivy::Result<u64> {
     Ok(sum)
 }
 
-/// What `model` has to know of each term; nothing where scores are not wanted.
-pub(super) fn word_statistics<'t>(
-    scoring: EnableScoring<'_>,
-    terms: impl Iterator<Item = &'t Term>,
-    model: Model,
-) -> tantivy::Result<Arc<[WordStatistics]>> {
-    let EnableScoring::Enabled { statistics_provider: statistics, searcher } = scoring else { return Ok(Arc::default()) };
-    let of_term = |term: &Term| {
-        let occurrences = if model.needs_occurrences() { occurrences(searcher, term)? } else { 0 };
-        let tokens = statistics.total_num_tokens(term.field())?;
-        Ok(WordStatistics::new(statistics.total_num_docs()?, statistics.doc_freq(term)?, occurrences, tokens))
-    };
-    terms.map(of_term).collect()
-}
-
 /// The lengths of a field; 1 for each document where it keeps none.
 pub(super) fn norms(reader: &SegmentReader, field: Field) -> tantivy::Result<FieldNormReader> {
     Ok(reader.fieldnorms_readers().get_field(field)?.unwrap_or_else(|| FieldNormReader::constant(reader.max_doc(), 1)))
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Rescored {
-    pub(super) inner: Arc<dyn IndexQuery>,
-    terms: Arc<[Term]>,
-    model: Model,
+pub(in crate::search) struct Rescored {
+    pub(in crate::search) inner: Arc<dyn IndexQuery>,
+    /// Each with the number of its occurrences, if the model needs that.
+    terms: Arc<[(Term, u64)]>,
+    pub(in crate::search) model: Model,
 }
 
 impl IndexQuery for Rescored {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         let inner = self.inner.weight(scoring)?;
-        let (EnableScoring::Enabled { statistics_provider, .. }, Some(first)) = (scoring, self.terms.first()) else {
+        let (EnableScoring::Enabled { statistics_provider, .. }, Some((first, _))) = (scoring, self.terms.first()) else {
             return Ok(inner);
         };
         let documents = statistics_provider.total_num_docs()?;
         let tokens = statistics_provider.total_num_tokens(first.field())?;
-        let words = word_statistics(scoring, self.terms.iter(), self.model)?;
+        let word = |(term, occurrences): &(Term, u64)| {
+            Ok(WordStatistics::new(documents, statistics_provider.doc_freq(term)?, *occurrences, tokens))
+        };
+        let words = self.terms.iter().map(word).collect::<tantivy::Result<_>>()?;
         let average_length = tokens as Score / documents as Score;
         Ok(Box::new(RescoredWeight { inner, first: first.clone(), average_length, words, model: self.model }))
+    }
+
+    fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {
+        self.inner.query_terms(visitor);
     }
 }
 

@@ -1,8 +1,8 @@
 //! `simple_query_string`: the simplified query syntax over one or several fields, whose scores are summed.
 
 use super::excluded::excluded;
-use super::field::FieldTarget;
-use super::fuzzy::{Fuzziness, FuzzyOptions, fuzzy_query};
+use super::fuzzy::{Fuzziness, FuzzyOptions};
+use super::fuzzy_query::FuzzyQuery;
 use super::match_::{MatchOptions, build_match, is_and_operator, is_text};
 use super::match_bool_prefix::build_bool_prefix;
 use super::match_phrase::build_phrase;
@@ -10,11 +10,13 @@ use super::minimum_should_match::MinimumShouldMatch;
 use super::multi_match::{expanded, field_and_boost, or_default_fields, over_fields};
 use super::pattern::{PatternKind, PatternQuery};
 use super::simple_syntax::{Flags, Join, Part, Token, parse_simple};
-use super::text::{scored, words};
-use super::{Built, Common, Kind, Query, QueryContext, constant, everything, flag, nothing, parsing_at, text as shown, texts, unsupported};
+use super::text::{normalized_for, words};
+use super::{
+    Built, Common, Kind, Query, QueryBuilder, QueryContext, constant, everything, flag, nothing, parsing_at, text as shown, texts,
+    unsupported,
+};
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Error, Result};
-use tantivy::Term;
 use tantivy::query::{BooleanQuery, Occur};
 
 #[derive(Clone, Debug)]
@@ -165,29 +167,13 @@ impl Builder<'_> {
         }
     }
 
-    /// Lowercases `text` for a text field, whose terms are assumed to be lowercase.
     fn normalized(&self, field: &str, text: &str) -> String {
-        if is_text(self.context, field) { text.to_lowercase() } else { text.to_owned() }
+        normalized_for(self.context, field, self.query.analyzer.as_deref(), text)
     }
 
     fn fuzzy(&self, field: &str, text: &str, edits: u8) -> Result<Built> {
-        let FieldTarget::Leaf(number, leaf) = FieldTarget::find(self.context, field) else {
-            return Ok(build_match(self.context, field, &text.into(), &self.options())?.unwrap_or_else(nothing));
-        };
-        let type_name = leaf.field_type.name();
-        let refused = || {
-            let reason = format!("Can only use fuzzy queries on keyword and text fields - not on [{field}] which is of type [{type_name}]");
-            Error::illegal_argument(reason)
-        };
-        let searched = leaf.field_type.is_text() || leaf.field_type.is_keyword();
-        let index_field = self.context.shard.schema.leaf_field(number).filter(|_| searched).ok_or_else(refused)?;
-        let word = self.normalized(field, text);
-        let term = Term::from_field_text(index_field, &word);
         let options = FuzzyOptions { fuzziness: Some(Fuzziness::Edits(edits)), ..self.query.fuzzy };
-        Ok(match fuzzy_query(self.context, leaf, &term, &word, &options)? {
-            Some(found) => scored(self.context, leaf, &[term], found),
-            None => nothing(),
-        })
+        FuzzyQuery::new(field, self.normalized(field, text), options).build(self.context)
     }
 
     fn over_fields(&self, tie_breaker: f32, build: impl Fn(&str) -> Result<Option<Built>>) -> Result<Option<Built>> {

@@ -1,9 +1,11 @@
 //! `terms`: any of several exact values of one field.
 
 use super::field::{FieldTarget, exact_term, raw_text_term, term_query};
-use super::{Built, Common, Kind, Query, QueryContext, any_of, constant, nothing, parsing_at, text_of, unsupported};
+use super::terms_bitmap::BitmapQuery;
+use super::terms_lookup::TermsLookupQuery;
+use super::{Built, Common, Kind, Query, QueryContext, any_of, constant, nothing, parsing_at, text, text_of, unsupported};
 use serde_json::Value;
-use tandem_common::json::{Node, NodeValue};
+use tandem_common::json::Node;
 use tandem_common::settings::catalogue::MAX_TERMS_COUNT;
 use tandem_common::{Error, Result};
 use tantivy::query::BooleanQuery;
@@ -14,39 +16,45 @@ pub(super) struct TermsQuery {
     pub(super) values: Vec<Value>,
 }
 
+/// `value_type`
+#[derive(Clone, Copy, Debug)]
+pub(super) enum ValueType {
+    Default,
+    Bitmap,
+}
+
 pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
-    let mut common = Common::new();
-    let mut found: Option<TermsQuery> = None;
+    let (mut common, mut found, mut value_type) = (Common::new(), None, ValueType::Default);
     for field in body.fields() {
         let (key, value) = field?;
-        match &value.value {
-            NodeValue::Array(_) => {
-                if found.is_some() {
+        match key {
+            _ if value.is_array() || value.is_object() => {
+                if found.replace((key, value)).is_some() {
                     return Err(parsing_at(value.place, "[terms] query does not support multiple fields"));
                 }
-                let mut values = Vec::new();
-                for item in value.items() {
-                    let item = item?;
-                    if item.is_null() {
-                        return Err(parsing_at(item.place, "No value specified for terms query"));
-                    }
-                    values.push(item.to_value()?);
-                }
-                found = Some(TermsQuery { field: key.to_owned(), values });
             }
-            NodeValue::Object(_) => {
-                return Err(Error::illegal_argument("[terms] query does not support a lookup of its values"));
+            "value_type" => {
+                value_type = match text(value)?.to_lowercase().as_str() {
+                    "default" => ValueType::Default,
+                    "bitmap" => ValueType::Bitmap,
+                    other => return Err(Error::illegal_argument(format!("{other} is not valid value_type"))),
+                }
             }
             _ if common.take(key, value)? => {}
             _ => return Err(unsupported("terms", key, value)),
         }
     }
-    match found {
-        Some(query) => common.query(Kind::Terms(query)),
-        None => Err(parsing_at(
-            body.close,
-            "[terms] query requires a field name, followed by array of terms or a document lookup specification",
-        )),
+    let missing = "[terms] query requires a field name, followed by array of terms or a document lookup specification";
+    let (field, list) = found.ok_or_else(|| parsing_at(body.close, missing))?;
+    if list.is_object() {
+        return common.builder(TermsLookupQuery::parse(field, list, value_type)?);
+    }
+    let read =
+        |item: &Node<'_>| if item.is_null() { Err(parsing_at(item.place, "No value specified for terms query")) } else { item.to_value() };
+    let values = list.items().map(|item| read(item?)).collect::<Result<Vec<_>>>()?;
+    match value_type {
+        ValueType::Default => common.query(Kind::Terms(TermsQuery { field: field.to_owned(), values })),
+        ValueType::Bitmap => common.builder(BitmapQuery::new(field, &values)?),
     }
 }
 

@@ -1,10 +1,14 @@
 //! Scoring and query analysis for text fields.
 
-use super::similarity::is_constant;
+use super::similarity::{is_constant, occurrences};
 use super::{Built, EXPANSIONS_MAX, QueryContext};
-use crate::analysis::AnalyzerRegistry;
+use crate::analysis::{AnalyzerRegistry, Model};
+use crate::search::Resolved;
+use crate::search::index_error;
+use crate::search::statistics::Counts;
 use std::sync::Arc;
 use tandem_common::Result;
+use tandem_common::mapping::field_types::split_typed_analyzer;
 use tandem_common::mapping::{FieldType, LeafField, Mapping};
 use tantivy::query::{Bm25StatisticsProvider, BooleanQuery, EnableScoring, Occur, Query as IndexQuery, Weight};
 use tantivy::schema::Field;
@@ -17,7 +21,9 @@ pub(in crate::search) struct FieldScored {
     documents: u64,
     tokens: u64,
     /// Overrides the document frequency of every term.
-    frequency: Option<u64>,
+    pub(in crate::search) frequency: Option<u64>,
+    /// Has the document frequencies of all shards, after a dfs phase.
+    resolved: Arc<Resolved>,
 }
 
 impl std::fmt::Debug for FieldScored {
@@ -27,6 +33,12 @@ impl std::fmt::Debug for FieldScored {
 }
 
 impl FieldScored {
+    fn of(context: &QueryContext<'_>, (field, local): (Field, Counts), frequency: Option<u64>, inner: Built) -> Built {
+        let counts = context.shared_field_counts(field, local);
+        let (documents, tokens) = (counts.documents.max(1), counts.occurrences.max(1));
+        Box::new(FieldScored { inner: Arc::from(inner), documents, tokens, frequency, resolved: Arc::clone(&context.resolved) })
+    }
+
     /// Returns the BM25 statistics that the query is scored with.
     pub(in crate::search) fn statistics<'s>(&'s self, searcher: &'s Searcher) -> impl Bm25StatisticsProvider + 's {
         FieldStatistics { searcher, query: self }
@@ -38,7 +50,7 @@ pub(super) fn boolean_clauses(query: &dyn IndexQuery) -> Option<Vec<(Occur, Buil
     let Some(scored) = query.downcast_ref::<FieldScored>().filter(|scored| scored.frequency.is_none()) else {
         return Some(query.downcast_ref::<BooleanQuery>()?.clauses().iter().map(|(occur, clause)| (*occur, clause.box_clone())).collect());
     };
-    let rescored = |(occur, clause)| (occur, Box::new(FieldScored { inner: Arc::from(clause), ..*scored }) as Built);
+    let rescored = |(occur, clause)| (occur, Box::new(FieldScored { inner: Arc::from(clause), ..scored.clone() }) as Built);
     Some(boolean_clauses(&*scored.inner)?.into_iter().map(rescored).collect())
 }
 
@@ -51,6 +63,10 @@ impl IndexQuery for FieldScored {
             }
             disabled @ EnableScoring::Disabled { .. } => self.inner.weight(disabled),
         }
+    }
+
+    fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {
+        self.inner.query_terms(visitor);
     }
 }
 
@@ -69,10 +85,10 @@ impl Bm25StatisticsProvider for FieldStatistics<'_> {
     }
 
     fn doc_freq(&self, term: &Term) -> tantivy::Result<u64> {
-        match self.query.frequency {
-            Some(frequency) => Ok(frequency),
-            None => self.searcher.doc_freq(term),
-        }
+        let shared = self.query.resolved.statistics.as_ref().and_then(|sums| sums.term(self.searcher.schema(), term));
+        let frequency = shared.map(|counts| counts.documents).or(self.query.frequency).map_or_else(|| self.searcher.doc_freq(term), Ok)?;
+        // IDF is undefined if a document frequency exceeds the document count.
+        Ok(frequency.min(self.query.documents))
     }
 }
 
@@ -92,19 +108,38 @@ pub(super) fn field_documents(context: &QueryContext<'_>, leaf: &LeafField) -> u
 /// Wraps `inner` so that its terms and phrases are scored with the statistics of `leaf`. `terms` are the terms of `inner`.
 pub(super) fn scored(context: &QueryContext<'_>, leaf: &LeafField, terms: &[Term], inner: Built) -> Built {
     let Some(field) = terms.first().map(Term::field).filter(|_| !is_constant(context, leaf)) else { return inner };
-    let frequency = |term: &Term| context.shard.searcher.doc_freq(term).unwrap_or(0);
-    // IDF is undefined if a document frequency exceeds the document count.
-    let documents = terms.iter().map(frequency).fold(field_documents(context, leaf), u64::max);
-    with_statistics(context, leaf, inner, (documents, field, None))
+    let mut counts = field_counts(context, leaf, field);
+    for term in terms {
+        let documents = context.shard.searcher.doc_freq(term).unwrap_or(0);
+        context.shared_term_counts(term, Counts { documents, occurrences: 0 });
+        counts.documents = counts.documents.max(documents);
+    }
+    FieldScored::of(context, (field, counts), None, inner)
 }
 
-/// Wraps `inner` to score it with the given document count, field and optional document frequency override.
-pub(super) fn with_statistics(
+/// Wraps `inner` to score it with the given counts of its field, and as if each of its `terms` were in `frequency` documents.
+pub(super) fn with_frequency<'t>(
     context: &QueryContext<'_>,
-    leaf: &LeafField,
+    (field, counts): (Field, Counts),
+    terms: impl IntoIterator<Item = &'t Term>,
+    frequency: u64,
     inner: Built,
-    (documents, field, frequency): (u64, Field, Option<u64>),
 ) -> Built {
+    for term in terms {
+        context.shared_term_counts(term, Counts { documents: frequency, occurrences: 0 });
+    }
+    FieldScored::of(context, (field, Counts { documents: counts.documents.max(frequency), ..counts }), Some(frequency), inner)
+}
+
+/// Returns the counts that `model` scores a term with.
+pub(super) fn term_counts(context: &QueryContext<'_>, term: &Term, model: Model) -> Result<Counts> {
+    let searcher = &context.shard.searcher;
+    let occurrences = if model.needs_occurrences() { occurrences(searcher, term).map_err(index_error)? } else { 0 };
+    Ok(context.shared_term_counts(term, Counts { documents: searcher.doc_freq(term).map_err(index_error)?, occurrences }))
+}
+
+/// Returns the counts of a field on this shard.
+pub(super) fn field_counts(context: &QueryContext<'_>, leaf: &LeafField, field: Field) -> Counts {
     let searcher = &context.shard.searcher;
     let tokens: u64 = if leaf.field_type == FieldType::Boolean {
         // Boolean fields have no norms, so each value counts as one token.
@@ -113,7 +148,7 @@ pub(super) fn with_statistics(
         let indexes = searcher.segment_readers().iter().filter_map(|reader| reader.inverted_index(field).ok());
         indexes.map(|index| index.total_num_tokens()).sum()
     };
-    Box::new(FieldScored { inner: Arc::from(inner), documents: documents.max(1), tokens: tokens.max(1), frequency })
+    Counts { documents: field_documents(context, leaf), occurrences: tokens }
 }
 
 /// One token of an analyzed query text.
@@ -142,6 +177,19 @@ pub(super) fn words(context: &QueryContext<'_>, query: &str, analyzer: &str, tex
         }
     }
     Ok(words)
+}
+
+/// Applies the character-level filters of an analyzer to a pattern or a fuzzy word.
+pub(super) fn normalized_pattern(context: &QueryContext<'_>, analyzer: &str, text: &str) -> String {
+    let name = split_typed_analyzer(analyzer).map_or(analyzer, |(base, ..)| base);
+    context.shard.analysis.analyzer(name).map_or_else(|| text.to_owned(), |analyzer| analyzer.normalize(text))
+}
+
+/// As [`normalized_pattern`], by `analyzer` or else by the search analyzer of a text field.
+pub(super) fn normalized_for(context: &QueryContext<'_>, field: &str, analyzer: Option<&str>, text: &str) -> String {
+    let leaf = context.shard.schema.mapping().field(field).filter(|(_, leaf)| leaf.field_type.is_text());
+    let analyzer = analyzer.or(leaf.map(|(_, leaf)| leaf.options().search_analyzer.as_str()));
+    analyzer.map_or_else(|| text.to_owned(), |analyzer| normalized_pattern(context, analyzer, text))
 }
 
 /// Returns the fields whose path matches a `*` pattern.

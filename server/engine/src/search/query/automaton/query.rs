@@ -1,0 +1,104 @@
+//! Finds the terms that an automaton accepts, and their documents.
+
+use super::TermAutomaton;
+use super::determinize::{STEPS_MAX, too_complex};
+use crate::search::explain::Explain;
+use crate::search::query::{Built, constant};
+use crate::shard::searcher::ShardSearcher;
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use tandem_common::Result;
+use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
+use tantivy::query::{AutomatonWeight, EnableScoring, Query as IndexQuery, Weight};
+use tantivy::schema::Field;
+use tantivy::{Searcher, SegmentReader, Term};
+
+/// What the automata of one query may cost together.
+const QUERY_STEPS_MAX: usize = 4 * STEPS_MAX;
+
+/// The automata of one query: a query string asks for the same one in each of its fields.
+#[derive(Default)]
+pub(in crate::search) struct Automata {
+    by_key: HashMap<String, Result<Arc<TermAutomaton>>>,
+    steps: usize,
+}
+
+impl Automata {
+    /// Fails for a pattern that is too complex, alone or with those before it.
+    pub(in crate::search::query) fn get(
+        &mut self,
+        key: String,
+        build: impl FnOnce() -> Result<TermAutomaton>,
+    ) -> Result<Arc<TermAutomaton>> {
+        let build = || {
+            let automaton = if self.steps < QUERY_STEPS_MAX { build() } else { Err(too_complex("the steps that the query has left")) };
+            self.steps += automaton.as_ref().map_or(STEPS_MAX, |automaton| automaton.dfa.steps);
+            automaton.map(Arc::new)
+        };
+        self.by_key.entry(key).or_insert_with(build).clone()
+    }
+}
+
+/// Every hit scores 1.
+#[derive(Clone, Debug)]
+pub(in crate::search) struct AutomatonQuery {
+    pub(in crate::search) field: Field,
+    pub(in crate::search) automaton: Arc<TermAutomaton>,
+}
+
+impl AutomatonQuery {
+    /// The first `limit` terms that match, in the order of the dictionary.
+    pub(in crate::search) fn terms(&self, searcher: &Searcher, limit: usize) -> tantivy::Result<Vec<Term>> {
+        let mut terms = BTreeSet::new();
+        for segment in searcher.segment_readers() {
+            let index = segment.inverted_index(self.field)?;
+            let mut stream = index.terms().search(&*self.automaton).into_stream()?;
+            let found = std::iter::from_fn(|| stream.next().map(|(key, _)| String::from_utf8_lossy(key).into_owned()));
+            terms.extend(found.take(limit));
+        }
+        Ok(terms.iter().take(limit).map(|text| Term::from_field_text(self.field, text)).collect())
+    }
+}
+
+impl IndexQuery for AutomatonQuery {
+    fn weight(&self, _scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        Ok(Box::new(AutomatonWeight::<TermAutomaton>::new(self.field, Arc::clone(&self.automaton))))
+    }
+}
+
+impl Explain for AutomatonQuery {
+    fn describe(&self, shard: &ShardSearcher) -> String {
+        format!("{}:{}", shard.searcher.schema().get_field_name(self.field), self.automaton)
+    }
+}
+
+/// Matches documents with a value that `fits`, in a field that has only doc values.
+pub(in crate::search::query) fn column_query(path: &str, fits: impl Fn(&[u8]) -> bool + Send + Sync + 'static) -> Built {
+    let path = path.to_owned();
+    let predicate = move |segment: &SegmentReader| {
+        let column = segment.fast_fields().str(&path)?;
+        let mut fitting = Vec::new();
+        if let Some(column) = &column {
+            let mut terms = column.dictionary().stream()?;
+            while terms.advance() {
+                fitting.push(fits(terms.key()));
+            }
+        }
+        Ok(move |doc: u32| column.as_ref().is_some_and(|column| column.term_ords(doc).any(|ord| fitting.get(ord as usize) == Some(&true))))
+    };
+    constant(Box::new(DocPredicateQuery::from(FunctionPredicate::from(predicate))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::RegexpOptions;
+    use super::*;
+
+    #[test]
+    fn a_query_builds_an_automaton_once_and_none_beyond_its_budget() {
+        let mut automata = Automata { steps: QUERY_STEPS_MAX - 1, ..Automata::default() };
+        let mut get = |pattern: &str| automata.get(pattern.to_owned(), || TermAutomaton::regexp(pattern, RegexpOptions::default()));
+        assert!(Arc::ptr_eq(&get("a.*").unwrap(), &get("a.*").unwrap()));
+        assert!(get("b.*").is_err());
+    }
+}

@@ -1,0 +1,106 @@
+//! The type `cross_fields` of `multi_match` and `query_string`: each word may be in any of the fields that share an analyzer.
+
+use super::field::{term_query, word_query};
+use super::match_::{MatchOptions, build_match, leaf_of};
+use super::multi_match::{best_of, is_mapped};
+use super::similarity::is_constant;
+use super::text::{field_counts, with_frequency, words};
+use super::{Built, QueryContext, boosted, nothing, text_of};
+use crate::search::index_error;
+use serde_json::Value;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use tandem_common::Result;
+use tantivy::Term;
+
+/// What the fields of a group have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Analysis<'a> {
+    Analyzer(&'a str),
+    /// The text stays one value, with this normalizer.
+    Whole(Option<&'a str>),
+}
+
+/// `None` for a text without terms in any field.
+pub(super) fn build_cross_fields(
+    context: &QueryContext<'_>,
+    fields: &[(String, f32)],
+    text: &Value,
+    options: &MatchOptions,
+    tie_breaker: f32,
+) -> Result<Option<Built>> {
+    let mut groups: BTreeMap<Analysis<'_>, Vec<(&str, f32)>> = BTreeMap::new();
+    for (name, boost) in fields.iter().filter(|(name, _)| is_mapped(context, name)) {
+        let analysis = match (&options.analyzer, leaf_of(context, name)) {
+            (Some(analyzer), _) => Analysis::Analyzer(analyzer),
+            (_, Some(leaf)) if leaf.field_type.is_text() => Analysis::Analyzer(&leaf.options().search_analyzer),
+            (_, leaf) => Analysis::Whole(leaf.and_then(|leaf| leaf.options().normalizer.as_deref())),
+        };
+        groups.entry(analysis).or_default().push((name, *boost));
+    }
+    if groups.is_empty() {
+        return Ok(Some(nothing()));
+    }
+    let mut built = Vec::new();
+    for (analysis, fields) in groups {
+        let mut clauses = Vec::new();
+        let query = if let (Analysis::Analyzer(analyzer), 2..) = (analysis, fields.len()) {
+            for stacked in words(context, "multi_match", analyzer, &text_of(text))?.chunk_by(|one, next| one.position == next.position) {
+                let pairs = fields.iter().flat_map(|(field, boost)| stacked.iter().map(move |word| (*field, *boost, word.text.as_str())));
+                clauses.push(blended(context, pairs, options, tie_breaker)?);
+            }
+            options.combine(clauses)?
+        } else {
+            for (field, boost) in fields {
+                clauses.extend(build_match(context, field, text, options)?.map(|query| boosted(query, boost)));
+            }
+            best_of(clauses, tie_breaker)
+        };
+        built.extend(query.or_else(|| options.zero_terms_all.then(|| options.zero_terms_query())));
+    }
+    Ok(best_of(built, tie_breaker))
+}
+
+/// Builds the `dis_max` of words in boosted fields. All are scored with about the highest document frequency, so that a word does not
+/// count more in a field where it is unusual.
+fn blended<'w>(
+    context: &QueryContext<'_>,
+    words: impl Iterator<Item = (&'w str, f32, &'w str)>,
+    options: &MatchOptions,
+    tie_breaker: f32,
+) -> Result<Built> {
+    let schema = &context.shard.schema;
+    let (mut terms, mut clauses, mut unblended) = (Vec::new(), Vec::new(), Vec::new());
+    for (name, boost, word) in words {
+        context.count_leaves(1)?;
+        let scored = schema.mapping().field(name).filter(|(_, leaf)| leaf.field_type.is_text() && !is_constant(context, leaf));
+        if let Some((leaf, field)) = scored.and_then(|(number, leaf)| Some((leaf, schema.leaf_field(number)?))) {
+            let term = Term::from_field_text(field, word);
+            terms.push((
+                context.shard.searcher.doc_freq(&term).map_err(index_error)?,
+                field_counts(context, leaf, field),
+                leaf,
+                term,
+                boost,
+            ));
+            continue;
+        }
+        match term_query(context, name, &word.into()) {
+            Err(_) if options.lenient => {}
+            query => unblended.push(boosted(query?, boost)),
+        }
+    }
+    terms.sort_by_key(|(frequency, ..)| Reverse(*frequency));
+    let highest = terms.first().map_or(0, |(frequency, ..)| *frequency);
+    let fewest_tokens = terms.iter().filter(|(frequency, ..)| *frequency > 0).map(|(_, counts, ..)| counts.occurrences).min().unwrap_or(0);
+    // Each step down in true frequency adds one, so that the field where the word is most usual wins.
+    for (rank, equals) in (0..).zip(terms.chunk_by(|one, next| one.0 == next.0)) {
+        for (frequency, counts, leaf, term, boost) in equals {
+            let blended = if *frequency == 0 { 0 } else { (highest.min(fewest_tokens) + rank).min(counts.documents) };
+            clauses
+                .push(boosted(with_frequency(context, (term.field(), *counts), [term], blended, word_query(context, leaf, term)), *boost));
+        }
+    }
+    unblended.extend(best_of(clauses, tie_breaker));
+    Ok(best_of(unblended, tie_breaker).unwrap_or_else(nothing))
+}

@@ -1,0 +1,83 @@
+//! Matches a phrase with slop or with alternative terms, as Lucene does.
+//!
+//! Each slot of the phrase stands on one of its positions in a document, slots with a common term on different ones. Less its offset in the
+//! phrase, that says where the phrase would start; the distance between the first and the last of these starts must be within the slop.
+//! tantivy's phrase query knows neither repeats nor distances.
+
+use super::operators::List;
+use super::source::{Source, Span};
+
+pub(super) struct PhraseMatcher {
+    offsets: Vec<i64>,
+    slop: i64,
+    /// For each slot, the next one with the same terms.
+    repeats: Vec<Option<usize>>,
+    /// The pairs of slots that share only some terms.
+    rivals: Vec<(usize, usize)>,
+}
+
+impl PhraseMatcher {
+    pub(super) fn new(slots: &[Source], offsets: &[usize], slop: u32) -> Self {
+        let later = |slot: usize| slot + 1..slots.len();
+        let share_some = |one: &Source, other: &Source| one != other && one.own_terms().iter().any(|term| other.own_terms().contains(term));
+        let pairs = (0..slots.len()).flat_map(|slot| later(slot).map(move |other| (slot, other)));
+        PhraseMatcher {
+            offsets: offsets.iter().map(|offset| *offset as i64).collect(),
+            slop: slop.into(),
+            repeats: (0..slots.len()).map(|slot| later(slot).find(|other| slots[*other] == slots[slot])).collect(),
+            rivals: pairs.filter(|(slot, other)| share_some(&slots[*slot], &slots[*other])).collect(),
+        }
+    }
+
+    pub(super) fn find(&self, lists: &mut [List], out: &mut Vec<Span>) {
+        if self.slop > 0 {
+            return self.find_sloppy(lists, out);
+        }
+        let (Some((first, others)), Some(last_offset)) = (lists.split_first_mut(), self.offsets.last()) else { return };
+        for head in &first.spans {
+            let origin = head.start - self.offsets[0];
+            let mut slots = others.iter_mut().zip(&self.offsets[1..]);
+            if slots.all(|(list, offset)| list.seek(origin + offset).is_some_and(|span| span.start == origin + offset)) {
+                out.push(Span { end: origin + last_offset + 1, ..*head });
+            }
+        }
+    }
+
+    fn find_sloppy(&self, lists: &mut [List], out: &mut Vec<Span>) {
+        let slots = || 0..self.offsets.len();
+        let start = |lists: &[List], slot: usize| lists[slot].current().map_or(i64::MAX, |span| span.start - self.offsets[slot]);
+        let mut has_more = slots().all(|slot| self.separate(lists, slot).is_some());
+        while has_more {
+            let Some(first) = slots().min_by_key(|slot| start(lists, *slot)) else { break };
+            let second_start = slots().filter(|slot| *slot != first).map(|slot| start(lists, slot)).min().unwrap_or(start(lists, first));
+            // As long as the first slot stays the first, moving it on only narrows the same match.
+            let mut best: Option<Span> = None;
+            while has_more && start(lists, first) <= second_start {
+                let slack = slots().map(|slot| start(lists, slot)).fold(second_start, i64::max) - start(lists, first);
+                if slack <= best.map_or(self.slop, |best| best.slack) {
+                    let around = |all: Span, one: Span| Span { start: all.start.min(one.start), end: all.end.max(one.end), slack };
+                    best = lists.iter().filter_map(List::current).reduce(around);
+                }
+                lists[first].at += 1;
+                has_more = self.separate(lists, first).is_some();
+            }
+            out.extend(best);
+        }
+    }
+
+    /// After `slot` has moved, moves slots on until no two use the same occurrence. Returns `None` when one has no position left.
+    fn separate(&self, lists: &mut [List], mut slot: usize) -> Option<()> {
+        loop {
+            let taken = lists[slot].current()?;
+            if let Some(repeat) = self.repeats[slot] {
+                lists[repeat].seek(taken.end)?;
+                slot = repeat;
+            } else if let Some((_, later)) = self.rivals.iter().find(|(one, other)| lists[*one].current() == lists[*other].current()) {
+                slot = *later;
+                lists[slot].at += 1;
+            } else {
+                return Some(());
+            }
+        }
+    }
+}
