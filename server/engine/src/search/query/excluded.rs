@@ -12,7 +12,7 @@ pub(super) fn excluded(query: Built) -> Built {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Excluded(pub(super) Arc<dyn IndexQuery>);
+pub(in crate::search) struct Excluded(pub(in crate::search) Arc<dyn IndexQuery>);
 
 impl IndexQuery for Excluded {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {

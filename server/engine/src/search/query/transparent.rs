@@ -6,6 +6,7 @@
 use super::Built;
 use super::excluded::Excluded;
 use super::glob::Glob;
+use super::scoring::{FeatureQuery, FormulaQuery};
 use super::similarity::Rescored;
 use super::text::FieldScored;
 use std::ops::Bound;
@@ -26,6 +27,8 @@ pub(in crate::search) fn matching(query: &dyn IndexQuery) -> &dyn IndexQuery {
         &scored.inner
     } else if let Some(rescored) = query.downcast_ref::<Rescored>() {
         &rescored.inner
+    } else if let Some(feature) = query.downcast_ref::<FeatureQuery>() {
+        &feature.present
     } else {
         return query;
     };
@@ -64,7 +67,13 @@ pub(in crate::search) struct Boosted {
 
 impl Boosted {
     pub(super) fn of(inner: Built, boost: Score) -> Built {
-        Box::new(Boosted { inner: Arc::from(inner), boost })
+        match inner.downcast::<FormulaQuery>() {
+            Ok(mut formula) => {
+                formula.boost *= boost;
+                formula
+            }
+            Err(inner) => Box::new(Boosted { inner: Arc::from(inner), boost }),
+        }
     }
 }
 
@@ -72,6 +81,9 @@ impl IndexQuery for Boosted {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         if !scoring.is_scoring_enabled() {
             return self.inner.weight(scoring);
+        }
+        if let Some(feature) = self.inner.downcast_ref::<FeatureQuery>() {
+            return Ok(feature.boosted_weight(self.boost));
         }
         // The library skips what scores too low for unions of words only, one word included, and not for what has a boost around it.
         let boosted = |query: &dyn IndexQuery| Box::new(BoostQuery::new(query.box_clone(), self.boost)) as Built;
@@ -121,5 +133,31 @@ impl Between {
 impl IndexQuery for Between {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         RangeQuery::new(self.lower.clone(), self.upper.clone()).weight(scoring)
+    }
+}
+
+/// Scores the best of its matching clauses, plus `tie_breaker` times the others.
+#[derive(Clone, Debug)]
+pub(in crate::search) struct DisMax {
+    pub(in crate::search) clauses: Vec<Arc<dyn IndexQuery>>,
+    pub(in crate::search) tie_breaker: Score,
+}
+
+impl DisMax {
+    pub(super) fn of(clauses: Vec<Built>, tie_breaker: Score) -> Built {
+        // tantivy drops the score of a bare `AllQuery` beside other clauses.
+        let counted = |clause: Built| if clause.is::<tantivy::query::AllQuery>() { Constant::of(clause, 1.0) } else { clause };
+        Box::new(DisMax { clauses: clauses.into_iter().map(counted).map(Arc::from).collect(), tie_breaker })
+    }
+}
+
+impl IndexQuery for DisMax {
+    fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        let clauses = self.clauses.iter().map(|clause| clause.box_clone()).collect();
+        tantivy::query::DisjunctionMaxQuery::with_tie_breaker(clauses, self.tie_breaker).weight(scoring)
+    }
+
+    fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {
+        self.clauses.iter().for_each(|clause| clause.query_terms(visitor));
     }
 }
