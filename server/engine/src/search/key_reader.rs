@@ -4,8 +4,11 @@
 
 use super::index_sort::DocNumbers;
 use super::sort::{SortMode, SortValue};
+use super::sort_cast::Cast;
 use super::sort_columns::{Entries, IdOrder, Spot, pick_double, pick_end, pick_long, pick_unsigned, values};
+use super::sort_geo::Distances;
 use super::sort_nested::Children;
+use super::sort_script::ScriptKeys;
 use crate::shard::columns::{BLOCK, NumberColumn, places};
 use crate::shard::field_data::FieldData;
 use std::cmp::Ordering;
@@ -42,6 +45,8 @@ pub(super) enum KeyReader {
     /// `_doc` in a sorted index.
     Docs(DocNumbers),
     Same(String),
+    Distance(Distances),
+    Script(Box<ScriptKeys>),
     /// A nested sort: uses the values of the nested documents, which precede their parent.
     Nested(Box<KeyReader>, Children),
 }
@@ -50,6 +55,8 @@ pub(super) enum KeyReader {
 pub(super) struct Numbers {
     pub(super) column: Option<Arc<NumberColumn>>,
     pub(super) kind: NumberKind,
+    /// Converts the raw values to `kind`.
+    pub(super) cast: Option<Cast>,
     pub(super) mode: SortMode,
     /// The key of documents without a value.
     pub(super) missing: u64,
@@ -96,10 +103,14 @@ pub(super) fn key_of_score(score: Score) -> u64 {
 }
 
 impl Numbers {
+    fn converted(&self, number: u64) -> u64 {
+        self.cast.map_or(number, |cast| cast.apply(number))
+    }
+
     /// Returns the key of one raw doc value.
     fn key_of(&self, number: u64) -> u64 {
         match self.kind {
-            NumberKind::Long | NumberKind::Unsigned | NumberKind::Double | NumberKind::Float => number,
+            NumberKind::Long | NumberKind::Unsigned | NumberKind::Double | NumberKind::Float => self.converted(number),
             NumberKind::Bool => key_of_long(i64::from(number > 0)),
             NumberKind::Scaled { inverse } => key_of_double(tantivy::u64_to_i64(number) as f64 * inverse),
         }
@@ -110,7 +121,7 @@ impl Numbers {
         if let (SortMode::Min | SortMode::Max, [doc]) = (self.mode, docs) {
             return pick_end(column.values(*doc), self.mode).map_or(self.missing, |number| self.key_of(number));
         }
-        let numbers = values(column, docs);
+        let numbers = values(column, docs).map(|number| self.converted(number));
         let key = match self.kind {
             NumberKind::Long => pick_long(numbers.map(tantivy::u64_to_i64), self.mode).map(key_of_long),
             NumberKind::Bool => pick_long(numbers.map(|number| i64::from(number > 0)), self.mode).map(key_of_long),
@@ -161,6 +172,8 @@ impl KeyReader {
             KeyReader::Nested(..) => 0,
             KeyReader::Score => key_of_score(score),
             KeyReader::Same(_) => SAME,
+            KeyReader::Distance(distances) => key_of_double(distances.of(docs)),
+            KeyReader::Script(script) => script.key(docs, score),
             KeyReader::Docs(numbers) => key_of_long(numbers.of(doc)),
             KeyReader::Ids(ids) => ids.key(doc),
             KeyReader::Number(numbers) => numbers.key(docs),
@@ -175,6 +188,15 @@ impl KeyReader {
                 let code = column.as_ref().and_then(|column| pick_end(values(column, docs), *mode));
                 code.map_or(*missing, |code| Spot::At(code).key(Ordering::Equal))
             }
+        }
+    }
+
+    /// Returns the script, if one computes strings. Their keys have several words, of which [`Self::key`] returns the first.
+    pub(super) fn text_script(&self) -> Option<&ScriptKeys> {
+        match self {
+            KeyReader::Script(script) if script.is_text => Some(script),
+            KeyReader::Nested(inner, _) => inner.text_script(),
+            _ => None,
         }
     }
 
@@ -199,6 +221,8 @@ impl KeyReader {
         match self {
             KeyReader::Nested(..) => SortValue::Null,
             KeyReader::Score => SortValue::Float(score),
+            KeyReader::Distance(distances) => SortValue::Double(distances.of(docs)),
+            KeyReader::Script(script) => script.value(docs, score),
             KeyReader::Same(text) => SortValue::Text(text.clone()),
             KeyReader::Docs(numbers) => SortValue::Long(numbers.of(doc)),
             KeyReader::Ids(ids) => ids.id(doc).map_or(SortValue::Null, SortValue::Text),
@@ -230,7 +254,13 @@ impl KeyReader {
     fn has_value(&self, doc: DocId) -> bool {
         let has = |column: Option<&Arc<NumberColumn>>| column.is_some_and(|column| column.first(doc).is_some());
         match self {
-            KeyReader::Score | KeyReader::Ids(_) | KeyReader::Docs(_) | KeyReader::Same(_) | KeyReader::Nested(..) => true,
+            KeyReader::Score
+            | KeyReader::Ids(_)
+            | KeyReader::Docs(_)
+            | KeyReader::Same(_)
+            | KeyReader::Nested(..)
+            | KeyReader::Script(_) => true,
+            KeyReader::Distance(distances) => has(distances.column.as_ref()),
             KeyReader::Number(numbers) => has(numbers.column.as_ref()),
             KeyReader::Ip { column, .. } => has(column.as_ref()),
             KeyReader::Words { data, .. } => data.ends(doc).is_some(),
@@ -321,7 +351,8 @@ impl<'r> BlockKeys<'r> {
         keys.fill(0);
         let present = column.read_documents(block, keys);
         match self.of {
-            KeyOf::Number(Numbers { kind: NumberKind::Scaled { .. } | NumberKind::Bool, .. }) | KeyOf::Ordinal => {
+            KeyOf::Number(Numbers { kind: NumberKind::Scaled { .. } | NumberKind::Bool, .. } | Numbers { cast: Some(_), .. })
+            | KeyOf::Ordinal => {
                 keys.iter_mut().for_each(|key| *key = self.key_of(*key));
             }
             KeyOf::Number(_) if self.is_ascending => {}

@@ -1,7 +1,7 @@
 //! The values of `search_after` as keys of one segment.
 
 use super::key_reader::{KeyReader, NumberKind, key_of_long};
-use super::sort_keys::SortKey;
+use super::sort_keys::{SortKey, text_of};
 use serde_json::Value;
 use smallvec::SmallVec;
 use tandem_common::Result;
@@ -12,8 +12,14 @@ use tandem_common::Result;
 /// A value that is none of its field's.
 pub(super) fn keys_after(keys: &[SortKey<'_>], readers: &[KeyReader], values: Option<&[Value]>) -> Result<Option<SmallVec<[u64; 2]>>> {
     let Some(values) = values else { return Ok(None) };
-    let mut after = SmallVec::new();
+    let (mut after, mut remaining) = (SmallVec::new(), keys.len());
     for ((key, reader), value) in keys.iter().zip(readers).zip(values) {
+        remaining -= 1;
+        if let Some(script) = reader.text_script() {
+            let text = (!value.is_null()).then(|| text_of(value));
+            after.extend(script.words(text.as_deref()).map(|word| key.turned(word)));
+            continue;
+        }
         let Some(number) = between_integers(reader, value) else {
             after.push(key.key_after(reader, value)?);
             continue;
@@ -27,7 +33,7 @@ pub(super) fn keys_after(keys: &[SortKey<'_>], readers: &[KeyReader], values: Op
         after.push(key.turned(key_of_long(before as i64)));
         break;
     }
-    after.resize(keys.len(), u64::MAX);
+    after.extend(std::iter::repeat_n(u64::MAX, remaining));
     Ok(Some(after))
 }
 

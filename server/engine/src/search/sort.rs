@@ -1,6 +1,9 @@
 //! Sort specifications, and the sort values of hits.
 
+use super::sort_cast::NumericType;
+use super::sort_geo::GeoSort;
 use super::sort_nested::NestedSort;
+use super::sort_script::ScriptSort;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::cmp::Ordering;
@@ -42,7 +45,7 @@ pub(super) enum SortMode {
 /// One sort criterion.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SortSpec {
-    /// A field, or `_score`, or `_doc`.
+    /// A field, `_score`, `_doc`, `_geo_distance` or `_script`.
     pub field: String,
     /// The sort direction.
     pub order: SortOrder,
@@ -50,6 +53,17 @@ pub struct SortSpec {
     pub(super) mode: Option<SortMode>,
     pub(super) unmapped_type: Option<String>,
     pub(super) nested: Option<NestedSort>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) numeric_type: Option<NumericType>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) computed: Option<Box<Computed>>,
+}
+
+/// A sort value that is not read from a field.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) enum Computed {
+    GeoDistance(GeoSort),
+    Script(ScriptSort),
 }
 
 const OPTIONS: [&str; 7] = ["order", "missing", "mode", "unmapped_type", "numeric_type", "nested", "nested_path"];
@@ -74,7 +88,16 @@ impl SortSpec {
     /// Orders by a field, `_score` (best first) or `_doc`.
     pub fn by(field: &str) -> Self {
         let order = if field == "_score" { SortOrder::Desc } else { SortOrder::Asc };
-        SortSpec { field: field.to_owned(), order, missing: Missing::Last, mode: None, unmapped_type: None, nested: None }
+        SortSpec {
+            field: field.to_owned(),
+            order,
+            missing: Missing::Last,
+            mode: None,
+            unmapped_type: None,
+            nested: None,
+            numeric_type: None,
+            computed: None,
+        }
     }
 
     /// Parses `sort` in a request body: a field name, an object, or an array of those.
@@ -131,8 +154,10 @@ impl SortSpec {
     fn read_field(field: &str, options: &Node<'_>) -> Result<SortSpec> {
         let mut spec = Self::by(field);
         let parser = if field == "_score" { "_score" } else { "field_sort" };
-        if field == "_geo_distance" || field == "_script" {
-            return Err(Error::illegal_argument(format!("sorting by [{field}] is not supported")));
+        match field {
+            "_geo_distance" if options.is_object() => return GeoSort::read(options),
+            "_script" if options.is_object() => return ScriptSort::read(options),
+            _ => {}
         }
         let refused = |(line, column): Location, what: String, cause: Option<Error>| Error::XContentParse {
             reason: format!("[{line}:{column}] [{parser}] {what}"),
@@ -151,7 +176,6 @@ impl SortSpec {
             let value = node.to_value()?;
             let failed = |cause: Error| refused(node.place, format!("failed to parse field [{key}]"), Some(cause));
             match key {
-                "order" => spec.order = parse_order(&text_of(&value)).map_err(failed)?,
                 "missing" => {
                     spec.missing = match value.as_str() {
                         Some("_first") => Missing::First,
@@ -159,14 +183,8 @@ impl SortSpec {
                         _ => Missing::Value(value.clone()),
                     }
                 }
-                "mode" => spec.mode = Some(parse_mode(&text_of(&value)).map_err(failed)?),
                 "unmapped_type" => spec.unmapped_type = Some(text_of(&value)),
-                "numeric_type" if ["long", "double", "date", "date_nanos"].contains(&text_of(&value).as_str()) => {}
-                "numeric_type" => {
-                    let reason =
-                        format!("invalid value for [numeric_type], must be [long, double, date, date_nanos], got {}", text_of(&value));
-                    return Err(Error::illegal_argument(reason));
-                }
+                "numeric_type" => spec.numeric_type = Some(NumericType::parse(&text_of(&value)).map_err(failed)?),
                 "nested" if !node.is_object() => {
                     return Err(refused(node.place, format!("nested doesn't support values of type: {}", node.kind_name()), None));
                 }
@@ -177,7 +195,7 @@ impl SortSpec {
                         refused(place, format!("failed to parse field [{key}]"), Some(cause))
                     })?;
                 }
-                "nested_path" => spec.nested = Some(NestedSort::of_path(&text_of(&value))),
+                _ if spec.take_shared(key, node).map_err(failed)? => {}
                 _ => {
                     let hint = nearest(OPTIONS, key).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
                     return Err(refused(node.key_place, format!("unknown field [{key}]{hint}"), None));
@@ -187,9 +205,31 @@ impl SortSpec {
         Ok(spec)
     }
 
+    /// Parses an option that all kinds of sort have. Returns false for any other key.
+    pub(super) fn take_shared(&mut self, key: &str, node: &Node<'_>) -> Result<bool> {
+        let text = || node.to_value().map(|value| text_of(&value));
+        match key {
+            "order" => self.order = parse_order(&text()?)?,
+            "mode" => self.mode = Some(parse_mode(&text()?)?),
+            "nested" if node.is_object() => self.nested = NestedSort::read(node, &mut Location::default())?,
+            "nested_path" => self.nested = Some(NestedSort::of_path(&text()?)),
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    /// Returns `mode`, or else the mode that selects the value which sorts first.
+    pub(super) fn effective_mode(&self) -> SortMode {
+        self.mode.unwrap_or(if self.order == SortOrder::Asc { SortMode::Min } else { SortMode::Max })
+    }
+
     /// Serializes to the JSON that [`SortSpec::read`] parses.
     pub fn to_json(&self) -> Value {
-        let mut options = Map::new();
+        let computed = self.computed.as_deref().map(|computed| match computed {
+            Computed::GeoDistance(sort) => sort.to_json(),
+            Computed::Script(sort) => sort.to_json(),
+        });
+        let mut options = if let Some(Value::Object(options)) = computed { options } else { Map::new() };
         options.insert("order".to_owned(), if self.order == SortOrder::Asc { "asc" } else { "desc" }.into());
         match &self.missing {
             Missing::Last => {}
@@ -205,6 +245,7 @@ impl SortSpec {
         if let Some(nested) = &self.nested {
             options.insert("nested".to_owned(), nested.to_json());
         }
+        options.extend(self.numeric_type.map(|numeric_type| ("numeric_type".to_owned(), json!(numeric_type))));
         json!({self.field.as_str(): options})
     }
 
@@ -244,7 +285,7 @@ impl SortSpec {
 /// # Errors
 /// A sort field is `unsigned_long` in only some indices. The value ranges differ, and so do the placeholders for missing values.
 pub fn check_sort_types<'m>(specs: &[SortSpec], mappings: impl Iterator<Item = &'m Mapping> + Clone) -> Result<()> {
-    for spec in specs {
+    for spec in specs.iter().filter(|spec| spec.numeric_type.is_none()) {
         let unmapped = spec.unmapped_type.as_deref().and_then(FieldType::from_name);
         let types = mappings.clone().filter_map(|mapping| mapping.field(&spec.field).map(|(_, leaf)| leaf.field_type).or(unmapped));
         let mut are_unsigned = types.map(|field_type| field_type == FieldType::UnsignedLong);
@@ -257,7 +298,7 @@ pub fn check_sort_types<'m>(specs: &[SortSpec], mappings: impl Iterator<Item = &
     Ok(())
 }
 
-fn parse_mode(text: &str) -> Result<SortMode> {
+pub(super) fn parse_mode(text: &str) -> Result<SortMode> {
     Ok(match text.to_lowercase().as_str() {
         "min" => SortMode::Min,
         "max" => SortMode::Max,

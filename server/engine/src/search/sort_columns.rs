@@ -150,15 +150,17 @@ pub(super) fn pick_unsigned(values: impl Iterator<Item = u64>, mode: SortMode) -
     Some(if mode == SortMode::Sum { sum } else { sum / count + u64::from(sum % count * 2 >= count) })
 }
 
-pub(super) fn pick_double(values: impl Iterator<Item = f64>, mode: SortMode) -> Option<f64> {
-    let mut values: Vec<f64> = values.collect();
+pub(super) fn pick_double(mut values: impl Iterator<Item = f64>, mode: SortMode) -> Option<f64> {
+    let first = values.next()?;
+    let Some(second) = values.next() else { return Some(first) };
+    let mut values: smallvec::SmallVec<[f64; 8]> = [first, second].into_iter().chain(values).collect();
     values.sort_by(f64::total_cmp);
     let count = values.len();
     match mode {
         SortMode::Min => values.first().copied(),
         SortMode::Max => values.last().copied(),
-        SortMode::Sum => (count > 0).then(|| values.iter().sum()),
-        SortMode::Avg => (count > 0).then(|| values.iter().sum::<f64>() / count as f64),
+        SortMode::Sum => Some(values.iter().sum()),
+        SortMode::Avg => Some(values.iter().sum::<f64>() / count as f64),
         SortMode::Median if count.is_multiple_of(2) => Some((values.get(count.checked_sub(2)? / 2)? + values.get(count / 2)?) / 2.0),
         SortMode::Median => values.get(count / 2).copied(),
     }

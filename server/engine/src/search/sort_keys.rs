@@ -2,15 +2,23 @@
 //!
 //! Each thing that orders becomes a `u64` that is lower for what comes first, whichever way and wherever missing values go.
 
+pub(super) use super::sort_fields::{has_words, no_columns, unsortable};
+
 use super::index_sort::DocNumbers;
 use super::key_reader::{BlockKeys, KeyReader, MissingText, NumberKind, Numbers, key_of_double, key_of_long, key_of_score};
 use super::query::{QueryContext, column_type};
-use super::sort::{Missing, SortMode, SortOrder, SortSpec};
+use super::scripts::ShardScript;
+use super::sort::{Computed, Missing, SortMode, SortOrder, SortSpec, SortValue};
+use super::sort_cast::{Cast, NumericType};
 use super::sort_columns::{Entries, IdOrder, Spot, spot_of, spot_of_address, unsigned_of};
+use super::sort_fields::check_leaf;
+use super::sort_geo::GeoSort;
+use super::sort_script::ScriptSort;
 use crate::search::query::ColumnType;
 use crate::shard::columns::NumberColumn;
 use crate::shard::schema::entries_name;
 use serde_json::Value;
+use smallvec::SmallVec;
 use std::cmp::Ordering;
 use std::sync::Arc;
 use tandem_common::mapping::field_types::{Rounding, flat_entry, number_of_query, parse_ip};
@@ -35,6 +43,10 @@ enum KeySource<'s> {
     /// A column of whole numbers that is no field of the mapping.
     Metadata(&'static str),
     Leaf(&'s LeafField),
+    /// A field with `numeric_type`.
+    Cast(&'s LeafField, Cast),
+    Distance(&'s GeoSort),
+    Script(&'s ScriptSort, Box<ShardScript>),
     /// A text whose words may be read for this.
     Words(Field),
     /// A path below a flat object: the column of its entries, and the path.
@@ -62,7 +74,21 @@ impl<'s> SortKey<'s> {
         if let Some(nested) = spec.nested.as_ref().filter(|_| !is_unmapped) {
             nested.check(context)?;
         }
-        let source = match spec.field.as_str() {
+        let source = match spec.computed.as_deref() {
+            Some(Computed::GeoDistance(sort)) => sort.check(context).map(|()| KeySource::Distance(sort))?,
+            Some(Computed::Script(sort)) => KeySource::Script(sort, Box::new(sort.compile(context)?)),
+            None => Self::field_source(context, spec)?,
+        };
+        let source = match (source, spec.numeric_type) {
+            (KeySource::Leaf(leaf), Some(to)) => KeySource::Cast(leaf, Cast::new(context, leaf, to)?),
+            (KeySource::Unmapped(_), Some(to)) => KeySource::Unmapped(to.field_type()),
+            (source, _) => source,
+        };
+        Ok(SortKey { spec, source })
+    }
+
+    fn field_source(context: &QueryContext<'s>, spec: &'s SortSpec) -> Result<KeySource<'s>> {
+        Ok(match spec.field.as_str() {
             "_score" => KeySource::Score,
             "_doc" | "_shard_doc" => KeySource::Doc,
             "_seq_no" => KeySource::Metadata("_seq_no"),
@@ -93,8 +119,7 @@ impl<'s> SortKey<'s> {
                 }
                 (None, None) => return Err(no_mapping(context, field)),
             },
-        };
-        Ok(SortKey { spec, source })
+        })
     }
 
     /// Has `_doc` follow the sort of the index, if there is one.
@@ -110,7 +135,10 @@ impl<'s> SortKey<'s> {
 
     /// Whether it needs scores.
     pub(super) fn needs_score(&self) -> bool {
-        matches!(self.source, KeySource::Score)
+        match &self.source {
+            KeySource::Script(_, script) => script.uses_score(),
+            source => matches!(source, KeySource::Score),
+        }
     }
 
     pub(super) fn is_ascending(&self) -> bool {
@@ -118,7 +146,7 @@ impl<'s> SortKey<'s> {
     }
 
     fn mode(&self) -> SortMode {
-        self.spec.mode.unwrap_or(if self.is_ascending() { SortMode::Min } else { SortMode::Max })
+        self.spec.effective_mode()
     }
 
     /// Whether missing values stand at the low end.
@@ -133,7 +161,10 @@ impl<'s> SortKey<'s> {
     pub(super) fn reader(&self, context: &QueryContext<'_>, segment: &SegmentReader) -> Result<KeyReader> {
         let own = self.own_reader(context, segment)?;
         match &self.spec.nested {
-            Some(nested) if matches!(self.source, KeySource::Leaf(_) | KeySource::Words(_)) => {
+            Some(nested)
+                if self.spec.computed.is_some()
+                    || matches!(self.source, KeySource::Leaf(_) | KeySource::Cast(..) | KeySource::Words(_)) =>
+            {
                 Ok(KeyReader::Nested(Box::new(own), nested.children(context, segment)?))
             }
             _ => Ok(own),
@@ -143,11 +174,18 @@ impl<'s> SortKey<'s> {
     fn own_reader(&self, context: &QueryContext<'_>, segment: &SegmentReader) -> Result<KeyReader> {
         let view = context.shard.view(segment);
         let column = |path: &str| view.numbers(segment, path);
-        let number = |column, kind, missing| KeyReader::Number(Numbers { column, kind, mode: self.mode(), missing });
+        let cast = if let KeySource::Cast(_, cast) = self.source { Some(cast) } else { None };
+        let number = |column, kind, missing| KeyReader::Number(Numbers { column, kind, cast, mode: self.mode(), missing });
         let long = |missing: Result<i64>| missing.map(key_of_long);
         let texts = |path: &str| Ok::<_, Error>(column(path)?.zip(view.texts(segment, path)?));
         Ok(match &self.source {
             KeySource::Score => KeyReader::Score,
+            KeySource::Distance(sort) => KeyReader::Distance(sort.open(context, segment, self.spec)?),
+            KeySource::Script(sort, script) => KeyReader::Script(Box::new(sort.open(context, script.open(segment), self.spec))),
+            KeySource::Cast(leaf, cast) if cast.to == NumericType::Double => {
+                number(column(&leaf.path)?, NumberKind::Double, key_of_double(self.missing_double()?))
+            }
+            KeySource::Cast(leaf, _) => number(column(&leaf.path)?, NumberKind::Long, long(self.missing_long(i64::MIN, i64::MAX))?),
             KeySource::Doc => number(column("_seq_no")?, NumberKind::Long, key_of_long(0)),
             KeySource::SortedDoc(sort) => KeyReader::Docs(DocNumbers::open(context, segment, sort)?),
             KeySource::Metadata(name) => number(column(name)?, NumberKind::Long, long(self.missing_long(i64::MIN, i64::MAX))?),
@@ -264,6 +302,11 @@ impl<'s> SortKey<'s> {
         self.turned(reader.key(doc, score))
     }
 
+    /// Whether the key of a document is known to be above `worst` without computing it.
+    pub(super) fn exceeds(&self, reader: &KeyReader, doc: DocId, worst: u64) -> bool {
+        matches!(reader, KeyReader::Distance(distances) if self.is_ascending() && key_of_double(distances.at_least(doc)) > worst)
+    }
+
     /// A key of a reader in the order that was asked for.
     pub(super) fn turned(&self, key: u64) -> u64 {
         if self.is_ascending() { key } else { !key }
@@ -276,7 +319,15 @@ impl<'s> SortKey<'s> {
 
     /// Whether keys of different segments compare.
     pub(super) fn is_shared(&self, reader: &KeyReader) -> bool {
-        matches!(reader, KeyReader::Score | KeyReader::Number(_) | KeyReader::Docs(_) | KeyReader::Same(_))
+        matches!(
+            reader,
+            KeyReader::Score
+                | KeyReader::Number(_)
+                | KeyReader::Docs(_)
+                | KeyReader::Same(_)
+                | KeyReader::Distance(_)
+                | KeyReader::Script(_)
+        )
     }
 
     /// The key of a value of `search_after` in this segment.
@@ -296,6 +347,7 @@ impl<'s> SortKey<'s> {
             KeyReader::Same(name) => KeyReader::key_beside(name, &text),
             KeyReader::Docs(_) => key_of_long(self.whole_after(value, &text).map_err(failed)?),
             KeyReader::Ids(ids) => ids.key_of(&text)?,
+            KeyReader::Distance(_) | KeyReader::Script(_) => key_of_double(number_of_query(&text).map_err(failed)?),
             KeyReader::Text { missing, .. } | KeyReader::Words { missing, .. } if value.is_null() => missing.key,
             KeyReader::Words { data, missing, .. } => Spot::of(data.place_of(&text)?).key(missing.compared(&text)),
             KeyReader::Text { texts, entries, missing, .. } => {
@@ -332,9 +384,11 @@ impl<'s> SortKey<'s> {
             return Ok(number);
         }
         match &self.source {
-            KeySource::Leaf(leaf) if leaf.field_type == FieldType::Date => leaf.options().date_format.parse(text, Rounding::Down, None),
-            KeySource::Leaf(leaf) if leaf.field_type == FieldType::DateNanos => {
-                leaf.options().date_format.parse_moment(text, Rounding::Down, None)?.to_nanos()
+            KeySource::Leaf(leaf) | KeySource::Cast(leaf, _) if leaf.field_type.is_date() => {
+                match self.spec.numeric_type.map_or(leaf.field_type, NumericType::field_type) {
+                    FieldType::DateNanos => leaf.options().date_format.parse_moment(text, Rounding::Down, None)?.to_nanos(),
+                    _ => leaf.options().date_format.parse(text, Rounding::Down, None),
+                }
             }
             _ => number_of_query(text).map(|number| number.trunc() as i64),
         }
@@ -355,81 +409,37 @@ fn sort_range(field_type: FieldType) -> (i64, i64) {
     }
 }
 
-/// Texts have no column.
-pub(super) fn no_columns_of_text(field: &str) -> Error {
-    Error::illegal_argument(format!(
-        "Text fields are not optimised for operations that require per-document field data like aggregations and sorting, so these \
-         operations are disabled by default. Please use a keyword field instead. Alternatively, set fielddata=true on [{field}] in \
-         order to load field data by uninverting the inverted index. Note that this can use significant memory."
-    ))
-}
-
-/// Why a field has no values to sort by or to show, whatever its parameters are.
-pub(super) fn no_columns(field: &str, leaf: &LeafField) -> Option<Error> {
-    let type_name = leaf.field_type.name();
-    match leaf.field_type {
-        FieldType::Text | FieldType::MatchOnlyText => Some(no_columns_of_text(field)),
-        FieldType::Completion | FieldType::SearchAsYouType => {
-            Some(Error::illegal_argument(format!("Fielddata is not supported on field [{field}] of type [{type_name}]")))
-        }
-        FieldType::FlatObject => {
-            Some(Error::illegal_argument(format!("Field [{field}] of type [{type_name}] does not support doc_value in root field")))
-        }
-        FieldType::ConstantKeyword => None,
-        _ if !leaf.options().doc_values => Some(Error::illegal_argument(format!(
-            "Can't load fielddata on [{field}] because fielddata is unsupported on fields of type [{type_name}]. Use doc values instead."
-        ))),
-        _ => None,
-    }
-}
-
-pub(super) fn unsortable(field_type: FieldType) -> Error {
-    Error::illegal_argument(match field_type {
-        FieldType::GeoPoint => "can't sort on geo_point field without using specific sorting feature, like geo_distance".to_owned(),
-        _ => format!("can't sort on {} field", field_type.name()),
-    })
-}
-
-/// Whether the words of a text may be read for sorting.
-pub(super) fn has_words(leaf: &LeafField) -> bool {
-    matches!(leaf.field_type, FieldType::Text | FieldType::MatchOnlyText) && leaf.options().fielddata
-}
-
-fn check_leaf(context: &QueryContext<'_>, spec: &SortSpec, leaf: &LeafField, has_field: bool) -> Result<()> {
-    let with_words = has_words(leaf);
-    if let Some(refusal) = no_columns(&spec.field, leaf).filter(|_| !with_words) {
-        return Err(refusal);
-    }
-    match leaf.field_type {
-        FieldType::ConstantKeyword => return Ok(()),
-        FieldType::Binary | FieldType::GeoPoint => return Err(unsortable(leaf.field_type)),
-        field_type if field_type.is_range() => {
-            let reason = format!("can't sort on [{}] field", field_type.name());
-            return Err(Error::illegal_argument(reason));
-        }
-        _ => {}
-    }
-    if !has_field || (!leaf.options().doc_values && !with_words) {
-        let field = &spec.field;
-        return Err(Error::illegal_argument(format!(
-            "Can't load fielddata on [{field}] because fielddata is unsupported on fields of type [{}]. Use doc values instead.",
-            leaf.field_type.name()
-        )));
-    }
-    let is_text = matches!(column_type(leaf), ColumnType::Text | ColumnType::Ip);
-    if !is_text && spec.nested.is_some() && spec.mode == Some(SortMode::Median) {
-        return Err(Error::illegal_argument("Unsupported sort mode: MEDIAN"));
-    }
-    if is_text && matches!(spec.mode, Some(SortMode::Sum | SortMode::Avg | SortMode::Median)) {
-        return Err(context.query_shard("we only support AVG, MEDIAN and SUM on number based fields".to_owned(), None));
-    }
-    Ok(())
-}
-
 pub(super) fn index_error(error: tantivy::TantivyError) -> Error {
     Error::internal(error.to_string())
 }
 
 pub(super) fn text_of(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// Returns the words that order a document: one for each key, or several where a script computes a string.
+pub(super) fn all_keys(keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, score: Score) -> SmallVec<[u64; 2]> {
+    let mut words = SmallVec::new();
+    for (key, reader) in keys.iter().zip(readers) {
+        match reader.text_script() {
+            None => words.push(key.key(reader, doc, score)),
+            Some(script) => {
+                let text = if let SortValue::Text(text) = reader.value(doc, score) { Some(text) } else { None };
+                words.extend(script.words(text.as_deref()).map(|word| key.turned(word)));
+            }
+        }
+    }
+    words
+}
+
+/// As [`all_keys`], where the first word is known.
+pub(super) fn keys_from(first: u64, keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, score: Score) -> SmallVec<[u64; 2]> {
+    match (keys, readers) {
+        ([_, keys @ ..], [reader, readers @ ..]) if reader.text_script().is_none() => {
+            let mut words = all_keys(keys, readers, doc, score);
+            words.insert(0, first);
+            words
+        }
+        _ => all_keys(keys, readers, doc, score),
+    }
 }

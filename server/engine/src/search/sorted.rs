@@ -10,7 +10,7 @@ use super::key_reader::{BlockKeys, KeyReader};
 use super::patience::Patience;
 use super::query::QueryContext;
 use super::search_after::keys_after;
-use super::sort_keys::SortKey;
+use super::sort_keys::{SortKey, keys_from};
 use crate::shard::columns::{BLOCK, GROUP, NumberColumn, first_bits, places};
 use serde_json::Value;
 use smallvec::SmallVec;
@@ -118,7 +118,9 @@ impl Sorting<'_, '_> {
             while block != NO_BLOCK && !patience.ends() {
                 for at in places(&segment.found.matches()?.block(block)?) {
                     let doc = u32::try_from(block * BLOCK + at).unwrap_or(DocId::MAX);
-                    if let (Some(key), Some(reader)) = (self.keys.first(), segment.readers.first()) {
+                    if let (Some(key), Some(reader)) = (self.keys.first(), segment.readers.first())
+                        && !key.exceeds(reader, doc, best.worst_key())
+                    {
                         self.offer(segment, doc, key.key(reader, doc, 0.0), best);
                     }
                 }
@@ -202,9 +204,7 @@ impl Sorting<'_, '_> {
         if best.refuses(first_key) {
             return;
         }
-        let mut keys = SmallVec::<[u64; 2]>::new();
-        keys.push(first_key);
-        keys.extend(self.keys.iter().zip(&segment.readers).skip(1).map(|(key, reader)| key.key(reader, doc, 0.0)));
+        let keys = keys_from(first_key, self.keys, &segment.readers, doc, 0.0);
         // What equals the values to start after was shown before.
         if segment.after.as_ref().is_some_and(|after| keys <= *after) {
             return;

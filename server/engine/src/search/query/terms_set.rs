@@ -1,16 +1,18 @@
-//! `terms_set`: at least as many of several exact values as a field of the document says.
+//! `terms_set`: at least as many of several exact values as a field of the document or a script says.
 
 use super::field::{FieldTarget, term_query};
+use super::scoring::{Formula, FormulaQuery, Numeric};
 use super::{Built, Common, Kind, Query, QueryContext, nothing, parsing_at, text, unsupported};
-use crate::search::sort_keys::no_columns_of_text;
+use crate::script::{Script, contexts};
+use crate::search::explain::{Explainer, Explanation, describe, reaches};
+use crate::search::scripts::{Evaluate, ShardScript};
+use crate::shard::searcher::ShardSearcher;
 use serde_json::Value;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::json::Node;
-use tandem_common::mapping::FieldType;
 use tandem_common::{Error, Result};
-use tantivy::query::{EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
-use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED};
+use tantivy::SegmentReader;
+use tantivy::query::{BooleanQuery, Scorer};
 
 #[derive(Clone, Debug)]
 pub(super) struct TermsSetQuery {
@@ -18,6 +20,8 @@ pub(super) struct TermsSetQuery {
     pub(super) values: Vec<Value>,
     /// The field that says how many.
     pub(super) minimum: Option<String>,
+    /// The script that says how many.
+    script: Option<Box<Script>>,
 }
 
 pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
@@ -30,7 +34,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     if !options.is_object() {
         return Err(unknown(options.place, options.kind_name()));
     }
-    let mut query = TermsSetQuery { field: field.to_owned(), values: Vec::new(), minimum: None };
+    let mut query = TermsSetQuery { field: field.to_owned(), values: Vec::new(), minimum: None, script: None };
     for option in options.fields() {
         let (key, value) = option?;
         match key {
@@ -44,16 +48,16 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
                 }
             }
             "minimum_should_match_field" if !value.is_object() && !value.is_array() => query.minimum = Some(text(value)?),
-            "minimum_should_match_script" => {
-                let reason = format!("[{name}] query does not support [{key}]: name a [minimum_should_match_field]");
-                return Err(parsing_at(value.place, reason));
-            }
+            "minimum_should_match_script" if value.is_object() => query.script = Some(Box::new(Script::parse(value)?)),
             _ if !value.is_object() && !value.is_array() && common.take(key, value)? => {}
             _ => return Err(unsupported(name, key, value)),
         }
     }
     if let Some(next) = fields.next() {
         return Err(unknown(next?.1.key_place, "FIELD_NAME"));
+    }
+    if query.minimum.is_some() && query.script.is_some() {
+        return Err(Error::illegal_argument("A field has already been specified. Cannot specify both a field and script"));
     }
     common.query(Kind::TermsSet(query))
 }
@@ -64,103 +68,88 @@ impl TermsSetQuery {
             return Ok(nothing());
         }
         context.check_clauses(self.values.len())?;
-        let Some(minimum) = &self.minimum else {
-            return Err(Error::IllegalState { reason: "No minimum should match has been specified".into() });
-        };
-        let FieldTarget::Leaf(_, leaf) = FieldTarget::find(context, minimum) else {
-            return Err(context.query_shard(format!("failed to find minimum_should_match field [{minimum}]"), None));
-        };
-        match leaf.field_type {
-            FieldType::Text | FieldType::MatchOnlyText => return Err(no_columns_of_text(minimum)),
-            field_type if field_type.is_whole_number() && leaf.options().doc_values => {}
-            other => {
-                let reason = format!("[terms_set] cannot count with field [{minimum}] of type [{}]", other.name());
-                return Err(Error::illegal_argument(reason));
-            }
-        }
-        let clauses = self.values.iter().map(|value| term_query(context, &self.field, value).map(Arc::from)).collect::<Result<_>>()?;
-        Ok(Box::new(CoveringQuery { clauses, minimum: leaf.path.to_string() }))
+        let minimum = Arc::new(self.minimum(context)?);
+        let clauses = self.values.iter().map(|value| term_query(context, &self.field, value)).collect::<Result<Vec<_>>>()?;
+        let any = BooleanQuery::union(clauses.iter().map(|clause| clause.box_clone()).collect());
+        Ok(FormulaQuery::of(context, Box::new(any), clauses, minimum, Some(0.0)))
     }
-}
 
-/// The documents that enough of the clauses match.
-#[derive(Clone, Debug)]
-struct CoveringQuery {
-    clauses: Vec<Arc<dyn IndexQuery>>,
-    /// The column of what is enough.
-    minimum: String,
-}
-
-impl IndexQuery for CoveringQuery {
-    fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
-        let clauses = self.clauses.iter().map(|clause| clause.weight(scoring)).collect::<tantivy::Result<_>>()?;
-        Ok(Box::new(CoveringWeight { clauses, minimum: self.minimum.clone(), scores: scoring.is_scoring_enabled() }))
-    }
-}
-
-struct CoveringWeight {
-    clauses: Vec<Box<dyn Weight>>,
-    minimum: String,
-    scores: bool,
-}
-
-impl Weight for CoveringWeight {
-    fn scorer(&self, reader: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
-        let mut found: BTreeMap<DocId, (i64, Score)> = BTreeMap::new();
-        for clause in &self.clauses {
-            let mut scorer = clause.scorer(reader, boost)?;
-            let mut doc = scorer.doc();
-            while doc != TERMINATED {
-                let (count, sum) = found.entry(doc).or_default();
-                *count += 1;
-                if self.scores {
-                    *sum += scorer.score();
+    fn minimum(&self, context: &QueryContext<'_>) -> Result<Minimum> {
+        match (&self.minimum, &self.script) {
+            (Some(field), _) => match FieldTarget::find(context, field) {
+                FieldTarget::Leaf(_, leaf) => {
+                    Ok(Minimum::Field { shard: context.shard.clone(), path: Arc::clone(&leaf.path), numeric: Numeric::of(leaf)? })
                 }
-                doc = scorer.advance();
+                _ => Err(context.query_shard(format!("failed to find minimum_should_match field [{field}]"), None)),
+            },
+            (None, Some(script)) => {
+                let mut counted = script.clone();
+                counted.params.insert("num_terms".to_owned(), self.values.len().into());
+                Ok(Minimum::Script { compiled: ShardScript::compile(context, &counted, &contexts::TERMS_SET)?, script: script.clone() })
+            }
+            (None, None) => Err(Error::IllegalState { reason: "No minimum should match has been specified".into() }),
+        }
+    }
+}
+
+/// Where the required number of matching terms comes from. As a formula, it gives documents with too few a negative score.
+#[derive(Debug)]
+enum Minimum {
+    Field { shard: ShardSearcher, path: Arc<str>, numeric: Numeric },
+    Script { compiled: ShardScript, script: Box<Script> },
+}
+
+impl Minimum {
+    /// Of several values the lowest counts. Without a value, no number of terms is enough.
+    fn required(&self, segment: &SegmentReader) -> Result<Evaluate> {
+        match self {
+            Minimum::Field { shard, path, numeric } => {
+                let (column, numeric) = (shard.view(segment).numbers(segment, path)?, *numeric);
+                let lowest = move |doc| column.as_ref()?.values(doc).min();
+                Ok(Box::new(move |doc, _| Ok(lowest(doc).map_or(f64::INFINITY, |code| numeric.decode(code)))))
+            }
+            Minimum::Script { compiled, .. } => {
+                let mut script = compiled.open(segment);
+                Ok(Box::new(move |doc, score| Ok(script.run(doc, score)?.as_f64().unwrap_or(f64::INFINITY))))
             }
         }
-        let column = reader.fast_fields().column_opt::<i64>(&self.minimum)?;
-        // One of several is the lowest; a document that does not say how many has never enough.
-        let enough = |doc: DocId| column.as_ref().and_then(|column| column.values_for_doc(doc).min());
-        found.retain(|doc, (count, _)| enough(*doc).is_some_and(|wanted| *count >= wanted));
-        let docs = found.into_iter().map(|(doc, (_, score))| (doc, score)).collect();
-        Ok(Box::new(Listed { docs, at: 0 }))
-    }
-
-    fn explain(&self, reader: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
-        let mut scorer = self.scorer(reader, 1.0)?;
-        let at = if scorer.doc() < doc { scorer.seek(doc) } else { scorer.doc() };
-        Ok(Explanation::new("the terms that match", if at == doc { scorer.score() } else { 0.0 }))
     }
 }
 
-/// Documents that are known beforehand, with their scores.
-struct Listed {
-    docs: Vec<(DocId, Score)>,
-    at: usize,
-}
-
-impl DocSet for Listed {
-    fn advance(&mut self) -> DocId {
-        self.at += 1;
-        self.doc()
+impl Formula for Minimum {
+    fn needs_score(&self) -> bool {
+        true
     }
 
-    fn doc(&self) -> DocId {
-        self.docs.get(self.at).map_or(TERMINATED, |(doc, _)| *doc)
+    fn boosts_inner(&self) -> bool {
+        true
     }
 
-    fn size_hint(&self) -> u32 {
-        u32::try_from(self.docs.len()).unwrap_or(u32::MAX)
+    fn open(&self, segment: &SegmentReader, mut terms: Vec<Box<dyn Scorer>>) -> Result<Evaluate> {
+        let mut required = self.required(segment)?;
+        Ok(Box::new(move |doc, score| {
+            let matches: i64 = terms.iter_mut().map(|term| i64::from(reaches(term, doc))).sum();
+            Ok(if matches >= required(doc, score)? as i64 { score.into() } else { -1.0 })
+        }))
     }
 
-    fn cost(&self) -> u64 {
-        self.docs.len() as u64
+    fn describe(&self, query: &FormulaQuery, shard: &ShardSearcher) -> String {
+        let mut terms: Vec<String> = query.filters.iter().map(|term| describe(shard, &**term)).collect();
+        terms.sort();
+        let minimum = match self {
+            Minimum::Field { path, .. } => format!("long({path})"),
+            Minimum::Script { script, .. } => format!("script({script})"),
+        };
+        format!("CoveringQuery(queries=[{}], minimumNumberMatch={minimum})", terms.join(", "))
     }
-}
 
-impl Scorer for Listed {
-    fn score(&mut self) -> Score {
-        self.docs.get(self.at).map_or(0.0, |(_, score)| *score)
+    fn explain(&self, query: &FormulaQuery, at: Explainer<'_>, inner: Explanation) -> Result<Explanation> {
+        let terms = query.filters.iter().map(|term| at.explain(&**term)).collect::<Result<Vec<_>>>()?;
+        let matches = terms.iter().filter(|term| term.matched).count() as i64;
+        let required = (self.required(at.segment)?(at.doc, 0.0)? as i64).max(1);
+        let counts = format!("{matches} matches for {required} required matches");
+        let summary =
+            if matches >= required { Explanation::new(inner.value(), format!("{counts}, sum of:")) } else { Explanation::miss(counts) };
+        Ok(summary.with(terms))
     }
 }

@@ -1,0 +1,68 @@
+//! Runs scripts on the documents of a shard.
+//!
+//! - *What it is*: the script engine's view of a document: `doc`, `params._source`, `_score` and term statistics.
+//! - *Types to know*: [`ShardScript`], [`SegmentScript`], [`ScriptFields`].
+//! - **Invariants**: a script is compiled once per search, and a field is looked up once per segment. Doc values are sorted.
+//! - *How it fails*: with a `script_exception`.
+//! - *How it is tested*: the scenario `search/document_scripts.yaml`, and the generated comparison.
+
+mod doc_values;
+mod document;
+mod fields;
+mod knn;
+mod random;
+mod score;
+mod terms;
+
+pub(super) use fields::FieldScripts;
+pub use fields::ScriptFields;
+pub(super) use random::{RandomScores, java_hash};
+pub(super) use score::{Evaluate, ScoreScript};
+
+use super::query::QueryContext;
+use crate::script::{Compiled, Runner, Script, ScriptContext, Value};
+use crate::shard::searcher::ShardSearcher;
+use document::SegmentDocument;
+use tandem_common::Result;
+use tantivy::{DocId, Score, SegmentReader};
+
+/// A compiled script for one shard.
+#[derive(Clone, Debug)]
+pub(super) struct ShardScript {
+    compiled: Compiled,
+    shard: ShardSearcher,
+}
+
+impl ShardScript {
+    pub(super) fn compile(context: &QueryContext<'_>, script: &Script, kind: &'static ScriptContext) -> Result<Self> {
+        Ok(ShardScript { compiled: script.compile(kind, &context.resolved.scripts)?, shard: context.shard.clone() })
+    }
+
+    pub(super) fn uses_score(&self) -> bool {
+        self.compiled.uses_score()
+    }
+
+    pub(super) fn open(&self, segment: &SegmentReader) -> SegmentScript {
+        SegmentScript { runner: self.compiled.runner(), document: SegmentDocument::new(&self.shard, segment) }
+    }
+}
+
+/// A script for the documents of one segment, in any order.
+pub(super) struct SegmentScript {
+    pub(super) runner: Runner,
+    document: SegmentDocument,
+}
+
+impl SegmentScript {
+    pub(super) fn run(&mut self, doc: DocId, score: Score) -> Result<Value> {
+        self.runner.run(self.document.at(doc, score))
+    }
+
+    pub(super) fn number(&mut self, doc: DocId, score: Score) -> Result<f64> {
+        self.runner.run_number(self.document.at(doc, score))
+    }
+
+    pub(super) fn test(&mut self, doc: DocId) -> Result<bool> {
+        self.runner.run_bool(self.document.at(doc, 0.0))
+    }
+}
