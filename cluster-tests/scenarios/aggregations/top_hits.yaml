@@ -5,8 +5,6 @@ indices: [tophits-a]
 differences:
   - name: last-digit
     why: Scores differ in the last digit.
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
   - name: wording
     why: What is refused is the same; the message has other words or names another place in the text.
 
@@ -126,48 +124,31 @@ scenarios:
     steps:
       - do: POST /tophits-a/_search
         body: {size: 0, aggs: {h: {top_hits: {size: 1, _source: false, fields: [n, 'd*']}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[fields] is not supported in a search'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.h: {hits: {total: {value: 5, relation: eq}, max_score: 1, hits: [{_index: tophits-a, _id: '1', _score: 1, fields: {day: ['2024-01-01T00:00:00.000Z'], n: [1]}}]}}
+        status: 200
+        match:
+          aggregations.h: {hits: {total: {value: 5, relation: eq}, max_score: 1, hits: [{_index: tophits-a, _id: '1', _score: 1, fields: {day: ['2024-01-01T00:00:00.000Z'], n: [1]}}]}}
 
   - name: hits can be highlighted
     steps:
       - do: POST /tophits-a/_search
         body: {size: 0, query: {match: {title: dog}}, aggs: {h: {top_hits: {size: 1, _source: false, highlight: {fields: {title: {}}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[highlight] is not supported in a search'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.h:
-                hits: {total: {value: 3, relation: eq}, max_score: 0.16984521, hits: [{_index: tophits-a, _id: '2', _score: 0.16984521, highlight: {title: [red <em>dog</em>]}}]}
+        status: 200
+        match: {aggregations.h.hits.hits.0._id: '2', aggregations.h.hits.hits.0.highlight: {title: [red <em>dog</em>]}}
+        close: {aggregations.h.hits.max_score: 0.16984521}
 
   - name: hits can be explained
     steps:
       - do: POST /tophits-a/_search
         body: {size: 0, aggs: {h: {top_hits: {size: 1, _source: false, explain: true}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[explain] is not supported in a search'}}
-          opensearch:
-            status: 200
-            match: {aggregations.h.hits.hits.0._explanation.value: 1}
+        status: 200
+        match: {aggregations.h.hits.hits.0._explanation.value: 1}
 
   - name: hits can have fields of a script
     steps:
       - do: POST /tophits-a/_search
         body: {size: 0, aggs: {h: {top_hits: {size: 1, _source: false, script_fields: {twice: {script: "doc['n'].value * 2"}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[script_fields] is not supported in a search'}}
-          opensearch:
-            status: 200
-            match: {aggregations.h: {hits: {total: {value: 5, relation: eq}, max_score: 1, hits: [{_index: tophits-a, _id: '1', _score: 1, fields: {twice: [2]}}]}}}
+        status: 200
+        match: {aggregations.h: {hits: {total: {value: 5, relation: eq}, max_score: 1, hits: [{_index: tophits-a, _id: '1', _score: 1, fields: {twice: [2]}}]}}}
 
   - name: typed_keys and meta
     steps:
@@ -183,12 +164,8 @@ scenarios:
           size: 0
           query: {match: {title: dog}}
           aggs: {t: {terms: {field: tag, order: {m: desc}}, aggs: {m: {max: {script: _score}}, h: {top_hits: {size: 1, _source: false}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[max] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.t.buckets.0.key: a, aggregations.t.buckets.0.h.hits.hits.0._id: '2', aggregations.t.buckets.1.key: b}
+        status: 200
+        match: {aggregations.t.buckets.0.key: a, aggregations.t.buckets.0.h.hits.hits.0._id: '2', aggregations.t.buckets.1.key: b}
 
   - name: hits that make no sense are refused
     steps:

@@ -3,11 +3,12 @@
 //! A segment consists of a few runs of documents whose sequence numbers rise. So only the first matches of each run can be among the
 //! first of all, and whole runs are passed over once there are enough that came before them.
 
-use super::collect::Candidate;
+use super::collect::{Best, Candidate};
 use super::filter::{NO_BLOCK, Segment};
 use super::patience::Patience;
-use crate::shard::columns::{BLOCK, Run, places, seq_no_of};
+use crate::shard::columns::{BLOCK, GROUP, Run, places, seq_no_of};
 use smallvec::SmallVec;
+use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use tandem_common::Result;
 use tantivy::DocId;
@@ -61,4 +62,44 @@ pub(super) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, patien
     }
     let candidate = |(seq_no, segment, doc)| Candidate { keys: SmallVec::new(), seq_no, segment, doc, score: 0.0 };
     Ok(best.into_iter().map(candidate).collect())
+}
+
+/// Returns the first `limit` matches that were sequenced after `after`, in no order. Only the blocks that may hold them are read, so a
+/// page of a scroll costs the same wherever it is.
+///
+/// # Errors
+/// An index that cannot be read.
+pub(super) fn sequenced_after(segments: &mut [Segment<'_>], after: i64, limit: usize, patience: &Patience<'_>) -> Result<Vec<Candidate>> {
+    let after = tantivy::i64_to_u64(after);
+    let lowest = |(bounds, _): (Option<(u64, u64)>, bool)| bounds.filter(|(_, high)| *high > after).map(|(low, _)| low);
+    // Entries are the lowest sequence number, the segment, and the first block and length of a run of blocks.
+    let mut queue = BinaryHeap::new();
+    for (at, Segment { place, .. }) in segments.iter().enumerate() {
+        let Some(column) = place.view.numbers(place.segment, "_seq_no")? else { continue };
+        let blocks = (place.segment.max_doc() as usize).div_ceil(BLOCK);
+        let group = |first| Some(Reverse((lowest(column.group_bounds(first / GROUP))?, at, first, GROUP.min(blocks - first))));
+        queue.extend((0..blocks).step_by(GROUP).filter_map(group));
+    }
+    let mut best = Best::new(limit);
+    while let Some(Reverse((low, at, first, length))) = queue.pop() {
+        let Some(segment) = segments.get_mut(at).filter(|_| !best.refuses(low) && !patience.ends()) else { break };
+        let place = segment.place;
+        let Some(column) = place.view.numbers(place.segment, "_seq_no")? else { continue };
+        if length > 1 {
+            queue.extend((first..first + length).filter_map(|block| Some(Reverse((lowest(column.document_bounds(block))?, at, block, 1)))));
+            continue;
+        }
+        for doc in places(&segment.matches()?.block(first)?).map(|found| (first * BLOCK + found) as DocId) {
+            if let Some(key) = column.first(doc).filter(|key| *key > after && !best.refuses(*key)) {
+                best.offer(Candidate {
+                    keys: smallvec::smallvec![key],
+                    seq_no: tantivy::u64_to_i64(key),
+                    segment: place.ord,
+                    doc,
+                    score: 0.0,
+                });
+            }
+        }
+    }
+    Ok(best.into_candidates())
 }

@@ -1,71 +1,47 @@
 //! `matched_queries`: the named queries that match each hit, and their scores.
 
+use super::fetch::{DocScorer, Hit};
 use super::query::{Query, QueryContext};
 use super::query_phase::TopDoc;
-use super::sort_keys::index_error;
-use std::collections::HashMap;
 use tandem_common::Result;
-use tantivy::query::EnableScoring;
-use tantivy::{DocId, DocSet};
 
-/// Returns the names of the matching named queries for each top doc, in response order. Scores are 0 unless `with_scores` is set. If
-/// several queries share a name, the last one wins.
-///
-/// # Errors
-/// A named query that does not fit the mapping.
-pub(super) fn matched(
-    context: &QueryContext<'_>,
-    query: Option<&Query>,
-    top_docs: &[TopDoc],
-    with_scores: bool,
-) -> Result<Vec<Vec<(String, f32)>>> {
-    let mut matched = vec![Vec::new(); top_docs.len()];
-    let mut named: Vec<(&str, &Query)> = Vec::new();
-    query.into_iter().for_each(|query| query.collect_named(&mut named));
-    for (position, (name, query)) in named.iter().enumerate() {
-        let is_last = named.iter().skip(position + 1).all(|(later, _)| later != name);
-        if is_last {
-            mark(context, query, top_docs, with_scores, |top_doc, score| {
-                if let Some(names) = matched.get_mut(top_doc) {
-                    names.push(((*name).to_owned(), score));
-                }
-            })?;
+/// The named queries of a search. If several share a name, the last one wins.
+pub(super) struct NamedQueries<'s>(Vec<(&'s str, DocScorer<'s>)>);
+
+impl<'s> NamedQueries<'s> {
+    /// Scores are 0 unless the search asks for them.
+    pub(super) fn new(context: &QueryContext<'s>, queries: impl Iterator<Item = &'s Query>) -> Result<Self> {
+        let mut named = NamedQueries(Vec::new());
+        for query in queries {
+            named.collect(context, query, context.scope)?;
         }
+        Ok(named)
     }
-    matched.iter_mut().for_each(|names| order(names));
-    Ok(matched)
-}
 
-/// Calls `found` with the index and score of each top doc that the query matches.
-fn mark(
-    context: &QueryContext<'_>,
-    query: &Query,
-    top_docs: &[TopDoc],
-    with_scores: bool,
-    mut found: impl FnMut(usize, f32),
-) -> Result<()> {
-    let searcher = &context.shard.searcher;
-    let scoring =
-        if with_scores { EnableScoring::enabled_from_searcher(searcher) } else { EnableScoring::disabled_from_searcher(searcher) };
-    let weight = query.build(context)?.weight(scoring).map_err(index_error)?;
-    // A scorer only advances, so visit each segment's documents in doc id order.
-    let mut segments: HashMap<u32, Vec<(DocId, usize)>> = HashMap::new();
-    for (place, top_doc) in top_docs.iter().enumerate() {
-        segments.entry(top_doc.segment).or_default().push((top_doc.doc, place));
+    fn collect(&mut self, context: &QueryContext<'s>, query: &'s Query, scope: Option<&'s str>) -> Result<()> {
+        for child in query.children() {
+            self.collect(context, child, query.inner_scope(scope))?;
+        }
+        if let Some(name) = query.name() {
+            let open =
+                if context.search.is_some_and(|search| search.named_queries_score) { DocScorer::scoring } else { DocScorer::matching };
+            self.0.retain(|(earlier, _)| *earlier != name);
+            self.0.push((name, open(context.shard, &*query.build(&context.separate(scope))?)?));
+        }
+        Ok(())
     }
-    for (segment, mut docs) in segments {
-        let ord = usize::try_from(segment).unwrap_or(usize::MAX);
-        let Some(reader) = searcher.segment_readers().get(ord) else { continue };
-        docs.sort_unstable();
-        let mut scorer = weight.scorer(reader, 1.0).map_err(index_error)?;
-        for (doc, place) in docs {
-            let at = if scorer.doc() < doc { scorer.seek(doc) } else { scorer.doc() };
-            if at == doc {
-                found(place, if with_scores { scorer.score() } else { 0.0 });
+
+    /// Adds the queries that match each top doc to its hit.
+    pub(super) fn add_to(&self, top_docs: &[TopDoc], hits: &mut [Hit]) -> Result<()> {
+        let docs: Vec<_> = top_docs.iter().map(TopDoc::address).collect();
+        for (name, scorer) in &self.0 {
+            for (hit, score) in hits.iter_mut().zip(scorer.scores(&docs)?) {
+                hit.matched_queries.extend(score.map(|score| ((*name).to_owned(), score)));
             }
         }
+        hits.iter_mut().for_each(|hit| order(&mut hit.matched_queries));
+        Ok(())
     }
-    Ok(())
 }
 
 /// Sorts the names into the iteration order of a Java `HashMap`, as OpenSearch returns them.

@@ -2,6 +2,7 @@
 
 use super::query_phase::{QueryResult, TopDoc, TotalRelation, compare_top_docs, counted};
 use super::source::{SearchSource, TrackTotalHits};
+use std::collections::HashSet;
 
 /// The merged query result of all shards.
 #[derive(Clone, Debug, PartialEq)]
@@ -21,7 +22,10 @@ pub struct Reduced {
 }
 
 /// Merges the results of shards, in the order in which they are given.
-pub fn reduce(results: Vec<QueryResult>, source: &SearchSource) -> Reduced {
+pub fn reduce(mut results: Vec<QueryResult>, source: &SearchSource) -> Reduced {
+    if results.iter().any(|result| !result.subqueries.is_empty()) {
+        fuse(&mut results, source);
+    }
     let mut total = 0;
     let mut is_exact = true;
     let mut reduced = Reduced {
@@ -32,6 +36,7 @@ pub fn reduce(results: Vec<QueryResult>, source: &SearchSource) -> Reduced {
         timed_out: false,
         terminated_early: false,
     };
+    let mut ranked = Vec::new();
     for (position, result) in results.into_iter().enumerate() {
         total += result.total.unwrap_or(0);
         is_exact &= result.relation == TotalRelation::Equal;
@@ -42,20 +47,33 @@ pub fn reduce(results: Vec<QueryResult>, source: &SearchSource) -> Reduced {
         reduced.timed_out |= result.timed_out;
         reduced.terminated_early |= result.terminated_early;
         let position = u32::try_from(position).unwrap_or(u32::MAX);
-        reduced.top_docs.extend(result.top_docs.into_iter().map(|top_doc| TopDoc { shard_position: position, ..top_doc }));
+        let mut groups = result.groups.into_iter();
+        ranked.extend(result.top_docs.into_iter().map(|top_doc| (TopDoc { shard_position: position, ..top_doc }, groups.next())));
     }
     // The sorts are stable: ties stay in shard order, and keep their order within a shard.
     if source.is_by_score() {
-        reduced.top_docs.sort_by(|a, b| b.score.unwrap_or(0.0).total_cmp(&a.score.unwrap_or(0.0)));
+        ranked.sort_by(|(a, _), (b, _)| b.score.unwrap_or(0.0).total_cmp(&a.score.unwrap_or(0.0)));
     } else {
-        reduced.top_docs.sort_by(|a, b| compare_top_docs(&source.sort, a, b));
+        ranked.sort_by(|(a, _), (b, _)| compare_top_docs(&source.sort, a, b));
     }
-    reduced.top_docs = reduced.top_docs.into_iter().skip(source.from()).take(source.size()).collect();
+    let mut seen = HashSet::new();
+    let collapsed = ranked.into_iter().filter_map(|(top_doc, group)| group.is_none_or(|group| seen.insert(group)).then_some(top_doc));
+    reduced.top_docs = collapsed.skip(source.from()).take(source.size()).collect();
     (reduced.total, reduced.relation) = counted(source.track_total_hits(), total);
     if !is_exact && source.track_total_hits() != TrackTotalHits::Exact {
         reduced.relation = TotalRelation::AtLeast;
     }
     reduced
+}
+
+/// Turns the top docs of a hybrid query's subqueries into the top docs of each shard.
+fn fuse(results: &mut [QueryResult], source: &SearchSource) {
+    let subqueries: Vec<_> = results.iter_mut().map(|result| std::mem::take(&mut result.subqueries)).collect();
+    for (result, mut top_docs) in results.iter_mut().zip(source.fusion.clone().unwrap_or_default().fuse(&subqueries)) {
+        top_docs.retain(|top_doc| top_doc.score >= source.min_score);
+        result.max_score = top_docs.iter().filter_map(|top_doc| top_doc.score).reduce(f32::max);
+        result.top_docs = top_docs;
+    }
 }
 
 #[cfg(test)]
@@ -70,17 +88,7 @@ mod tests {
 
     fn result(total: u64, top_docs: Vec<TopDoc>) -> QueryResult {
         let max_score = top_docs.iter().filter_map(|top_doc| top_doc.score).reduce(f32::max);
-        QueryResult {
-            total: Some(total),
-            relation: TotalRelation::Equal,
-            max_score,
-            top_docs,
-            timed_out: false,
-            terminated_early: false,
-            aggregations: None,
-            held: crate::search::HeldMemory::default(),
-            best_value: None,
-        }
+        QueryResult { total: Some(total), max_score, top_docs, ..QueryResult::nothing() }
     }
 
     #[test]

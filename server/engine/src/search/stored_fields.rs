@@ -118,15 +118,21 @@ impl<'m> StoredValues<'m> {
 
     /// Their values in the document with this source, by name; without those that it has none in.
     pub fn of_source(&self, source: &[u8]) -> Map<String, Value> {
+        self.in_scope(source, None)
+    }
+
+    /// As [`Self::of_source`], for the first nested object at `scope` if there is one.
+    pub(super) fn in_scope(&self, source: &[u8], scope: Option<&str>) -> Map<String, Value> {
         let mut shown = Map::new();
         if self.is_empty() {
             return shown;
         }
         // What was taken once is read without errors.
         let parsed = self.mapping.parse_document("", source, ParseMode::Stored).unwrap_or_default();
+        let own = parsed.nested.iter().find(|nested| Some(&*nested.path) == scope).map_or(&parsed.values, |nested| &nested.values);
         for (number, name) in &self.fields {
             let Some(leaf) = self.mapping.leaf(*number) else { continue };
-            let values = parsed.values.iter().filter(|(of, _)| of == number);
+            let values = own.iter().filter(|(of, _)| of == number);
             let values: Vec<Value> = values.filter_map(|(_, value)| self.shown(leaf, value)).collect();
             if !values.is_empty() {
                 shown.insert(name.clone(), values.into());
@@ -154,7 +160,9 @@ impl<'m> StoredValues<'m> {
             (FieldValue::Unsigned(value), _) => (*value).into(),
             (FieldValue::Bool(value), _) => (*value).into(),
             (FieldValue::Ip(address), _) => print_ip(*address).into(),
-            (FieldValue::Words(_) | FieldValue::Flat(_) | FieldValue::Suggestion(_) | FieldValue::Range(_), _) => return None,
+            (FieldValue::Words(_) | FieldValue::Flat(_) | FieldValue::Suggestion(_) | FieldValue::Range(_) | FieldValue::Packed(_), _) => {
+                return None;
+            }
         })
     }
 }

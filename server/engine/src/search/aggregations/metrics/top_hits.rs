@@ -1,6 +1,5 @@
 //! `top_hits`: collects and fetches the top docs of each bucket.
 
-use super::nested_hits::{Located, NestedHits};
 use crate::search::aggregations::answer::{Body, TopHits};
 use crate::search::aggregations::collector::{Batch, Collector, CollectorContext};
 use crate::search::aggregations::memory::Memory;
@@ -8,26 +7,39 @@ use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::Partial;
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::collect::{Best, Candidate};
-use crate::search::fetch::{Hit, fetch_phase};
+use crate::search::fetch::{Fetcher, Hit, HitFormat, RenderedHit, Selector};
 use crate::search::filter::SegmentContext;
 use crate::search::key_reader::KeyReader;
-use crate::search::query::QueryContext;
-use crate::search::query_phase::{TopDoc, sort_top_docs};
+use crate::search::query::{QueryContext, parsing_at};
+use crate::search::query_phase::{Rescoring, TopDoc, Windows, sort_top_docs};
 use crate::search::sort::{SortSpec, SortValue};
-use crate::search::sort_keys::SortKey;
+use crate::search::sort_keys::{SortKey, all_keys};
 use crate::search::source::SearchSource;
 use crate::shard::columns::{NumberColumn, seq_no_of};
 use serde::{Deserialize, Serialize};
-use serde_json::value::RawValue;
-use serde_json::{Map, Value};
+use serde_json::Value;
 use std::cmp::Ordering;
-use std::collections::HashMap;
-use std::collections::hash_map::Entry;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
 /// The default `size`.
 const SIZE_DEFAULT: usize = 3;
+
+const KEYS: [&str; 13] = [
+    "from",
+    "size",
+    "explain",
+    "version",
+    "seq_no_primary_term",
+    "track_scores",
+    "stored_fields",
+    "docvalue_fields",
+    "fields",
+    "script_fields",
+    "sort",
+    "_source",
+    "highlight",
+];
 
 /// The top hits of a bucket.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -61,6 +73,9 @@ impl TopHitsAggregation {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::search::aggregations) fn read(params: Params<'_>) -> Result<Self> {
+        if let Some((key, value)) = params.node.fields().flatten().find(|(key, _)| !KEYS.contains(key)) {
+            return Err(parsing_at(value.place, format!("Unknown key for a {} in [{key}].", value.kind_name())));
+        }
         let mut source = SearchSource::parse(&params.node.to_value()?)?;
         source.size = source.size.or(Some(SIZE_DEFAULT));
         let sort = if source.sort.is_empty() { vec![SortSpec::by("_score")] } else { source.sort.clone() };
@@ -105,9 +120,14 @@ impl Aggregation for TopHitsAggregation {
         }
         let context = building.query.clone();
         let keys = self.sort.iter().map(|spec| SortKey::resolve(&context, spec)).collect::<Result<Vec<_>>>()?;
+        let rescored = context.search.filter(|_| self.source.is_by_score());
+        let rescoring = Rescoring::new(&context, rescored.map_or(&[], |search| &search.rescore))?;
         Ok(Box::new(TopHitsCollector {
             asked: self,
             context,
+            fetcher: None,
+            limit: rescoring.needed(self.limit()),
+            rescoring,
             keys,
             readers: Vec::new(),
             seq_nos: None,
@@ -140,7 +160,7 @@ impl Aggregation for TopHitsAggregation {
     }
 
     fn needs_scores(&self) -> bool {
-        self.source.track_scores || self.sort.iter().any(|spec| spec.field == "_score")
+        self.source.track_scores || self.sort.iter().any(|spec| spec.field == "_score" || spec.field == "_script")
     }
 }
 
@@ -155,18 +175,6 @@ fn score_json(score: Option<f32>) -> Value {
     score.and_then(|score| score.to_string().parse::<f64>().ok()).map_or(Value::Null, Value::from)
 }
 
-#[derive(Serialize)]
-struct ShownHit<'h> {
-    #[serde(flatten)]
-    metadata: Map<String, Value>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    _source: Option<&'h RawValue>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    fields: Option<&'h Map<String, Value>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    sort: Option<&'h [Value]>,
-}
-
 /// A bucket's results so far. `top_docs` excludes the current segment's candidates.
 #[derive(Default)]
 struct Found {
@@ -178,6 +186,12 @@ struct Found {
 struct TopHitsCollector<'s> {
     asked: &'s TopHitsAggregation,
     context: QueryContext<'s>,
+    /// Created for the first bucket that has hits.
+    fetcher: Option<Fetcher<'s>>,
+    /// The rescorers of the search, which also apply to each bucket that is sorted by score.
+    rescoring: Rescoring<'s>,
+    /// How many top docs a bucket collects.
+    limit: usize,
     keys: Vec<SortKey<'s>>,
     readers: Vec<KeyReader>,
     seq_nos: Option<Arc<NumberColumn>>,
@@ -193,56 +207,29 @@ impl TopHitsCollector<'_> {
     fn close(&mut self) {
         for (best, found) in self.open.iter_mut().zip(&mut self.found) {
             let Some(best) = best.take() else { continue };
-            for candidate in best.into_candidates() {
-                found.top_docs.push(TopDoc {
-                    shard_position: 0,
-                    segment: self.segment,
-                    doc: candidate.doc,
-                    score: Some(candidate.score),
-                    sort: self.readers.iter().map(|reader| reader.value(candidate.doc, candidate.score)).collect(),
-                    seq_no: candidate.seq_no,
-                });
-            }
+            found.top_docs.extend(best.into_candidates().iter().map(|candidate| TopDoc::of(candidate, &self.readers)));
             sort_top_docs(&self.asked.sort, &mut found.top_docs);
-            found.top_docs.truncate(self.asked.limit());
+            found.top_docs.truncate(self.limit);
         }
     }
 
-    /// Returns the root document and nested identity of each top doc that is a nested document.
-    fn locate(&self, top_docs: &[TopDoc]) -> Result<Vec<Option<Located>>> {
-        let mut opened = HashMap::new();
-        let mut located = Vec::with_capacity(top_docs.len());
-        for top_doc in top_docs {
-            let segment = self.context.shard.searcher.segment_reader(top_doc.segment);
-            if let Entry::Vacant(entry) = opened.entry(top_doc.segment) {
-                entry.insert(NestedHits::open(&self.context, segment)?);
-            }
-            located.push(opened.get(&top_doc.segment).and_then(|hits| hits.as_ref()).map(|hits| hits.locate(top_doc.doc)));
+    fn fetch(&mut self, top_docs: &[TopDoc], windows: Windows) -> Result<Vec<Hit>> {
+        let selector = self.context.search.map(Selector::of).unwrap_or_default();
+        match &mut self.fetcher {
+            Some(fetcher) => fetcher.fetch(top_docs, windows),
+            none => none.insert(Fetcher::new(self.context.clone(), &self.asked.source, selector)?).fetch(top_docs, windows),
         }
-        Ok(located)
     }
 
-    fn shown(&self, hit: &Hit, top_doc: &TopDoc, nested: Option<&Located>) -> Result<String> {
-        let mut out = Map::new();
-        out.insert("_index".to_owned(), self.context.shard.shard.index.as_str().into());
-        if !hit.id.is_empty() {
-            out.insert("_id".to_owned(), hit.id.as_str().into());
+    fn render(&self, mut hit: Hit) -> Result<String> {
+        hit.score = hit.score.filter(|_| self.asked.shows_scores());
+        if self.asked.source.is_by_score() {
+            hit.sort.clear();
         }
-        let mut put = |key: &str, value: Option<Value>| out.extend(value.map(|value| (key.to_owned(), value)));
-        put("_version", hit.version.map(Value::from));
-        put("_seq_no", hit.seq_no.map(Value::from));
-        put("_primary_term", hit.primary_term.map(Value::from));
-        put("_nested", nested.map(Located::to_json));
-        put("_score", Some(score_json(top_doc.score.filter(|_| self.asked.shows_scores()))));
-        put("_routing", hit.routing.clone().map(Value::from));
-        let part = nested.zip(hit.source.as_deref()).map(|(nested, source)| nested.source_in(source)).transpose()?;
-        let shown = ShownHit {
-            metadata: out,
-            _source: part.as_deref().or(hit.source.as_deref()),
-            fields: hit.fields.as_ref(),
-            sort: (!self.asked.source.sort.is_empty()).then_some(&hit.sort),
-        };
-        serde_json::to_string(&shown).map_err(|error| Error::internal(error.to_string()))
+        let format =
+            HitFormat { named_scores: self.context.search.is_some_and(|search| search.named_queries_score), ..HitFormat::default() };
+        serde_json::to_string(&RenderedHit::new(&self.context.shard.shard.index, &hit, format))
+            .map_err(|error| Error::internal(error.to_string()))
     }
 }
 
@@ -259,7 +246,7 @@ impl Collector for TopHitsCollector<'_> {
         for (at, doc) in batch.docs.iter().enumerate() {
             let owning = batch.owning.of(at) as usize;
             if self.found.len() <= owning {
-                let each = 256 + self.asked.limit().min(USUAL_HITS) * (size_of::<Candidate>() + size_of::<TopDoc>());
+                let each = 256 + self.limit.min(USUAL_HITS) * (size_of::<Candidate>() + size_of::<TopDoc>());
                 self.memory.take((owning + 1 - self.found.len()) * each)?;
                 self.found.resize_with(owning + 1, Found::default);
                 self.open.resize_with(owning + 1, || None);
@@ -270,8 +257,8 @@ impl Collector for TopHitsCollector<'_> {
             if !score.is_nan() {
                 found.max_score = Some(found.max_score.map_or(score, |max| max.max(score)));
             }
-            let best = best.get_or_insert_with(|| Best::new(self.asked.limit()));
-            let keys = self.keys.iter().zip(&self.readers).map(|(key, reader)| key.key(reader, *doc, score)).collect();
+            let best = best.get_or_insert_with(|| Best::new(self.limit));
+            let keys = all_keys(&self.keys, &self.readers, *doc, score);
             let seq_no = seq_no_of(self.seq_nos.as_deref(), *doc);
             best.offer(Candidate { keys, seq_no, segment: self.segment, doc: *doc, score });
         }
@@ -280,25 +267,24 @@ impl Collector for TopHitsCollector<'_> {
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
         self.close();
-        let Some(found) = self.found.get_mut(owning as usize).map(std::mem::take) else { return Ok(Partial::Empty) };
-        let nested = self.locate(&found.top_docs)?;
-        let whole = |(top_doc, nested): (&TopDoc, &Option<Located>)| match nested {
-            Some(nested) => TopDoc { doc: nested.document, ..top_doc.clone() },
-            None => top_doc.clone(),
-        };
-        let documents: Vec<TopDoc> = found.top_docs.iter().zip(&nested).map(whole).collect();
-        let hits = fetch_phase(self.context.shard, &self.asked.source, &documents, self.context.now_millis, self.context.settings)?;
+        let Some(mut found) = self.found.get_mut(owning as usize).map(std::mem::take) else { return Ok(Partial::Empty) };
+        let windows = self.rescoring.apply(&mut found.top_docs, &mut found.max_score)?;
+        found.top_docs.truncate(self.asked.limit());
+        if !windows.is_empty() {
+            found.top_docs.iter_mut().for_each(|top_doc| top_doc.sort = top_doc.score.map(SortValue::Float).into_iter().collect());
+        }
+        let hits = self.fetch(&found.top_docs, windows)?;
         let shard = &self.context.shard.shard;
-        let top = |((rank, hit), (top_doc, nested)): ((u32, &Hit), (&TopDoc, &Option<Located>))| {
+        let top = |((rank, hit), top_doc): ((u32, Hit), &TopDoc)| {
             Ok(TopHit {
                 sort: top_doc.sort.clone(),
                 score: top_doc.score.unwrap_or_default(),
                 shard: (shard.index.clone(), shard.shard),
                 rank,
-                json: self.shown(hit, top_doc, nested.as_ref())?,
+                json: self.render(hit)?,
             })
         };
-        let list: Vec<TopHit> = (0..).zip(&hits).zip(found.top_docs.iter().zip(&nested)).map(top).collect::<Result<_>>()?;
+        let list: Vec<TopHit> = (0..).zip(hits).zip(&found.top_docs).map(top).collect::<Result<_>>()?;
         self.memory.take(list.iter().map(|hit| hit.json.len() + 2 * size_of::<TopHit>()).sum())?;
         Ok(Partial::Hits(Hits { total: found.total, max_score: found.max_score, list }))
     }

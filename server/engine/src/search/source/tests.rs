@@ -1,4 +1,6 @@
 use super::*;
+use serde_json::json;
+use tandem_common::Error;
 
 #[test]
 fn bodies_of_the_wrong_shape_are_refused() {

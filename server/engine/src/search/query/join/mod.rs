@@ -1,0 +1,22 @@
+//! What the joining queries share, and those that join parent and child documents.
+
+mod inner_hits;
+mod levels;
+mod ordinals;
+mod parent_child;
+mod parent_id;
+mod relation;
+mod score_mode;
+mod weight;
+
+pub(in crate::search) use super::nested::BlockJoinQuery;
+pub(in crate::search) use inner_hits::{InnerHitsQuery, Relation, inner_hits_of};
+pub(in crate::search) use levels::{Bits, around, bits_of, is_below, level};
+pub(in crate::search) use ordinals::{GlobalOrdinals, SegmentOrdinals};
+pub(super) use parent_child::{parse_has_child, parse_has_parent};
+pub(super) use parent_id::parse as parse_parent_id;
+pub(in crate::search) use relation::Join;
+pub(super) use score_mode::{ScoreMode, Scores};
+pub(in crate::search) use weight::JoinQuery;
+
+pub(super) const TOO_EXPENSIVE: &str = "[joining] queries cannot be executed when 'search.allow_expensive_queries' is set to false.";

@@ -1,0 +1,184 @@
+//! The query phase: counts the matches on one shard and finds its top docs.
+
+mod collapse;
+mod hybrid;
+mod profile;
+mod ranking;
+mod rescore;
+mod result;
+mod search;
+mod slice;
+#[cfg(test)]
+mod tests;
+
+pub(super) use hybrid::subsearches;
+pub(super) use profile::{ProfileNode, Timer};
+pub(super) use ranking::Ranking;
+pub(super) use rescore::{Rescoring, Windows};
+pub use result::{QueryResult, TopDoc, TotalRelation};
+pub(super) use result::{compare_top_docs, counted, sort_top_docs};
+
+use super::aggregate::aggregate;
+use super::aggregations::Limits;
+use super::failure::Failure;
+use super::fetch::check_fetch;
+use super::filter::{Filter, Order, Segment, SegmentContext, count_matches};
+use super::index_sort::index_sort;
+use super::patience::{Patience, Wanted};
+use super::query::{Boosted, Built, Query, QueryContext, without_nested};
+use super::shard_order::best_value;
+use super::source::SearchSource;
+use super::threads::Searching;
+use crate::shard::searcher::ShardSearcher;
+use collapse::CollapseField;
+use profile::{Profile, profiled};
+use search::Search;
+use slice::SliceQuery;
+use std::sync::Arc;
+use tandem_common::{Result, Settings};
+
+/// Finds the top docs of a shard.
+///
+/// `now_millis` is the value of `now` in date math. `settings` are the index settings.
+///
+/// # Errors
+/// A window that is too large, and queries or sorts that do not fit the mapping.
+pub fn query_phase(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, settings: &Settings) -> Result<QueryResult> {
+    query_phase_cancellable(shard, source, now_millis, settings, (&Limits::usual(), &Wanted::default()))
+}
+
+/// As `query_phase`, with aggregation limits and cancellation through `wanted`. The result of a cancelled search must not be used.
+///
+/// # Errors
+/// As [`query_phase`].
+pub fn query_phase_cancellable(
+    shard: &ShardSearcher,
+    source: &SearchSource,
+    now_millis: i64,
+    settings: &Settings,
+    (limits, wanted): (&Limits, &Wanted),
+) -> Result<QueryResult> {
+    let _searching = Searching::begin();
+    source.check(settings)?;
+    let profile = Profile::new(source);
+    let context = QueryContext {
+        search: Some(source),
+        failure: Failure::watching(wanted),
+        profile: profile.aggregations.clone(),
+        ..QueryContext::of(shard, settings, now_millis, source)
+    };
+    let phase = QueryPhase { context, wanted, profile };
+    let subsearches = subsearches(source)?;
+    // A hybrid query itself only counts and aggregates.
+    let counting = (!subsearches.is_empty()).then(|| SearchSource { from: None, size: Some(0), min_score: None, ..source.clone() });
+    let main = counting.as_ref().unwrap_or(source);
+    let matching = phase.select(main, main.query.as_ref())?;
+    check_fetch(&phase.context, source)?;
+    let (aggregations, held) =
+        phase.profile.aggregating.time(1, || aggregate(&phase.context, matching.query(), main, &limits.of_index(settings), wanted))?;
+    let (mut result, _) = phase.rank(main, matching)?;
+    for subsearch in &subsearches {
+        subsearch.check(settings)?;
+        let (part, _) = phase.rank(subsearch, phase.select(subsearch, subsearch.query.as_ref())?)?;
+        result.timed_out |= part.timed_out;
+        result.subqueries.push(part.top_docs);
+    }
+    let best_value = if source.size() > 0 { best_value(&phase.context, &source.sort)? } else { None };
+    phase.context.failure.check()?;
+    Ok(QueryResult { aggregations, held, best_value, profile: phase.profile.to_json(source), ..result })
+}
+
+/// Ranks the hits again to learn which of them were rescored. Only explanations need that, so top docs do not record it.
+pub(super) fn rescore_windows(context: &QueryContext<'_>, source: &SearchSource) -> Result<Windows> {
+    let phase = QueryPhase { context: context.clone(), wanted: &Wanted::default(), profile: Profile::default() };
+    Ok(phase.rank(source, phase.select(source, source.query.as_ref())?)?.1)
+}
+
+struct QueryPhase<'c> {
+    context: QueryContext<'c>,
+    wanted: &'c Wanted,
+    profile: Profile,
+}
+
+impl QueryPhase<'_> {
+    fn select(&self, source: &SearchSource, query: Option<&Query>) -> Result<Selection> {
+        let mut selection = self.profile.building.time(1, || Selection::new(&self.context.separate(None), source, query))?;
+        selection.profiled = self.profile.queries.as_ref().map(|parent| profiled(self.context.shard, selection.query(), parent, 0));
+        Ok(selection)
+    }
+
+    /// Counts the hits among the `matching` documents and finds the best.
+    fn rank(&self, source: &SearchSource, matching: Selection) -> Result<(QueryResult, Windows)> {
+        let QueryPhase { context, wanted, profile } = self;
+        let selection = match &source.post_filter {
+            Some(filter) => self.select(source, Some(&Query::filtered(source.query.as_ref(), filter)?))?,
+            None => matching,
+        };
+        let (index_sort, rescoring) = (index_sort(context), Rescoring::new(context, &source.rescore)?);
+        let mut search = Search::new(context, source, &selection, &index_sort, wanted)?;
+        let limit = source.from() + source.size();
+        let (top_docs, groups) = profile.collecting.time(1, || match &source.collapse {
+            Some(collapse) => CollapseField::resolve(context, collapse)?.top_groups(&mut search, limit),
+            None => Ok((search.top_docs(rescoring.needed(limit))?, Vec::new())),
+        })?;
+        let mut result = QueryResult { groups, ..search.finish(top_docs) };
+        let windows = profile.rescoring.time(1, || rescoring.apply(&mut result.top_docs, &mut result.max_score))?;
+        result.top_docs.truncate(limit);
+        Ok((result, windows))
+    }
+}
+
+/// The root documents that a search selects, with their scores.
+struct Selection {
+    unsliced: Built,
+    /// The slice, and the query restricted to it.
+    sliced: Option<(SliceQuery, Built)>,
+    /// The whole query with timers, which then runs instead.
+    profiled: Option<Built>,
+}
+
+impl Selection {
+    fn new(context: &QueryContext<'_>, source: &SearchSource, query: Option<&Query>) -> Result<Self> {
+        let unsliced = without_nested(context, build_boosted(context, query, source.index_boost)?);
+        let slice = source.slice.as_ref().map(|slice| SliceQuery::resolve(context, slice)).transpose()?;
+        let sliced = slice.map(|slice| (slice.clone(), slice.restrict(&*unsliced)));
+        Ok(Selection { unsliced, sliced, profiled: None })
+    }
+
+    fn query(&self) -> &dyn tantivy::query::Query {
+        &**self.profiled.as_ref().or(self.sliced.as_ref().map(|(_, query)| query)).unwrap_or(&self.unsliced)
+    }
+
+    fn filter(&self, shard: &ShardSearcher) -> Result<Filter> {
+        match (&self.sliced, &self.profiled) {
+            (Some((slice, _)), None) => Ok(Filter::Every(vec![Filter::of(shard, &*self.unsliced)?, slice.filter()])),
+            _ => Filter::of(shard, self.query()),
+        }
+    }
+}
+
+/// Builds the query of a search with the boost of its index.
+pub(super) fn build_boosted(context: &QueryContext<'_>, query: Option<&Query>, index_boost: Option<f32>) -> Result<Built> {
+    let built = query.unwrap_or(&Query::match_all()).build_on_shard(context)?;
+    Ok(match index_boost {
+        Some(boost) => Box::new(Boosted { inner: Arc::from(built), boost }),
+        None => built,
+    })
+}
+
+/// Counts the matching documents, using default index settings.
+///
+/// # Errors
+/// A query that does not fit the mapping.
+pub fn count(shard: &ShardSearcher, query: Option<&Query>, now_millis: i64) -> Result<u64> {
+    let settings = Settings::new();
+    let context = QueryContext::new(shard, &settings, now_millis);
+    let filter = Selection::new(&context, &SearchSource::default(), query)?.filter(shard)?;
+    let count = count_matches(&mut segments(shard, &filter, Order::Ascending), u64::MAX, &Patience::new(&Wanted::default(), None))?;
+    context.failure.check()?;
+    Ok(count)
+}
+
+fn segments<'s>(shard: &'s ShardSearcher, filter: &'s Filter, order: Order) -> Vec<Segment<'s>> {
+    SegmentContext::all(shard).map(|place| Segment::new(place, filter, order)).collect()
+}

@@ -1,0 +1,250 @@
+//! Chooses the cheapest way to the top docs of a shard, and runs it.
+
+use super::ranking::Ranking;
+use super::{QueryResult, Selection, TopDoc, counted, segments};
+use crate::search::collect::{Best, Candidate};
+use crate::search::constant::same_score;
+use crate::search::filter::{Filter, Order, SegmentContext, count_matches};
+use crate::search::first::{first_sequenced, sequenced_after};
+use crate::search::key_reader::KeyReader;
+use crate::search::patience::{Patience, Wanted};
+use crate::search::query::QueryContext;
+use crate::search::scored::{Scored, SplitQuery};
+use crate::search::search_after::keys_after;
+use crate::search::sort_keys::index_error;
+use crate::search::sorted::Sorting;
+use crate::search::threads::score_all;
+use crate::search::{SearchSource, SortSpec, TrackTotalHits};
+use crate::shard::columns::{BLOCK, seq_no_of};
+use tandem_common::Result;
+use tandem_common::env::clock;
+use tantivy::query::{EnableScoring, Weight};
+use tantivy::{DocId, DocSet, Score, TERMINATED};
+
+/// Keeps the best of all matches in a segment.
+pub(super) trait SegmentCollector {
+    /// Returns the highest first key with which `doc` could be kept.
+    fn worst_key_for(&mut self, doc: DocId) -> Result<u64>;
+
+    fn collect(&mut self, candidate: Candidate);
+
+    fn finish(self) -> Vec<Candidate>;
+}
+
+impl SegmentCollector for Best {
+    fn worst_key_for(&mut self, _doc: DocId) -> Result<u64> {
+        Ok(self.worst_key())
+    }
+
+    fn collect(&mut self, candidate: Candidate) {
+        self.offer(candidate);
+    }
+
+    fn finish(self) -> Vec<Candidate> {
+        self.into_candidates()
+    }
+}
+
+/// Why collecting ended before the last document.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Ended {
+    TimedOut,
+    Enough,
+}
+
+/// A search on one shard.
+pub(super) struct Search<'c> {
+    context: &'c QueryContext<'c>,
+    source: &'c SearchSource,
+    selection: &'c Selection,
+    ranking: Ranking<'c>,
+    needs_scores: bool,
+    /// The score of every match, if they do not differ or are not needed.
+    same_score: Option<Score>,
+    total: u64,
+    max_score: Option<Score>,
+    ended: Option<Ended>,
+    patience: Patience<'c>,
+}
+
+impl<'c> Search<'c> {
+    pub(super) fn new(
+        context: &'c QueryContext<'c>,
+        source: &'c SearchSource,
+        selection: &'c Selection,
+        index_sort: &'c [SortSpec],
+        wanted: &'c Wanted,
+    ) -> Result<Self> {
+        let mut ranking = Ranking::new(context, source)?;
+        let uses_scores = source.track_scores || ranking.needs_scores();
+        let needs_scores = (source.from() + source.size() > 0 && uses_scores) || source.min_score.is_some();
+        let same_score = if needs_scores { same_score(&*selection.unsliced) } else { Some(0.0) };
+        // Ties follow the index sort, except where that would prevent dynamic pruning by score.
+        if !index_sort.is_empty() && (!ranking.by_score || (same_score.is_some() && source.search_after.is_none())) {
+            ranking.follow(context, index_sort)?;
+        }
+        if let Some(last) = source.scroll.as_ref().and_then(|cursor| cursor.after.as_ref()) {
+            ranking.resume(context, last)?;
+        }
+        let patience = Patience::new(wanted, source.timeout.map(|timeout| clock::now() + timeout));
+        Ok(Search { context, source, selection, ranking, needs_scores, same_score, total: 0, max_score: None, ended: None, patience })
+    }
+
+    /// Returns the best `limit` matches, best first.
+    pub(super) fn top_docs(&mut self, limit: usize) -> Result<Vec<TopDoc>> {
+        let may_skip = self.source.min_score.is_none() && self.source.terminate_after == 0;
+        let is_top_by_score = self.ranking.by_score && self.source.search_after.is_none();
+        let mut top_docs = match self.same_score {
+            Some(score) if may_skip && (is_top_by_score || !self.ranking.needs_scores()) => self.unscored(score, limit)?,
+            // All pages of a scroll take the same way, because another one may round a sum of scores differently.
+            None if may_skip && is_top_by_score && self.source.scroll.is_none() => self.scored(limit)?,
+            _ => self.scan(|_| Ok(Best::new(limit)))?,
+        };
+        self.ranking.sort(&mut top_docs);
+        top_docs.truncate(limit);
+        Ok(top_docs)
+    }
+
+    pub(super) fn finish(self, top_docs: Vec<TopDoc>) -> QueryResult {
+        let (total, relation) = counted(self.source.track_total_hits(), self.total);
+        QueryResult {
+            total,
+            relation,
+            max_score: self.max_score.filter(|_| self.source.shows_max_score()),
+            top_docs: top_docs.into_iter().map(|top_doc| top_doc.trimmed_for(self.source)).collect(),
+            timed_out: self.ended == Some(Ended::TimedOut) || self.patience.was_over(),
+            terminated_early: self.ended == Some(Ended::Enough),
+            ..QueryResult::nothing()
+        }
+    }
+
+    /// Returns the count beyond which the total need not be exact.
+    fn count_limit(&self) -> u64 {
+        match self.source.track_total_hits() {
+            TrackTotalHits::Exact => u64::MAX,
+            TrackTotalHits::Off => 0,
+            TrackTotalHits::UpTo(limit) => limit,
+        }
+    }
+
+    /// Finds the top docs when all matches have the same score, so that most can be skipped.
+    fn unscored(&mut self, score: Score, limit: usize) -> Result<Vec<TopDoc>> {
+        let Ranking { keys, after, by_score, by_seq_no } = &self.ranking;
+        let is_first = *by_score && after.is_none();
+        let filter = self.selection.filter(self.context.shard)?;
+        let mut segments = segments(self.context.shard, &filter, if is_first { Order::Ascending } else { Order::Any });
+        // `max_score` is reported even past the last page, which requires knowing whether anything matches.
+        if self.count_limit() > 0 || (self.needs_scores && self.source.search_after.is_some()) {
+            self.total = count_matches(&mut segments, self.count_limit(), &self.patience)?;
+        }
+        let mut candidates = match self.source.scroll.as_ref().and_then(|cursor| cursor.after.as_ref()) {
+            _ if limit == 0 => Vec::new(),
+            Some(last) if *by_score || *by_seq_no => sequenced_after(&mut segments, last.seq_no, limit, &self.patience)?,
+            _ if is_first => first_sequenced(&mut segments, limit, &self.patience)?,
+            _ => Sorting { keys, after: after.as_deref(), limit }.find(self.context, &mut segments, &self.patience)?,
+        };
+        self.max_score = (self.total > 0 || !candidates.is_empty()).then_some(score);
+        candidates.iter_mut().for_each(|candidate| candidate.score = score);
+        let mut top_docs = Vec::with_capacity(candidates.len());
+        for place in SegmentContext::all(self.context.shard) {
+            let mut own = candidates.iter().filter(|candidate| candidate.segment == place.ord).peekable();
+            if own.peek().is_some() {
+                let readers = self.ranking.readers(self.context, place.segment)?;
+                top_docs.extend(own.map(|candidate| TopDoc::of(candidate, &readers)));
+            }
+        }
+        Ok(top_docs)
+    }
+
+    /// Finds the top docs by score.
+    fn scored(&mut self, limit: usize) -> Result<Vec<TopDoc>> {
+        let filter = self.selection.filter(self.context.shard)?;
+        let best = if filter.is_known() {
+            self.pruned(&filter, limit)?
+        } else {
+            let found = score_all(self.context.shard, self.selection.query(), limit, &self.patience)?;
+            (self.total, self.ended) = (found.total, found.timed_out.then_some(Ended::TimedOut));
+            found.best
+        };
+        let candidates = best.into_candidates();
+        self.max_score = candidates.iter().map(|candidate| candidate.score).reduce(Score::max);
+        Ok(candidates.iter().map(|candidate| TopDoc::of(candidate, &[KeyReader::Score])).collect())
+    }
+
+    /// Counts the matches with `filter`, so that scoring can skip those that are not competitive.
+    fn pruned(&mut self, filter: &Filter, limit: usize) -> Result<Best> {
+        let shard = self.context.shard;
+        let mut segments = segments(shard, filter, Order::Ascending);
+        self.total = count_matches(&mut segments, self.count_limit(), &self.patience)?;
+        let split = SplitQuery::of(shard, self.selection.query())?;
+        let mut scored = Scored::new(shard, &split, limit, &self.patience)?;
+        let are_filtered = split.are_filtered(&mut segments, (self.total <= self.count_limit()).then_some(self.total))?;
+        for segment in &mut segments {
+            if are_filtered { scored.among(segment)? } else { scored.leading(segment.place)? }
+        }
+        Ok(scored.best)
+    }
+
+    /// Visits every match. Returns what the collector of each segment has kept, best first.
+    pub(super) fn scan<C: SegmentCollector>(&mut self, open: impl Fn(SegmentContext<'_>) -> Result<C>) -> Result<Vec<TopDoc>> {
+        (self.total, self.ended) = (0, (self.source.terminate_after < 0).then_some(Ended::Enough));
+        let searcher = &self.context.shard.searcher;
+        let scoring = match self.needs_scores {
+            true => EnableScoring::enabled_from_searcher(searcher),
+            false => EnableScoring::disabled_from_searcher(searcher),
+        };
+        let weight = self.selection.query().weight(scoring).map_err(index_error)?;
+        let mut top_docs = Vec::new();
+        for place in SegmentContext::all(self.context.shard) {
+            if self.ended.is_some() {
+                break;
+            }
+            let (readers, mut collector) = (self.ranking.readers(self.context, place.segment)?, open(place)?);
+            self.ended = self.scan_segment(&*weight, place, &readers, &mut collector)?;
+            top_docs.extend(collector.finish().iter().map(|candidate| TopDoc::of(candidate, &readers)));
+        }
+        self.ranking.sort(&mut top_docs);
+        Ok(top_docs)
+    }
+
+    fn scan_segment(
+        &mut self,
+        weight: &dyn Weight,
+        place: SegmentContext<'_>,
+        readers: &[KeyReader],
+        collector: &mut impl SegmentCollector,
+    ) -> Result<Option<Ended>> {
+        let after = keys_after(&self.ranking.keys, readers, self.ranking.after.as_deref())?;
+        let seq_nos = place.view.numbers(place.segment, "_seq_no")?;
+        let enough = u64::try_from(self.source.terminate_after).ok().filter(|count| *count > 0).unwrap_or(u64::MAX);
+        let mut scorer = weight.scorer(place.segment, 1.0).map_err(index_error)?;
+        for visited in 0_usize.. {
+            let doc = if visited == 0 { scorer.doc() } else { scorer.advance() };
+            if doc == TERMINATED {
+                break;
+            }
+            if (visited + 1).is_multiple_of(BLOCK) && self.patience.ends() {
+                return Ok(Some(Ended::TimedOut));
+            }
+            if place.segment.is_deleted(doc) {
+                continue;
+            }
+            let score = if self.needs_scores { scorer.score() } else { 0.0 };
+            if self.source.min_score.is_some_and(|min| score < min) {
+                continue;
+            }
+            // Report early termination only if there is another match.
+            if self.total >= enough {
+                return Ok(Some(Ended::Enough));
+            }
+            self.total += 1;
+            self.max_score = Some(self.max_score.map_or(score, |max| max.max(score)));
+            let keys = self.ranking.keys_of(readers, doc, score, collector.worst_key_for(doc)?);
+            // Hits up to and including the `after` values belong to earlier pages.
+            if let Some(keys) = keys.filter(|keys| after.as_ref().is_none_or(|after| keys > after)) {
+                collector.collect(Candidate { keys, seq_no: seq_no_of(seq_nos.as_deref(), doc), segment: place.ord, doc, score });
+            }
+        }
+        Ok(None)
+    }
+}
