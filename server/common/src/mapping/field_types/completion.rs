@@ -2,6 +2,7 @@
 
 use crate::error::{Error, Result};
 use crate::json::{Node, NodeValue};
+use crate::mapping::{LeafField, PlacedWord};
 
 /// The weight of an input that has none.
 const WEIGHT_DEFAULT: u32 = 1;
@@ -31,6 +32,29 @@ pub fn completion_key(words: &[(usize, String)], with_separators: bool) -> Strin
     key
 }
 
+/// The most keys of one text. Each word with synonyms multiplies their number.
+const KEYS_MAX: usize = 256;
+
+impl LeafField {
+    /// Returns the key of each path through the tokens of a text, which has several if there are synonyms.
+    pub fn completion_keys(&self, tokens: &[PlacedWord]) -> Vec<String> {
+        let keeps_gaps = self.parameters.get("preserve_position_increments").is_none_or(|keeps| keeps != false);
+        // Each path has its key so far, and the position at which it goes on.
+        let mut paths = vec![(String::new(), 0)];
+        for stacked in tokens.chunk_by(|a, b| a.position == b.position) {
+            let position = stacked.first().map_or(0, |token| token.position);
+            let arrived: Vec<_> = paths.extract_if(.., |(_, next)| *next <= position).collect();
+            let longer = arrived.iter().flat_map(|path| stacked.iter().map(move |token| (path, token))).map(|((key, next), token)| {
+                let separators = usize::from(*next > 0) + if keeps_gaps { position - next } else { 0 };
+                let word = completion_key(&[(separators, token.text.clone())], self.options().preserve_separators);
+                (format!("{key}{word}"), position + token.length.max(1))
+            });
+            paths.extend(longer.take(KEYS_MAX - paths.len()));
+        }
+        paths.into_iter().map(|(key, _)| key).filter(|key| !key.is_empty()).collect()
+    }
+}
+
 /// A suggestion as a term of the index.
 pub fn completion_entry(key: &str, weight: u32, input: &str) -> String {
     format!("{key}{PART}{weight}{PART}{input}")
@@ -52,6 +76,8 @@ pub(in crate::mapping) fn read_completion(node: &Node<'_>, field: Option<&str>) 
                 match key.as_ref() {
                     "input" => read_inputs(value, &mut inputs)?,
                     "weight" => weight = read_weight(value)?,
+                    // Read with the mapping, by `read_contexts`.
+                    "contexts" => {}
                     other => {
                         let reason = format!("unknown field name [{other}], must be one of [input, weight, contexts]");
                         return Err(Error::illegal_argument(reason));
