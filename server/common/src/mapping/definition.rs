@@ -1,6 +1,8 @@
 //! From the JSON of a mapping to a definition: every word is known, every value is of the right shape.
 
-use super::field_types::{DateFormat, FieldType, Kind, accepted_and_dropped, is_strict_about_parameters, parameters};
+use super::field_types::{
+    DateFormat, FieldType, Kind, accepted_and_dropped, complete_vector, is_strict_about_parameters, parameters, takes_fields,
+};
 use super::parameter_values::read_parameter;
 use super::rules::MappingRules;
 use super::{Dynamic, Nested, RootOptions, dynamic};
@@ -158,7 +160,7 @@ impl Definition {
     }
 }
 
-fn word_list(value: &Value) -> Vec<String> {
+pub(super) fn word_list(value: &Value) -> Vec<String> {
     match value {
         Value::Array(items) => items.iter().map(java_value).collect(),
         other => vec![java_value(other)],
@@ -307,7 +309,7 @@ fn parse_field(
 ) -> Result<FieldDefinition> {
     let mut field = FieldDefinition { field_type, parameters: Map::new(), copy_to: Vec::new(), fields: BTreeMap::new() };
     let mut unsupported = Vec::new();
-    let takes_fields = !matches!(field_type, FieldType::FlatObject | FieldType::ConstantKeyword | FieldType::Alias);
+    let takes_fields = takes_fields(field_type);
     for (key, value) in body {
         match key.as_str() {
             "type" => {}
@@ -344,7 +346,10 @@ fn parse_field(
         let list = unsupported.join(" ");
         return Err(Error::mapper_parsing(format!("Mapping definition for [{name}] has unsupported parameters:  {list}")));
     }
-    complete(&mut field, name)?;
+    if field_type == FieldType::Join && path.contains('.') {
+        return Err(Error::illegal_argument(format!("join field [{path}] cannot be added inside an object or in a multi-field")));
+    }
+    complete(&mut field, name, rules)?;
     Ok(field)
 }
 
@@ -366,7 +371,7 @@ fn check_foreign_parameter(field_type: FieldType, name: &str, key: &str) -> Resu
 }
 
 /// What must be there, what does not go together, and what is printed though nobody said it.
-fn complete(field: &mut FieldDefinition, name: &str) -> Result<()> {
+fn complete(field: &mut FieldDefinition, name: &str, rules: &MappingRules) -> Result<()> {
     let parameters = &mut field.parameters;
     match field.field_type {
         FieldType::ScaledFloat if !parameters.contains_key("scaling_factor") => {
@@ -380,6 +385,11 @@ fn complete(field: &mut FieldDefinition, name: &str) -> Result<()> {
         }
         FieldType::Alias if !parameters.contains_key("path") => {
             return Err(Error::mapper_parsing(format!("The [path] property must be specified for field [{name}].")));
+        }
+        FieldType::KnnVector => complete_vector(parameters, name, rules)?,
+        FieldType::Join => {
+            parameters.entry("eager_global_ordinals").or_insert(true.into());
+            parameters.entry("relations").or_insert(Map::new().into());
         }
         FieldType::Wildcard => drop(parameters.entry("doc_values").or_insert(false.into())),
         FieldType::SearchAsYouType => {

@@ -1,9 +1,12 @@
 //! Parses a document's source into the values of its leaf fields.
 
+mod completion;
 mod leaf_value;
 mod metadata;
+mod single_valued;
+mod unmapped;
 
-use super::dynamic::{Guessed, guess, mapping_for};
+use super::dynamic::Guessed;
 use super::field_types::{FieldType, Misfit, is_point_array};
 use super::merge::join;
 use super::{
@@ -190,7 +193,8 @@ impl<'m> Reader<'m> {
             return Ok(());
         }
         let place = ObjectContext { object: &mapping.root, path: "", dynamic: mapping.root.dynamic.unwrap_or(Dynamic::True), depth: 0 };
-        self.fields(fields, place)
+        self.fields(fields, place)?;
+        self.add_path_contexts()
     }
 
     fn fields(&mut self, fields: &[(std::borrow::Cow<'_, str>, Json<'_>)], place: ObjectContext<'_>) -> Result<()> {
@@ -313,23 +317,6 @@ impl<'m> Reader<'m> {
         }
     }
 
-    /// Whether to map an unknown field dynamically: only in `ParseMode::Strict`, and only if `dynamic` allows it.
-    fn may_add(&self, name: &str, _path: &str, place: ObjectContext<'_>) -> Result<bool> {
-        if !self.is_strict() {
-            return Ok(false);
-        }
-        match place.dynamic {
-            Dynamic::True | Dynamic::StrictAllowTemplates => Ok(true),
-            Dynamic::False => Ok(false),
-            Dynamic::Strict => Err(self.strict_error(name, place)),
-        }
-    }
-
-    fn strict_error(&self, name: &str, place: ObjectContext<'_>) -> Error {
-        let object = if place.path.is_empty() { "_doc" } else { place.path };
-        Error::StrictDynamicMapping { dynamic: place.dynamic.name().to_owned(), field: name.to_owned(), object: object.to_owned() }
-    }
-
     fn entry(&mut self, name: &str, key: &str, value: &Json<'_>, place: ObjectContext<'_>) -> Result<()> {
         match place.object.children.get(name).filter(|node| self.node_is_known(node)) {
             Some(Node::Object(object)) => self.object(object, (name, Some(key)), value, place, 0),
@@ -392,73 +379,18 @@ impl<'m> Reader<'m> {
         let read = self.fields(fields, place);
         let own = std::mem::replace(&mut self.out.values, self.around.pop().unwrap_or_default());
         read?;
+        let mapping = self.mapping;
+        let included =
+            || own.iter().filter(|(number, _)| mapping.leaf(*number).is_some_and(|leaf| !leaf.field_type.is_single_valued())).cloned();
         if nested.include_in_parent {
-            self.out.values.extend(own.iter().cloned());
+            self.out.values.extend(included());
         }
         // If the parent is the root document, do not add the values twice.
         let is_root_parent = self.around.is_empty();
         if nested.include_in_root && !(is_root_parent && nested.include_in_parent) {
-            self.around.first_mut().unwrap_or(&mut self.out.values).extend(own.iter().cloned());
+            self.around.first_mut().unwrap_or(&mut self.out.values).extend(included());
         }
         self.out.nested.push(NestedDocument { path: place.path.into(), values: own });
-        Ok(())
-    }
-
-    /// A null or an empty array adds no field, but strict `dynamic` modes still reject it.
-    fn unknown_nothing(&self, name: &str, place: ObjectContext<'_>, dynamic: Dynamic) -> Result<()> {
-        match dynamic {
-            Dynamic::Strict | Dynamic::StrictAllowTemplates => self.refuse(|| self.strict_error(name, ObjectContext { dynamic, ..place })),
-            Dynamic::True | Dynamic::False => Ok(()),
-        }
-    }
-
-    /// For a null, OpenSearch uses only the parent object's own `dynamic`, not an inherited one.
-    fn unknown_null(&self, name: &str, place: ObjectContext<'_>) -> Result<()> {
-        self.unknown_nothing(name, place, place.object.dynamic.unwrap_or(Dynamic::True))
-    }
-
-    fn unknown(&mut self, name: &str, value: &Json<'_>, place: ObjectContext<'_>, array_depth: usize) -> Result<()> {
-        match &value.value {
-            NodeValue::Broken(_) => return Ok(()),
-            NodeValue::Null if array_depth == 0 => return self.unknown_null(name, place),
-            NodeValue::Null => return self.unknown_nothing(name, place, place.dynamic),
-            NodeValue::Array(items) if items.is_empty() => return self.unknown_nothing(name, place, place.dynamic),
-            _ => {}
-        }
-        let path = join(place.path, name);
-        if !self.may_add(name, &path, place)? {
-            return Ok(());
-        }
-        if let NodeValue::Array(items) = &value.value {
-            if array_depth >= self.limits.depth {
-                return self.array_too_deep();
-            }
-            for item in items {
-                self.unknown(name, item, place, array_depth + 1)?;
-            }
-            return Ok(());
-        }
-        let templates_only = place.dynamic == Dynamic::StrictAllowTemplates;
-        let guessed = guess(&self.mapping.options, value);
-        if self.guessed.get(&path) != Some(&guessed) {
-            let mapping = guessed.as_ref().and_then(|guessed| mapping_for(&self.mapping.options, name, &path, guessed, templates_only));
-            match (mapping, self.additions.get(&path)) {
-                (Some(mapping), Some(known)) => check_alike(&path, known, &mapping)?,
-                (Some(mapping), None) => drop(self.additions.insert(path.clone(), mapping)),
-                (None, Some(_)) => {}
-                (None, None) if templates_only => return Err(self.strict_error(name, place)),
-                (None, None) => return Ok(()),
-            }
-            self.guessed.insert(path.clone(), guessed);
-        }
-        // Fields inside a new object are new too, unless a dynamic template mapped the object differently.
-        let is_plain_object = self.additions.get(&path).is_some_and(|mapping| *mapping == serde_json::json!({"type": "object"}));
-        if let NodeValue::Object(fields) = &value.value
-            && is_plain_object
-        {
-            return self
-                .fields(fields, ObjectContext { object: &UNKNOWN_OBJECT, path: &path, dynamic: place.dynamic, depth: place.depth + 1 });
-        }
         Ok(())
     }
 
@@ -476,8 +408,7 @@ impl<'m> Reader<'m> {
         let mapping = self.mapping;
         let Some(leaf) = mapping.leaf(field.leaf) else { return Ok(()) };
         if let NodeValue::Array(items) = &value.value
-            // A pair of numbers is one geo point.
-            && !(leaf.field_type == FieldType::GeoPoint && is_point_array(items))
+            && !is_one_value(leaf.field_type, items)
         {
             if array_depth >= self.limits.depth {
                 return self.array_too_deep();
@@ -492,7 +423,7 @@ impl<'m> Reader<'m> {
         }
         self.leaf(field.leaf, leaf, value, array_depth)?;
         for sub in field.fields.values() {
-            self.field(sub, value, array_depth)?;
+            self.field(sub, self.multi_field_value(leaf, sub.leaf, value), array_depth)?;
         }
         if !value.is_absent() {
             for target in &leaf.copy_to {
@@ -539,7 +470,7 @@ impl<'m> Reader<'m> {
             Ok(Some(found)) => self.out.values.push((number, found)),
             Ok(None) => {}
             Err(misfit) => {
-                let is_object = matches!(value.value, NodeValue::Object(_)) && leaf.field_type != FieldType::GeoPoint;
+                let is_object = matches!(value.value, NodeValue::Object(_)) && !leaf.field_type.is_spatial();
                 let index_wide = self.mapping.value_defaults.ignore_malformed;
                 let asked = leaf.options().ignore_malformed.unwrap_or(index_wide && leaf.field_type.takes_index_wide_leniency());
                 let lenient = asked && misfit.ignorable && (!is_object || leaf.field_type.is_range());
@@ -558,11 +489,13 @@ impl<'m> Reader<'m> {
 
     fn misfit(&self, leaf: &LeafField, value: &Json<'_>, misfit: Misfit) -> Error {
         match leaf.field_type {
-            FieldType::GeoPoint => Error::MapperParsing {
-                reason: format!("failed to parse field [{}] of type [geo_point]", leaf.path),
+            field_type if field_type.is_spatial() => Error::MapperParsing {
+                reason: format!("failed to parse field [{}] of type [{}]", leaf.path, field_type.name()),
                 cause: Some(Box::new(*misfit.cause)),
             },
-            FieldType::Completion | FieldType::Alias => failed_to_parse(*misfit.cause),
+            FieldType::Completion | FieldType::Alias | FieldType::Join | FieldType::RankFeatures | FieldType::Percolator => {
+                failed_to_parse(*misfit.cause)
+            }
             field_type => {
                 let type_name = if field_type == FieldType::TokenCount { "integer" } else { field_type.name() };
                 let error = self.does_not_fit(&leaf.path, type_name, &self.as_read(leaf, value), *misfit.cause);
@@ -584,20 +517,17 @@ impl<'m> Reader<'m> {
     }
 }
 
+/// Whether an array is a single value of the type.
+fn is_one_value(field_type: FieldType, items: &[Json<'_>]) -> bool {
+    match field_type {
+        FieldType::GeoPoint | FieldType::XyPoint => is_point_array(items),
+        _ => matches!(field_type, FieldType::KnnVector | FieldType::RankFeatures),
+    }
+}
+
 /// Whether a name is blank according to Java's `trim`, for which a no-break space is not whitespace.
 fn is_blank(name: &str) -> bool {
     name.bytes().all(|byte| byte <= b' ')
-}
-
-/// Checks that two values of a new field map to the same type.
-fn check_alike(path: &str, known: &Value, other: &Value) -> Result<()> {
-    let kind = |mapping: &Value| mapping.get("type").and_then(Value::as_str).filter(|kind| *kind != "object").map(str::to_owned);
-    match (kind(known), kind(other)) {
-        (Some(known), Some(other)) if known != other => {
-            Err(Error::illegal_argument(format!("mapper [{path}] cannot be changed from type [{known}] to [{other}]")))
-        }
-        _ => Ok(()),
-    }
 }
 
 #[cfg(test)]

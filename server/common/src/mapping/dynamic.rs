@@ -81,6 +81,12 @@ pub(super) fn mapping_for(options: &RootOptions, name: &str, path: &str, (guess,
     })
 }
 
+/// The mapping of a new field that a template makes a vector or a point, so that its array is one value.
+pub(super) fn mapping_for_array(options: &RootOptions, name: &str, path: &str) -> Option<Value> {
+    from_template(options, name, path, Guess::Object)
+        .filter(|mapping| matches!(mapping["type"].as_str(), Some("knn_vector" | "geo_point" | "xy_point")))
+}
+
 /// How a date field reads and prints what was taken for a date; nothing where that is as always.
 fn date_formats(format: Option<&str>) -> Map<String, Value> {
     let Some(format) = format else { return Map::new() };

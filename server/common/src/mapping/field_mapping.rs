@@ -71,8 +71,8 @@ impl Mapping {
         let mut out = Map::new();
         let Some(leaf) = self.leaf(field.leaf) else { return out.into() };
         out.insert("type".to_owned(), leaf.field_type.name().into());
-        // These two have parameters that cannot be said.
-        if matches!(leaf.field_type, FieldType::GeoPoint | FieldType::FlatObject) {
+        // These have parameters that cannot be said.
+        if leaf.field_type.is_spatial() || leaf.field_type == FieldType::FlatObject {
             out.insert("boost".to_owned(), 1.0.into());
             out.insert("index".to_owned(), true.into());
         }
@@ -115,7 +115,8 @@ fn value_or_default(leaf: &LeafField, parameter: &Parameter) -> Value {
         Kind::Normalizer => "default".into(),
         Kind::Meta => json!({}),
         Kind::Frequencies => json!({"min": 0.0, "max": 2_147_483_647.0, "min_segment_size": 0}),
-        Kind::NullValue | Kind::Positive | Kind::Prefixes | Kind::Similarity | Kind::Path | Kind::Fields => Value::Null,
+        Kind::Structured if parameter.name == "orientation" => "RIGHT".into(),
+        Kind::Structured | Kind::NullValue | Kind::Positive | Kind::Prefixes | Kind::Similarity | Kind::Path | Kind::Fields => Value::Null,
     }
 }
 

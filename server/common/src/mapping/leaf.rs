@@ -3,9 +3,11 @@
 use super::FieldValue;
 use super::definition::java_value;
 use super::field_types::{
-    DateFormat, FieldType, GeoPoint, Kind, Moment, Number, Rounding, number_from_text, parameters, parse_ip, prefix_analyzer, scaled,
-    shingle_analyzer, unsigned_from_text,
+    CompletionContext, DateFormat, FieldType, GeoPoint, Kind, Moment, Number, Relations, Rounding, VectorOptions, number_from_text,
+    parameters, parse_ip, prefix_analyzer, scaled, shingle_analyzer, unsigned_from_text,
 };
+use super::geometry::{Geometry, GeometryOptions, Surface};
+use crate::error::{Error, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::sync::{Arc, OnceLock};
@@ -22,7 +24,7 @@ pub struct LeafField {
     /// The parameters that differ from their defaults.
     pub(super) parameters: Map<String, Value>,
     /// Where its values are copied to.
-    pub(super) copy_to: Vec<String>,
+    pub copy_to: Vec<String>,
     /// Read once from the parameters.
     #[serde(skip)]
     options: OnceLock<LeafOptions>,
@@ -84,6 +86,10 @@ pub struct LeafOptions {
     pub analyzer: String,
     /// The analyzer of text that is searched for.
     pub search_analyzer: String,
+    /// The analyzer of phrases that are searched for, where it differs.
+    pub search_quote_analyzer: Option<String>,
+    /// `min_chars` and `max_chars` of `index_prefixes`.
+    pub index_prefixes: Option<(usize, usize)>,
     /// What is made of a keyword before it is compared.
     pub normalizer: Option<String>,
     /// The empty positions between two values of a text; those of its analyzer unless given.
@@ -102,6 +108,16 @@ pub struct LeafOptions {
     pub max_input_length: usize,
     /// Whether a count of words counts the places of words that were left out.
     pub counts_places: bool,
+    /// The parameters of a `knn_vector`.
+    pub vector: Option<VectorOptions>,
+    /// The relations of a `join` field.
+    pub relations: Relations,
+    /// The contexts of a `completion` field.
+    pub contexts: Vec<CompletionContext>,
+    /// Whether a greater rank feature scores higher.
+    pub positive_score_impact: bool,
+    /// How shapes are read.
+    pub geometry: GeometryOptions,
 }
 
 impl LeafField {
@@ -143,6 +159,21 @@ impl LeafField {
         self.options.get_or_init(|| self.read_options())
     }
 
+    /// Checks that its column, if it has one, holds values that sorts, aggregations and `docvalue_fields` can read.
+    ///
+    /// # Errors
+    /// The type has an encoding of its own.
+    pub fn check_field_data(&self) -> Result<()> {
+        let (path, name) = (&self.path, self.field_type.name());
+        Err(Error::illegal_argument(match self.field_type {
+            FieldType::RankFeature | FieldType::RankFeatures => format!("[{name}] fields do not support sorting, scripting or aggregating"),
+            FieldType::KnnVector | FieldType::Percolator | FieldType::GeoShape | FieldType::XyShape | FieldType::XyPoint => {
+                format!("Fielddata is not supported on field [{path}] of type [{name}]")
+            }
+            _ => return Ok(()),
+        }))
+    }
+
     /// A flag as it was given, or as it is otherwise; `without` for types that do not have it.
     fn flag(&self, name: &str, without: bool) -> bool {
         let default = match parameters(self.field_type).iter().find(|parameter| parameter.name == name).map(|found| found.kind) {
@@ -157,7 +188,8 @@ impl LeafField {
         if self.field_type == FieldType::Alias { self.text("path") } else { None }
     }
 
-    fn text(&self, name: &str) -> Option<&str> {
+    /// The value of a string parameter, unless it is the default.
+    pub fn text(&self, name: &str) -> Option<&str> {
         self.parameters.get(name).and_then(Value::as_str)
     }
 
@@ -179,7 +211,7 @@ impl LeafField {
         };
         LeafOptions {
             index: self.flag("index", field_type != FieldType::Binary),
-            doc_values: self.flag("doc_values", field_type == FieldType::FlatObject),
+            doc_values: self.flag("doc_values", matches!(field_type, FieldType::FlatObject | FieldType::Join)),
             store: self.flag("store", false),
             similarity: self.text("similarity").map(str::to_owned),
             use_similarity: self.flag("use_similarity", false),
@@ -201,6 +233,11 @@ impl LeafField {
             }),
             date_format,
             print_format: format("print_format"),
+            search_quote_analyzer: self.text("search_quote_analyzer").map(str::to_owned),
+            index_prefixes: self
+                .parameters
+                .get("index_prefixes")
+                .and_then(|lengths| Some((lengths["min_chars"].as_u64()? as usize, lengths["max_chars"].as_u64()? as usize))),
             search_analyzer,
             analyzer,
             position_increment_gap: self
@@ -220,6 +257,16 @@ impl LeafField {
                 .and_then(Value::as_i64)
                 .map_or(50, |length| usize::try_from(length).unwrap_or(0)),
             counts_places: self.flag("enable_position_increments", true),
+            vector: (field_type == FieldType::KnnVector).then(|| VectorOptions::read(&self.parameters, &self.path).ok()).flatten(),
+            relations: Relations::of(&self.parameters),
+            contexts: self.parameters.get("contexts").and_then(|given| CompletionContext::read_all(given).ok()).unwrap_or_default(),
+            positive_score_impact: self.flag("positive_score_impact", true),
+            geometry: GeometryOptions {
+                coerce: self.flag("coerce", false),
+                ignore_z,
+                is_clockwise: self.text("orientation") == Some("LEFT"),
+                accepts_crossings: false,
+            },
         }
     }
 
@@ -238,6 +285,9 @@ fn null_value(field_type: FieldType, value: &Value, format: &DateFormat) -> Opti
         FieldType::Boolean => value.as_bool().map(FieldValue::Bool),
         FieldType::Date => moment().map(|moment| FieldValue::Long(moment.millis)),
         FieldType::DateNanos => moment().and_then(|moment: Moment| moment.to_nanos().ok()).map(FieldValue::Long),
+        FieldType::XyPoint => {
+            Geometry::read_xy_point(value, GeometryOptions::LENIENT).ok().map(|point| FieldValue::Unsigned(Surface::Plane.encode(point)))
+        }
         FieldType::Ip => parse_ip(&text).ok().map(FieldValue::Ip),
         FieldType::UnsignedLong => unsigned_from_text(&text).ok().map(FieldValue::Unsigned),
         field_type if field_type.is_number() => number_from_text(&text, field_type).ok().map(|number| match number {
@@ -268,7 +318,10 @@ pub(super) fn shown(parameters: &Map<String, Value>, name: &str, kind: Kind) -> 
             _ => "default".to_owned(),
         },
         (None, Kind::Analyzer | Kind::Normalizer) => "default".to_owned(),
-        (None, Kind::NullValue | Kind::Frequencies | Kind::Prefixes | Kind::Similarity | Kind::Path | Kind::Positive) => "null".to_owned(),
+        (
+            None,
+            Kind::NullValue | Kind::Structured | Kind::Frequencies | Kind::Prefixes | Kind::Similarity | Kind::Path | Kind::Positive,
+        ) => "null".to_owned(),
         (None, Kind::Meta | Kind::Fields) => "{}".to_owned(),
     }
 }

@@ -1,7 +1,7 @@
 //! From one version of a mapping to the next: fields are added, a few parameters change, nothing is taken away.
 
 use super::definition::{Definition, FieldDefinition, NodeDefinition, ObjectDefinition};
-use super::field_types::{Update, parameters};
+use super::field_types::{Relations, Update, parameters, parent_id_path};
 use super::leaf::shown;
 use super::{FieldNode, FieldType, LeafField, Mapping, MappingRules, Node, ObjectNode, Resolved};
 use crate::error::{Error, Result};
@@ -45,6 +45,7 @@ impl Mapping {
         let mut leaves = std::mem::take(&mut merged.leaves);
         merge_object(&mut merged.root, definition.root, "", version, &mut leaves)?;
         merged.leaves = leaves;
+        merged.add_parent_ids(version)?;
         merged.merge_options(&definition.options, (definition.mentions_source, definition.mentions_routing), is_new)?;
         merged.check_limits(rules)?;
         merged.check_references()?;
@@ -52,6 +53,27 @@ impl Mapping {
             merged.version = version;
         }
         Ok(merged)
+    }
+
+    /// Adds a keyword leaf for each new parent relation of the join field.
+    fn add_parent_ids(&mut self, version: u64) -> Result<()> {
+        let defined_twice = |path: &str| Err(Error::mapper_parsing(format!("Field [{path}] is defined more than once")));
+        let mut joins = self.leaves.iter().filter(|leaf| leaf.field_type == FieldType::Join);
+        let Some(field) = joins.next() else { return Ok(()) };
+        if joins.next().is_some() {
+            return defined_twice("_parent_join");
+        }
+        let mut added = Vec::new();
+        for path in field.options().relations.parents().map(|parent| parent_id_path(&field.path, parent)) {
+            if self.resolve_in_tree(&path).is_some() {
+                return defined_twice(&path);
+            }
+            if self.resolve_field(&path).is_none() {
+                added.push(LeafField::new(&path, version, FieldType::Keyword));
+            }
+        }
+        self.leaves.append(&mut added);
+        Ok(())
     }
 
     fn merge_options(&mut self, new: &super::RootOptions, (source, routing): (bool, bool), is_new: bool) -> Result<()> {
@@ -106,6 +128,9 @@ impl Mapping {
     /// Aliases lead to fields, and copies do not go to objects.
     fn check_references(&self) -> Result<()> {
         for leaf in &self.leaves {
+            if leaf.field_type == FieldType::Completion {
+                leaf.options().contexts.iter().try_for_each(|context| context.check_path(self))?;
+            }
             if let Some(target) = leaf.alias_target() {
                 let refuse = |what: &str| {
                     let reason = format!("Invalid [path] value [{target}] for field alias [{}]: an alias {what}", leaf.path);
@@ -311,6 +336,12 @@ fn merge_field(node: &mut FieldNode, new: FieldDefinition, path: &str, version: 
         }
     }
     let Some(leaf) = leaves.get_mut(number) else { return Ok(()) };
+    if leaf.field_type == FieldType::Join {
+        let list = leaf.options().relations.conflicts(&Relations::of(&new.parameters), path).join(", ");
+        if !list.is_empty() {
+            return Err(Error::illegal_argument(format!("Mapper for [{path}] conflicts with existing mapping:\n[{list}]")));
+        }
+    }
     let mut conflicts = String::new();
     for parameter in parameters(leaf.field_type) {
         let before = leaf.shown(parameter.name, parameter.kind);
@@ -325,7 +356,7 @@ fn merge_field(node: &mut FieldNode, new: FieldDefinition, path: &str, version: 
         }
     }
     if !conflicts.is_empty() {
-        if leaf.field_type == FieldType::GeoPoint {
+        if leaf.field_type.is_spatial() {
             let names = ["store", "doc_values"].into_iter().filter(|name| conflicts.contains(&format!("[{name}]")));
             let list: Vec<String> = names.map(|name| format!("mapper [{path}] has different [{name}] values")).collect();
             let list = list.join(", ");

@@ -8,12 +8,15 @@
 //!   conflicts with the existing one.
 //! - *How it is tested*: table tests.
 
+mod capabilities;
 pub mod compose;
 mod definition;
 mod document;
 mod dynamic;
+mod feature_level;
 mod field_mapping;
 pub mod field_types;
+pub mod geometry;
 mod leaf;
 mod merge;
 mod parameter_values;
@@ -21,7 +24,9 @@ mod render;
 mod rules;
 
 pub use crate::json::java_double;
+pub use capabilities::FieldCapability;
 pub use document::DocumentLimits;
+pub use feature_level::level_3_feature;
 pub use field_types::{FieldType, RangeBounds};
 pub use leaf::{IndexOptions, LeafField, LeafOptions};
 pub use rules::{ANALYSIS_LANGUAGES, MappingRules};
@@ -55,11 +60,14 @@ pub struct ValueDefaults {
     pub ignore_malformed: bool,
     /// `index.mapping.coerce`: strings are converted to numbers, and fractions are truncated for integer fields.
     pub coerce: bool,
+    /// `index.knn`: vectors are searched through graphs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub knn: bool,
 }
 
 impl Default for ValueDefaults {
     fn default() -> Self {
-        ValueDefaults { ignore_malformed: false, coerce: true }
+        ValueDefaults { ignore_malformed: false, coerce: true, knn: false }
     }
 }
 
@@ -182,6 +190,8 @@ pub enum FieldValue {
     Suggestion(Box<Suggestion>),
     /// Both ends of a range.
     Range(Box<RangeBounds>),
+    /// A vector, shape or stored query, encoded as consecutive values of a column.
+    Packed(Box<[u64]>),
 }
 
 /// An input of a `completion` field.
@@ -193,6 +203,8 @@ pub struct Suggestion {
     pub weight: u32,
     /// The indexed term; empty until the input has been analyzed.
     pub entry: String,
+    /// Its encoded context values. The term is indexed once behind each of them.
+    pub contexts: Vec<String>,
 }
 
 /// A token with its position.
@@ -217,6 +229,8 @@ pub struct ParsedDocument {
     pub ignored: Vec<String>,
     /// The document's `_doc_count`, if it has one.
     pub doc_count: Option<i64>,
+    /// The join field in which the document names a parent.
+    pub child_in: Option<Arc<str>>,
     /// The mapping update (`{"properties": …}`) required to index this document. If set, `values` refers to the extended mapping, not the
     /// current one: parse the document again after the update is applied.
     pub dynamic_update: Option<Value>,
@@ -253,6 +267,11 @@ impl Mapping {
 
     /// Resolves `path` to a field or object, following aliases. Multi-fields are addressed as `title.keyword`.
     pub fn resolve(&self, path: &str) -> Option<Resolved<'_>> {
+        // The parent ids of a join field are leaves outside the tree.
+        self.resolve_in_tree(path).or_else(|| path.contains('#').then(|| self.resolve_field(path)).flatten())
+    }
+
+    fn resolve_in_tree(&self, path: &str) -> Option<Resolved<'_>> {
         let mut parts = path.split('.');
         let mut node = self.root.children.get(parts.next()?)?;
         loop {
@@ -293,9 +312,23 @@ impl Mapping {
 
     /// Returns the `flat_object` field that contains `path`, and the rest of the path: `labels` and `app.name` for `labels.app.name`.
     pub fn flat_field<'p>(&self, path: &'p str) -> Option<(u32, &LeafField, &'p str)> {
+        self.enclosing_field(path, FieldType::FlatObject)
+    }
+
+    /// Returns the `rank_features` field that contains `path`, and the name of the feature.
+    pub fn feature_field<'p>(&self, path: &'p str) -> Option<(u32, &LeafField, &'p str)> {
+        self.enclosing_field(path, FieldType::RankFeatures)
+    }
+
+    /// Returns the `join` field. A mapping has at most one.
+    pub fn join_field(&self) -> Option<(u32, &LeafField)> {
+        (0..).zip(&self.leaves).find(|(_, leaf)| leaf.field_type == FieldType::Join)
+    }
+
+    fn enclosing_field<'p>(&self, path: &'p str, field_type: FieldType) -> Option<(u32, &LeafField, &'p str)> {
         path.match_indices('.').find_map(|(at, _)| {
             let (number, leaf) = self.field(path.get(..at)?)?;
-            (leaf.field_type == FieldType::FlatObject).then_some((number, leaf, path.get(at + 1..)?))
+            (leaf.field_type == field_type).then_some((number, leaf, path.get(at + 1..)?))
         })
     }
 

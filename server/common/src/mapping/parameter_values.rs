@@ -2,7 +2,10 @@
 
 use super::MappingRules;
 use super::definition::{java_class, java_value, named_bool, plain_bool, sorted};
-use super::field_types::{DateFormat, FieldType, GeoPoint, Kind, Parameter, number_from_text, unsigned_from_text};
+use super::field_types::{
+    CompletionContext, DateFormat, FieldType, GeoPoint, Kind, Parameter, number_from_text, read_method, read_relations, unsigned_from_text,
+};
+use super::geometry::{Geometry, GeometryOptions, is_clockwise};
 use crate::error::{Error, Result};
 use serde_json::Value;
 
@@ -17,9 +20,7 @@ pub(super) fn read_parameter(
     let text = || java_value(value);
     Ok(match parameter.kind {
         Kind::Bool(default) => Some(plain_bool(value)?).filter(|value| *value != default).map(Value::from),
-        Kind::ExplicitBool(_) if field_type == FieldType::GeoPoint => {
-            Some(named_bool(value, &format!("{field}.{}", parameter.name))?.into())
-        }
+        Kind::ExplicitBool(_) if field_type.is_spatial() => Some(named_bool(value, &format!("{field}.{}", parameter.name))?.into()),
         Kind::ExplicitBool(_) => Some(plain_bool(value)?.into()),
         Kind::Int(default) | Kind::ExplicitInt(default) => {
             let number = match value {
@@ -103,8 +104,19 @@ pub(super) fn read_parameter(
         Kind::NullValue if value.is_null() => None,
         Kind::NullValue => Some(null_value(value, field_type)?),
         Kind::Meta => read_meta(value, field)?,
+        Kind::Structured => Some(read_structured(value, field, field_type)?),
         Kind::Fields => None,
     })
+}
+
+/// Reads the one parameter of a type that is [`Kind::Structured`].
+fn read_structured(value: &Value, field: &str, field_type: FieldType) -> Result<Value> {
+    match field_type {
+        FieldType::KnnVector => read_method(value),
+        FieldType::Join => read_relations(value, field),
+        FieldType::Completion => Ok(CompletionContext::read_all(value)?.iter().map(CompletionContext::to_json).collect()),
+        _ => Ok(if is_clockwise(&java_value(value))? { "LEFT" } else { "RIGHT" }.into()),
+    }
 }
 
 /// At most this many texts in a `meta`, with keys and values of at most so many characters.
@@ -192,6 +204,10 @@ fn null_value(value: &Value, field_type: FieldType) -> Result<Value> {
             let point = GeoPoint::read(value, true)?;
             point.check("")?;
             serde_json::json!({"lat": point.latitude, "lon": point.longitude})
+        }
+        FieldType::XyPoint => {
+            let point = Geometry::read_xy_point(value, GeometryOptions::LENIENT)?;
+            serde_json::json!({"x": point.x, "y": point.y})
         }
         _ if field_type.is_whole_number() => {
             let number: f64 = text.parse().map_err(|_| Error::NumberFormat { input: text.clone() })?;

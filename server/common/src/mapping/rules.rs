@@ -3,7 +3,7 @@
 use super::ValueDefaults;
 use crate::settings::Settings;
 use crate::settings::catalogue::{
-    FIELD_NAME_LENGTH_LIMIT, INDEX_ANALYSIS, INDEX_SIMILARITY, MAPPING_COERCE, MAPPING_DEPTH_LIMIT, MAPPING_IGNORE_MALFORMED,
+    FIELD_NAME_LENGTH_LIMIT, INDEX_ANALYSIS, INDEX_KNN, INDEX_SIMILARITY, MAPPING_COERCE, MAPPING_DEPTH_LIMIT, MAPPING_IGNORE_MALFORMED,
     NESTED_FIELDS_LIMIT, TOTAL_FIELDS_LIMIT,
 };
 use std::collections::BTreeSet;
@@ -99,6 +99,7 @@ impl MappingRules {
             value_defaults: ValueDefaults {
                 ignore_malformed: MAPPING_IGNORE_MALFORMED.get(settings),
                 coerce: MAPPING_COERCE.get(settings),
+                knn: INDEX_KNN.get(settings),
             },
         }
     }

@@ -11,28 +11,27 @@
 //! computed with come from the column of a leaf. For leaves without one, `_field_names` holds the path of every leaf that a
 //! document has a value in.
 
+mod analyze;
+mod fields;
+mod in_memory;
+
+pub(crate) use analyze::count_words;
+
 use super::index_document::{IndexDocument, IndexValue};
-use crate::analysis::AnalyzerRegistry;
 use bytes::Bytes;
+use fields::{Appender, has_norms, raw_text};
 use smallvec::SmallVec;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::Arc;
-use tandem_common::mapping::field_types::{completion_entry, completion_key, split_flat_entry};
-use tandem_common::mapping::{
-    FieldType, FieldValue, IndexOptions, LeafField, LeafOptions, Mapping, ParsedDocument, PlacedWord, RangeBounds, Suggestion,
-};
+use tandem_common::mapping::field_types::split_flat_entry;
+use tandem_common::mapping::{FieldType, FieldValue, Mapping, ParsedDocument, PlacedWord, RangeBounds, Suggestion};
 use tandem_common::{PrimaryTerm, SeqNo};
-use tantivy::schema::{
-    FAST, Field, FieldEntry, FieldType as TypeOfField, IndexRecordOption, IpAddrOptions, NumericOptions, STORED, Schema, SchemaBuilder,
-    TextFieldIndexing, TextOptions,
-};
-use tantivy::tokenizer::{PreTokenizedString, Token, TokenizerManager};
+use tantivy::schema::{FAST, Field, FieldEntry, FieldType as TypeOfField, NumericOptions, STORED, Schema};
+use tantivy::tokenizer::{PreTokenizedString, Token};
 
 /// How many text fields keep lengths: each costs a byte per document, whether or not a document has the field.
 const NORMED_FIELDS_MAX: usize = 256;
 
-/// The last place of a word in a text.
-const POSITION_MAX: usize = 0x7fff_ffff;
 /// About how many values a document has beside those of its leaves.
 const SYSTEM_VALUES: usize = 12;
 
@@ -87,15 +86,6 @@ pub struct DocumentMeta<'a> {
     pub source: Bytes,
 }
 
-/// One untouched term per value, without frequencies or lengths.
-fn raw_term() -> TextFieldIndexing {
-    TextFieldIndexing::default().set_tokenizer("raw").set_fieldnorms(false).set_index_option(IndexRecordOption::Basic)
-}
-
-fn raw_text() -> TextOptions {
-    TextOptions::default().set_indexing_options(raw_term())
-}
-
 /// The term in `_field_names` of a text without a single word: it exists, and does not count for scores.
 fn wordless(path: &str) -> String {
     format!("\u{0}{path}")
@@ -116,145 +106,8 @@ pub(crate) fn suggestions_name(path: &str) -> String {
     format!("{path}..suggestions")
 }
 
-/// A field that takes its number from the schema before, or the next free one.
-struct Appender {
-    builder: SchemaBuilder,
-    known: Schema,
-}
-
-impl Appender {
-    fn new(previous: Option<&Schema>) -> Self {
-        let mut appender = Appender { builder: SchemaBuilder::default(), known: SchemaBuilder::default().build() };
-        if let Some(previous) = previous {
-            for (_, entry) in previous.fields() {
-                appender.builder.add_field(entry.clone());
-            }
-            appender.known = previous.clone();
-        }
-        appender
-    }
-
-    fn field(&mut self, entry: FieldEntry) -> Field {
-        match self.known.get_field(entry.name()) {
-            Ok(field) => field,
-            Err(_) => self.builder.add_field(entry),
-        }
-    }
-
-    fn number(&mut self, name: &str, entry: fn(String, NumericOptions) -> FieldEntry, options: NumericOptions) -> Field {
-        self.field(entry(name.to_owned(), options))
-    }
-
-    fn text(&mut self, name: &str, options: TextOptions) -> Field {
-        self.field(FieldEntry::new_text(name.to_owned(), options))
-    }
-
-    fn address(&mut self, name: &str, index: bool, column: bool) -> Field {
-        let options = IpAddrOptions::default();
-        let options = if index { options.set_indexed() } else { options };
-        let options = if column { options.set_fast() } else { options };
-        self.field(FieldEntry::new_ip_addr(name.to_owned(), options))
-    }
-
-    fn leaf(&mut self, leaf: &LeafField, has_room_for_norms: bool) -> Option<Field> {
-        let options = leaf.options();
-        let numeric = |index: bool, column: bool| {
-            let numeric = NumericOptions::default();
-            let numeric = if index { numeric.set_indexed() } else { numeric };
-            if column { numeric.set_fast() } else { numeric }
-        };
-        if !options.index && !options.doc_values {
-            return None;
-        }
-        Some(match leaf.field_type {
-            FieldType::Text | FieldType::MatchOnlyText | FieldType::SearchAsYouType | FieldType::Shingle | FieldType::Prefix => {
-                let indexing = TextFieldIndexing::default()
-                    .set_tokenizer(&AnalyzerRegistry::tokenizer_name(&options.analyzer))
-                    .set_fieldnorms(has_norms(leaf) && has_room_for_norms)
-                    .set_index_option(IndexRecordOption::WithFreqsAndPositions);
-                self.text(&leaf.path, TextOptions::default().set_indexing_options(indexing))
-            }
-            FieldType::Keyword | FieldType::Wildcard | FieldType::Completion => {
-                let tokenizer = options.normalizer.as_deref().map(AnalyzerRegistry::normalizer_tokenizer_name);
-                let tokenizer = tokenizer.as_deref().unwrap_or("raw");
-                let mut text = TextOptions::default();
-                if options.index {
-                    text = text.set_indexing_options(raw_term().set_tokenizer(tokenizer));
-                }
-                if options.doc_values {
-                    text = text.set_fast(tokenizer);
-                }
-                self.text(&leaf.path, text)
-            }
-            FieldType::FlatObject => self.text(&leaf.path, raw_text()),
-            FieldType::Binary => self.text(&leaf.path, TextOptions::default().set_fast("raw")),
-            // The library finds no flags by their column.
-            FieldType::Boolean => {
-                self.number(&leaf.path, FieldEntry::new_bool, numeric(options.index || options.doc_values, options.doc_values))
-            }
-            FieldType::Long | FieldType::Integer | FieldType::Short | FieldType::Byte | FieldType::TokenCount => {
-                self.number(&leaf.path, FieldEntry::new_i64, numeric(options.index, options.doc_values))
-            }
-            FieldType::UnsignedLong => self.number(&leaf.path, FieldEntry::new_u64, numeric(options.index, options.doc_values)),
-            // A column answers everything; terms are only needed where there is none.
-            FieldType::Date | FieldType::DateNanos | FieldType::ScaledFloat => {
-                self.number(&leaf.path, FieldEntry::new_i64, numeric(!options.doc_values, options.doc_values))
-            }
-            FieldType::Double | FieldType::Float | FieldType::HalfFloat => {
-                self.number(&leaf.path, FieldEntry::new_f64, numeric(!options.doc_values, options.doc_values))
-            }
-            FieldType::Ip => self.address(&leaf.path, options.index, options.doc_values),
-            // These are searched through their columns alone.
-            FieldType::GeoPoint => self.number(&leaf.path, FieldEntry::new_u64, numeric(false, true)),
-            FieldType::IntegerRange | FieldType::LongRange | FieldType::FloatRange | FieldType::DoubleRange | FieldType::DateRange => {
-                self.number(&leaf.path, FieldEntry::new_i64, numeric(false, true))
-            }
-            FieldType::IpRange => self.address(&leaf.path, false, true),
-            FieldType::ConstantKeyword | FieldType::Alias => return None,
-        })
-    }
-
-    /// The second field of a leaf that has two.
-    fn second(&mut self, leaf: &LeafField) -> Option<Field> {
-        match leaf.field_type {
-            FieldType::FlatObject => Some(self.text(&entries_name(&leaf.path), raw_text().set_fast("raw"))),
-            FieldType::Completion => Some(self.text(&suggestions_name(&leaf.path), raw_text())),
-            FieldType::IpRange => Some(self.address(&upper_name(&leaf.path), false, true)),
-            field_type if field_type.is_range() => {
-                Some(self.number(&upper_name(&leaf.path), FieldEntry::new_i64, NumericOptions::default().set_fast()))
-            }
-            _ => None,
-        }
-    }
-}
-
-/// The words of a text, by an analyzer's name; none without the analyzer.
-fn words_of(tokenizers: &TokenizerManager, analyzer: &str, text: &str) -> Vec<PlacedWord> {
-    let Some(mut tokenizer) = tokenizers.get(&AnalyzerRegistry::tokenizer_name(analyzer)) else { return Vec::new() };
-    let mut stream = tokenizer.token_stream(text);
-    let mut words = Vec::new();
-    while stream.advance() {
-        let token = stream.token();
-        words.push(PlacedWord { text: token.text.clone(), position: token.position, length: token.position_length });
-    }
-    words
-}
-
-/// How many words a text has, as a leaf counts them.
-pub(crate) fn count_words(tokenizers: &TokenizerManager, options: &LeafOptions, text: &str) -> i64 {
-    let words = words_of(tokenizers, &options.analyzer, text);
-    // Words that the analyzer leaves out keep their places.
-    let places = words.last().map_or(0, |word| word.position + 1);
-    i64::try_from(if options.counts_places { places } else { words.len() }).unwrap_or(i64::MAX)
-}
-
 fn token_of(word: PlacedWord) -> Token {
     Token { text: word.text, position: word.position, position_length: word.length, ..Token::default() }
-}
-
-/// Whether the lengths of a leaf's texts are kept.
-fn has_norms(leaf: &LeafField) -> bool {
-    matches!(leaf.field_type, FieldType::Text | FieldType::SearchAsYouType | FieldType::Shingle) && leaf.options().norms
 }
 
 /// Whether the column of a field has a value for every document that has one. A normalizer may make nothing of a text.
@@ -319,111 +172,6 @@ impl ShardSchema {
             doc_count,
             nested,
         }
-    }
-
-    /// What of a parsed document needs the analyzers before it is indexed: texts whose words are only counted become their
-    /// counts, suggestions get the terms that they are found by, and the values of a text that has several are put one
-    /// behind the other, with the places between them that its mapping asks for.
-    pub(super) fn analyze_values(&self, parsed: &mut ParsedDocument, tokenizers: &TokenizerManager, analysis: &AnalyzerRegistry) {
-        let documents = parsed.nested.iter_mut().map(|document| &mut document.values);
-        for values in documents.chain(std::iter::once(&mut parsed.values)) {
-            if !self.analyzed_values.is_empty() {
-                values.iter_mut().for_each(|(number, value)| self.analyze_value(*number, value, tokenizers));
-            }
-            self.join_texts(values, tokenizers, analysis);
-        }
-    }
-
-    fn analyze_value(&self, number: u32, value: &mut FieldValue, tokenizers: &TokenizerManager) {
-        if let FieldValue::Suggestion(suggestion) = value {
-            suggestion.entry = self.suggestion_entry(number, &suggestion.input, suggestion.weight, tokenizers);
-            return;
-        }
-        let FieldValue::Text(text) = value else { return };
-        let Some(leaf) = self.mapping.leaf(number).filter(|leaf| leaf.field_type == FieldType::TokenCount) else { return };
-        *value = FieldValue::Long(count_words(tokenizers, leaf.options(), text));
-    }
-
-    fn join_texts(&self, values: &mut Vec<(u32, FieldValue)>, tokenizers: &TokenizerManager, analysis: &AnalyzerRegistry) {
-        let is_text = |number: u32| self.mapping.leaf(number).is_some_and(|leaf| leaf.field_type.is_text());
-        // A text may have words and still be too short for a run of them, which only its analyzer can tell; and of one without
-        // frequencies each word counts once, also for its length.
-        let is_read_here = |number: u32| {
-            let counts_once = |leaf: &LeafField| {
-                leaf.field_type == FieldType::Shingle
-                    || (leaf.field_type == FieldType::Text && leaf.options().index_options == IndexOptions::Documents)
-            };
-            self.mapping.leaf(number).is_some_and(counts_once)
-        };
-        // Most documents have one value of each text, and nothing to be done.
-        let mut seen: SmallVec<[u32; 32]> = SmallVec::new();
-        let concerned = values.iter().filter(|(_, value)| matches!(value, FieldValue::Text(_))).any(|(number, _)| {
-            let again = seen.contains(number);
-            seen.push(*number);
-            again || is_read_here(*number)
-        });
-        if !concerned {
-            return;
-        }
-        let mut counts: HashMap<u32, usize> = HashMap::new();
-        for (number, value) in values.iter() {
-            if matches!(value, FieldValue::Text(_)) && is_text(*number) {
-                *counts.entry(*number).or_default() += 1;
-            }
-        }
-        counts.retain(|number, count| *count > 1 || is_read_here(*number));
-        if counts.is_empty() {
-            return;
-        }
-        let mut joined: HashMap<u32, (Vec<PlacedWord>, usize)> = HashMap::new();
-        for (number, value) in values.iter() {
-            let (FieldValue::Text(text), true) = (value, counts.contains_key(number)) else { continue };
-            let Some(options) = self.mapping.leaf(*number).map(LeafField::options) else { continue };
-            let gap = options.position_increment_gap.unwrap_or_else(|| analysis.position_increment_gap(&options.analyzer));
-            let (words, next) = joined.entry(*number).or_default();
-            let begin = *next;
-            for word in words_of(tokenizers, &options.analyzer, text) {
-                let position = begin.saturating_add(word.position).min(POSITION_MAX);
-                *next = position.saturating_add(1);
-                words.push(PlacedWord { position, ..word });
-            }
-            *next = next.saturating_add(gap);
-        }
-        values.retain_mut(|(number, value)| {
-            if !matches!(value, FieldValue::Text(_)) || !counts.contains_key(number) {
-                return true;
-            }
-            // The first of the values stands for all.
-            match joined.remove(number) {
-                Some((words, _)) => *value = FieldValue::Words(self.kept_words(*number, words)),
-                None => return false,
-            }
-            true
-        });
-    }
-
-    /// The words of a text that the index is told of.
-    fn kept_words(&self, number: u32, mut words: Vec<PlacedWord>) -> Vec<PlacedWord> {
-        if self.mapping.leaf(number).is_some_and(|leaf| leaf.options().index_options == IndexOptions::Documents) {
-            let mut seen = HashSet::new();
-            words.retain(|word| seen.insert(word.text.clone()));
-        }
-        words
-    }
-
-    /// The term that a suggestion is found by; empty where it has no word.
-    fn suggestion_entry(&self, number: u32, input: &str, weight: u32, tokenizers: &TokenizerManager) -> String {
-        let Some(options) = self.mapping.leaf(number).map(LeafField::options) else { return String::new() };
-        let mut units = 0;
-        let within = |letter: &char| {
-            units += letter.len_utf16();
-            units <= options.max_input_length
-        };
-        let input: String = input.chars().take_while(within).collect();
-        let words: Vec<(usize, String)> =
-            words_of(tokenizers, &options.analyzer, &input).into_iter().map(|word| (word.position, word.text)).collect();
-        let key = completion_key(&words, options.preserve_separators);
-        if key.is_empty() { key } else { completion_entry(&key, weight, &input) }
     }
 
     /// The index library's schema.
@@ -551,10 +299,18 @@ impl ShardSchema {
                     IndexValue::Words(Box::new(PreTokenizedString { text: String::new(), tokens }))
                 }
                 FieldValue::Suggestion(suggestion) => {
-                    let Suggestion { input, entry, .. } = *suggestion;
-                    let suggestions = self.second_field(number).filter(|_| !entry.is_empty());
-                    document.extend(suggestions.map(|suggestions| (suggestions, IndexValue::Text(entry))));
+                    let Suggestion { input, entry, contexts, .. } = *suggestion;
+                    match self.second_field(number).filter(|_| !entry.is_empty()) {
+                        Some(entries) if contexts.is_empty() => document.push((entries, IndexValue::Text(entry))),
+                        Some(entries) => document.extend(contexts.into_iter().map(|context| (entries, IndexValue::Text(context + &entry)))),
+                        None => {}
+                    }
                     IndexValue::Text(input)
+                }
+                FieldValue::Packed(words) => {
+                    let Some((last, others)) = words.split_last() else { continue };
+                    document.extend(others.iter().map(|word| (field, IndexValue::Unsigned(*word))));
+                    IndexValue::Unsigned(*last)
                 }
                 FieldValue::Flat(entry) => {
                     let value = split_flat_entry(&entry).1.to_owned();
@@ -593,10 +349,12 @@ impl ShardSchema {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::analysis::AnalyzerRegistry;
     use serde_json::json;
     use tandem_common::mapping::{MappingRules, ParseMode};
     use tantivy::collector::Count;
     use tantivy::query::TermQuery;
+    use tantivy::schema::IndexRecordOption;
     use tantivy::{Index, IndexWriter, Term};
 
     fn mapping(body: &serde_json::Value) -> Arc<Mapping> {

@@ -3,8 +3,8 @@
 use std::time::Duration;
 use tandem_common::mapping::DocumentLimits;
 use tandem_common::settings::catalogue::{
-    FLUSH_THRESHOLD, GC_DELETES, GENERATION_THRESHOLD, INDEX_KNN, KNN_APPROXIMATE_THRESHOLD, REFRESH_INTERVAL, RETENTION_LEASE_PERIOD, RETENTION_MAX_BYTES, SEARCH_IDLE_AFTER,
-    TRANSLOG_DURABILITY, TRANSLOG_SYNC_INTERVAL,
+    FLUSH_THRESHOLD, GC_DELETES, GENERATION_THRESHOLD, INDEX_KNN, KNN_APPROXIMATE_THRESHOLD, REFRESH_INTERVAL, RETENTION_LEASE_PERIOD,
+    RETENTION_MAX_BYTES, SEARCH_IDLE_AFTER, TRANSLOG_DURABILITY, TRANSLOG_SYNC_INTERVAL,
 };
 use tandem_common::{Setting, Settings};
 
@@ -53,7 +53,10 @@ impl ShardSettings {
             search_idle_after: SEARCH_IDLE_AFTER.get(settings).unwrap_or_default(),
             gc_deletes: GC_DELETES.get(settings).unwrap_or_default(),
             document_limits: DocumentLimits::from_settings(settings),
-            graph_threshold: usize::try_from(KNN_APPROXIMATE_THRESHOLD.get(settings)).ok().filter(|_| INDEX_KNN.get(settings)).unwrap_or(usize::MAX),
+            graph_threshold: usize::try_from(KNN_APPROXIMATE_THRESHOLD.get(settings))
+                .ok()
+                .filter(|_| INDEX_KNN.get(settings))
+                .unwrap_or(usize::MAX),
             lease_period: RETENTION_LEASE_PERIOD.get(settings),
             retention_bytes_max: u64::try_from(RETENTION_MAX_BYTES.get(settings)).unwrap_or(u64::MAX),
         }

@@ -2,12 +2,13 @@
 
 use super::Reader;
 use crate::error::{Error, Result};
-use crate::json::{Node as Json, NodeValue};
+use crate::json::{Node as Json, NodeValue, java_double};
 use crate::mapping::field_types::{
-    FieldType, Misfit, Number, RangeReader, Rounding, parse_ip, read_base64, read_bool, read_completion, read_date, read_flat_object,
-    read_geo_point, read_number, read_range, read_scaled, read_text, read_unsigned, round_to_float, shown_range,
+    FieldType, Misfit, Number, RangeReader, Rounding, pack_query, parse_ip, read_base64, read_bool, read_date, read_feature, read_features,
+    read_flat_object, read_geo_point, read_number, read_range, read_scaled, read_text, read_unsigned, round_to_float, shown_range,
 };
-use crate::mapping::{FieldValue, LeafField, ParseMode, Suggestion};
+use crate::mapping::geometry::{Geometry, Shape, Surface};
+use crate::mapping::{FieldValue, LeafField, ParseMode};
 
 /// The longest term of an index, in bytes.
 const TERM_BYTES_MAX: usize = 32_766;
@@ -16,7 +17,7 @@ impl Reader<'_> {
     /// A float beyond its type is shown as what it was read as.
     pub(super) fn as_read<'v>(&self, leaf: &LeafField, value: &Json<'v>) -> Json<'v> {
         let infinite = |text: &str| match leaf.field_type {
-            FieldType::Float => text.parse().is_ok_and(|number: f64| round_to_float(number).is_infinite()),
+            FieldType::RankFeature | FieldType::Float => text.parse().is_ok_and(|number: f64| round_to_float(number).is_infinite()),
             FieldType::Double | FieldType::ScaledFloat => text.parse().is_ok_and(f64::is_infinite),
             _ => false,
         };
@@ -27,6 +28,14 @@ impl Reader<'_> {
             }
             _ => value.clone(),
         }
+    }
+
+    fn xy_point(&self, value: &Json<'_>, leaf: &LeafField) -> Result<FieldValue> {
+        let point = Geometry::read_xy_point(&value.to_value()?, leaf.options().geometry)?;
+        Ok(match self.mode {
+            ParseMode::Stored => FieldValue::Text(format!("Point({},{})", java_double(point.x), java_double(point.y))),
+            _ => FieldValue::Unsigned(Surface::Plane.encode(point)),
+        })
     }
 
     /// Reads a value; several of them go to the document at once.
@@ -40,11 +49,19 @@ impl Reader<'_> {
         let options = leaf.options();
         let coerce = options.coerce.unwrap_or(self.mapping.value_defaults.coerce);
         let source = self.source;
-        if value.is_absent() && !matches!(leaf.field_type, FieldType::Alias | FieldType::ConstantKeyword) {
+        if value.is_absent()
+            && !matches!(
+                leaf.field_type,
+                FieldType::Alias | FieldType::ConstantKeyword | FieldType::Join | FieldType::RankFeatures | FieldType::Percolator
+            )
+        {
             if leaf.field_type == FieldType::GeoPoint && array_depth > 0 {
                 return Err(Error::parse("geo_point expected").into());
             }
             return Ok(options.null_value.clone());
+        }
+        if leaf.field_type.is_single_valued() {
+            self.check_first_value(number, leaf)?;
         }
         Ok(match leaf.field_type {
             FieldType::Text
@@ -126,12 +143,17 @@ impl Reader<'_> {
                 None
             }
             FieldType::Completion => {
-                let inputs = read_completion(value, (array_depth == 0).then_some(&*leaf.path)).map_err(Misfit::grave)?;
-                let suggestion =
-                    |(input, weight)| (number, FieldValue::Suggestion(Box::new(Suggestion { input, weight, entry: String::new() })));
-                self.out.values.extend(inputs.into_iter().map(suggestion));
+                self.completion(number, leaf, value, array_depth).map_err(Misfit::grave)?;
                 None
             }
+            FieldType::KnnVector => self.vector(leaf, value).map_err(|cause| Misfit::grave(cause).showing("null"))?,
+            FieldType::Join => Some(self.relation(leaf, value)?),
+            FieldType::RankFeature => Some(FieldValue::Unsigned(read_feature(value, &leaf.path, leaf, source)?.into())),
+            FieldType::RankFeatures => Some(FieldValue::Words(read_features(value, leaf, source)?)),
+            FieldType::Percolator => Some(FieldValue::Packed(pack_query(value)?)),
+            FieldType::GeoShape => Some(read_shape(value, leaf, Surface::Earth)?),
+            FieldType::XyShape => Some(read_shape(value, leaf, Surface::Plane)?),
+            FieldType::XyPoint => Some(self.xy_point(value, leaf)?),
             FieldType::ConstantKeyword => {
                 let constant = options.constant.as_deref().unwrap_or_default();
                 let refused =
@@ -149,6 +171,12 @@ impl Reader<'_> {
             }
         })
     }
+}
+
+fn read_shape(value: &Json<'_>, leaf: &LeafField, surface: Surface) -> Result<FieldValue> {
+    let (options, mut shape) = (leaf.options().geometry, Shape::default());
+    Geometry::read(&value.to_value()?, options)?.flatten(surface, options, &mut shape)?;
+    Ok(FieldValue::Packed(shape.encode(surface)))
 }
 
 pub(super) fn is_immense(leaf: &LeafField, text: &str) -> bool {

@@ -181,6 +181,18 @@ impl DateFormat {
         })
     }
 
+    /// The zone or offset that a text names.
+    pub fn zone_in(&self, text: &str) -> Option<TimeZone> {
+        self.alternatives.iter().find_map(|alternative| alternative.parse(text))?.zone
+    }
+
+    /// As [`DateFormat::print_in`], but a pattern prints nanoseconds too.
+    pub fn print_moment_in(&self, moment: Moment, zone: &TimeZone) -> String {
+        let Some(Alternative::Pattern(pattern)) = self.alternatives.first() else { return self.print_in(moment.millis, zone) };
+        let offset_seconds = i32::try_from(offset_millis(moment.millis, zone) / 1_000).unwrap_or(0);
+        pattern.print(moment.millis, moment.nanos, &Zone { offset_seconds, id: zone.iana_name().filter(|name| *name != "UTC") })
+    }
+
     /// Prints a moment in the first alternative, in UTC.
     pub fn print_moment(&self, moment: Moment) -> String {
         match self.alternatives.first() {

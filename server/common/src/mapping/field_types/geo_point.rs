@@ -7,10 +7,10 @@ use crate::json::{Node, NodeValue, java_double};
 use serde_json::Value;
 
 /// The letters of geohashes, each worth five bits.
-const GEOHASH_LETTERS: &str = "0123456789bcdefghjkmnpqrstuvwxyz";
+pub(super) const GEOHASH_LETTERS: &str = "0123456789bcdefghjkmnpqrstuvwxyz";
 
 /// More letters than this add nothing to a place.
-const GEOHASH_LENGTH_MAX: usize = 12;
+pub(super) const GEOHASH_LENGTH_MAX: usize = 12;
 
 /// The steps that latitude and longitude are kept in: their whole range in 32 bits.
 const STEPS: f64 = 4_294_967_296.0;

@@ -8,6 +8,7 @@
 mod binary;
 mod civil;
 mod completion;
+mod completion_contexts;
 mod date;
 mod date_parts;
 mod date_pattern;
@@ -15,17 +16,25 @@ mod date_rounding;
 mod dated_names;
 mod flat_object;
 mod geo_point;
+pub mod geohash;
 mod ip;
+mod join;
 mod misfit;
 mod moment;
 mod parameters;
+mod percolator;
 mod range;
+mod rank_feature;
 mod unsigned;
 mod values;
+mod vector;
+mod vector_mapping;
 
 pub(super) use binary::read_base64;
 pub(super) use completion::read_completion;
 pub use completion::{completion_entry, completion_key, split_completion_entry};
+pub(super) use completion_contexts::read_contexts;
+pub use completion_contexts::{CompletionContext, split_completion_context};
 pub use date::{DATE_FORMAT_DEFAULT, DateFormat, Rounding, parse_zone};
 pub use date_rounding::{DateInterval, DateRounding};
 pub use dated_names::dated_names;
@@ -34,15 +43,23 @@ pub use flat_object::{flat_entry, flat_path_bounds, split_flat_entry};
 pub use geo_point::{GeoPoint, geohash_size};
 pub(super) use geo_point::{is_point_array, read_geo_point};
 pub use ip::{parse_cidr, parse_ip, print_ip};
+pub use join::{Relations, parent_id_path};
+pub(super) use join::{read_join, read_relations};
 pub(super) use misfit::Misfit;
 pub use moment::{Moment, parse_date_math};
-pub(super) use parameters::{Kind, Parameter, Update, accepted_and_dropped, is_strict_about_parameters, parameters};
+pub(super) use parameters::{Kind, Parameter, Update, accepted_and_dropped, is_strict_about_parameters, parameters, takes_fields};
+pub(super) use percolator::pack_query;
+pub use percolator::unpack_query;
 pub use range::{RangeBounds, sortable_double, unsortable_double};
 pub(super) use range::{RangeReader, read_range, shown_range};
+pub(super) use rank_feature::{read_feature, read_features};
 pub use unsigned::query_unsigned;
 pub(super) use unsigned::{read_unsigned, unsigned_from_text};
 pub(super) use values::{Number, number_from_text, read_bool, read_date, read_number, read_scaled, read_text};
 pub use values::{number_of_query, query_number, round_to_float, round_to_half_float, scaled};
+pub use vector::{SpaceType, VectorDataType, VectorEngine, VectorOptions};
+pub(super) use vector::{pack_vector, read_vector};
+pub(super) use vector_mapping::{complete_vector, read_method};
 
 use serde::{Deserialize, Serialize};
 
@@ -136,10 +153,26 @@ pub enum FieldType {
     Prefix,
     /// Another name of a field; it has no values of its own.
     Alias,
+    /// A dense vector.
+    KnnVector,
+    /// The relation of a document to its parent and children.
+    Join,
+    /// A positive number that only serves scoring.
+    RankFeature,
+    /// Rank features by name.
+    RankFeatures,
+    /// A stored query.
+    Percolator,
+    /// A geometry on earth.
+    GeoShape,
+    /// A geometry in the plane.
+    XyShape,
+    /// A point in the plane.
+    XyPoint,
 }
 
 impl FieldType {
-    const ALL: [(&'static str, FieldType); 33] = [
+    const ALL: [(&'static str, FieldType); 41] = [
         ("text", FieldType::Text),
         ("keyword", FieldType::Keyword),
         ("long", FieldType::Long),
@@ -173,6 +206,14 @@ impl FieldType {
         ("shingle", FieldType::Shingle),
         ("prefix", FieldType::Prefix),
         ("alias", FieldType::Alias),
+        ("knn_vector", FieldType::KnnVector),
+        ("join", FieldType::Join),
+        ("rank_feature", FieldType::RankFeature),
+        ("rank_features", FieldType::RankFeatures),
+        ("percolator", FieldType::Percolator),
+        ("geo_shape", FieldType::GeoShape),
+        ("xy_shape", FieldType::XyShape),
+        ("xy_point", FieldType::XyPoint),
     ];
 
     /// The type with this name, if there is one.
@@ -223,7 +264,22 @@ impl FieldType {
 
     /// Text that is searched as a whole, through its terms.
     pub fn is_keyword(self) -> bool {
-        matches!(self, FieldType::Keyword | FieldType::Wildcard | FieldType::Completion)
+        matches!(self, FieldType::Keyword | FieldType::Wildcard | FieldType::Completion | FieldType::Join)
+    }
+
+    /// Points and shapes.
+    pub fn is_spatial(self) -> bool {
+        matches!(self, FieldType::GeoPoint | FieldType::GeoShape | FieldType::XyPoint | FieldType::XyShape)
+    }
+
+    /// Whether only a query of its own searches it, and `term`, `match` and `range` do not.
+    pub fn has_dedicated_query(self) -> bool {
+        self.is_spatial() || matches!(self, FieldType::KnnVector | FieldType::RankFeature | FieldType::RankFeatures | FieldType::Percolator)
+    }
+
+    /// Whether a document has at most one value of it.
+    pub(super) fn is_single_valued(self) -> bool {
+        matches!(self, FieldType::KnnVector | FieldType::Join | FieldType::RankFeature | FieldType::RankFeatures | FieldType::Percolator)
     }
 
     /// From one value to another.

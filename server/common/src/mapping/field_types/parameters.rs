@@ -50,6 +50,8 @@ pub(in crate::mapping) enum Kind {
     Similarity,
     /// The path that an alias stands for.
     Path,
+    /// A value that the field type reads with a parser of its own.
+    Structured,
     /// Where `fields` and `copy_to` are printed.
     Fields,
 }
@@ -167,6 +169,7 @@ const COMPLETION: &[Parameter] = &[
     parameter("preserve_separators", Kind::ExplicitBool(true), Update::Never),
     parameter("preserve_position_increments", Kind::ExplicitBool(true), Update::Never),
     parameter("max_input_length", Kind::ExplicitInt(50), Update::Free),
+    parameter("contexts", Kind::Structured, Update::Never),
     META,
     FIELDS,
 ];
@@ -204,6 +207,39 @@ const GEO_POINT: &[Parameter] = &[
     parameter("ignore_z_value", Kind::ExplicitBool(true), Update::Free),
     parameter("null_value", Kind::NullValue, Update::Free),
 ];
+
+const SHAPE: &[Parameter] = &[
+    DOC_VALUES,
+    STORE,
+    FIELDS,
+    META,
+    parameter("ignore_malformed", Kind::ExplicitBool(false), Update::Free),
+    parameter("ignore_z_value", Kind::ExplicitBool(true), Update::Free),
+    parameter("coerce", Kind::ExplicitBool(false), Update::Free),
+    parameter("orientation", Kind::Structured, Update::Free),
+];
+
+/// The deprecated parameters of `geo_shape` that tune an approximation by prefix trees. Shapes are compared exactly here.
+const PREFIX_TREE: [&str; 6] = ["tree", "tree_levels", "precision", "strategy", "distance_error_pct", "points_only"];
+
+const KNN_VECTOR: &[Parameter] = &[
+    STORE,
+    DOC_VALUES,
+    parameter("dimension", Kind::ExplicitInt(-1), Update::Never),
+    parameter("data_type", Kind::Text(Some("float")), Update::Never),
+    META,
+    parameter("method", Kind::Structured, Update::Never),
+    parameter("model_id", Kind::Text(None), Update::Never),
+    parameter("mode", Kind::Text(None), Update::Never),
+    parameter("compression_level", Kind::Text(None), Update::Never),
+    parameter("space_type", Kind::Text(None), Update::Never),
+    FIELDS,
+];
+
+const JOIN: &[Parameter] =
+    &[parameter("eager_global_ordinals", Kind::ExplicitBool(true), Update::Free), parameter("relations", Kind::Structured, Update::Free)];
+
+const RANK_FEATURE: &[Parameter] = &[parameter("positive_score_impact", Kind::Bool(true), Update::Never), META, FIELDS];
 
 const RANGE: &[Parameter] = &[INDEX, DOC_VALUES, STORE, COERCE, BOOST, META, IGNORE_MALFORMED, FIELDS];
 
@@ -280,8 +316,12 @@ pub(in crate::mapping) fn parameters(field_type: FieldType) -> &'static [Paramet
         FieldType::Boolean => BOOLEAN,
         FieldType::Date | FieldType::DateNanos => DATE,
         FieldType::Ip => IP,
-        FieldType::GeoPoint => GEO_POINT,
-        FieldType::FlatObject => &[],
+        FieldType::GeoPoint | FieldType::XyPoint => GEO_POINT,
+        FieldType::GeoShape | FieldType::XyShape => SHAPE,
+        FieldType::KnnVector => KNN_VECTOR,
+        FieldType::Join => JOIN,
+        FieldType::RankFeature | FieldType::RankFeatures => RANK_FEATURE,
+        FieldType::FlatObject | FieldType::Percolator => &[],
         FieldType::Binary => BINARY,
         FieldType::Alias => ALIAS,
         FieldType::ScaledFloat => SCALED_FLOAT,
@@ -300,14 +340,20 @@ pub(in crate::mapping) fn parameters(field_type: FieldType) -> &'static [Paramet
 
 /// Whether all the parameters of a type that it does not have are listed in one error.
 pub(in crate::mapping) fn is_strict_about_parameters(field_type: FieldType) -> bool {
-    matches!(field_type, FieldType::GeoPoint | FieldType::FlatObject | FieldType::ConstantKeyword | FieldType::Alias)
+    field_type.is_spatial() || !takes_fields(field_type)
+}
+
+/// Whether a type takes `fields` and `copy_to`.
+pub(in crate::mapping) fn takes_fields(field_type: FieldType) -> bool {
+    parameters(field_type).iter().any(|parameter| parameter.kind == Kind::Fields)
 }
 
 /// Parameters that OpenSearch takes for historical reasons and forgets.
 pub(in crate::mapping) fn accepted_and_dropped(field_type: FieldType, name: &str) -> bool {
     match (field_type, name) {
-        (FieldType::FlatObject | FieldType::ConstantKeyword | FieldType::Alias, _) => false,
-        (FieldType::GeoPoint, _) => matches!(name, "boost" | "index" | "index_options" | "similarity"),
+        _ if !takes_fields(field_type) => false,
+        (FieldType::GeoShape, _) if PREFIX_TREE.contains(&name) => true,
+        _ if field_type.is_spatial() => matches!(name, "boost" | "index" | "index_options" | "similarity"),
         (FieldType::MatchOnlyText, "norms") => true,
         (_, "locale") => field_type.is_range(),
         _ => matches!(name, "boost" | "index" | "store" | "doc_values" | "index_options" | "similarity"),

@@ -1,5 +1,6 @@
 //! `exists`: documents with any value in a field, or in any field of an object.
 
+use super::field::unmapped;
 use super::flat_object::FlatPath;
 use super::text::{field_documents, fields_matching};
 use super::transparent::Constant;
@@ -76,7 +77,9 @@ impl ExistsQuery {
             match mapping.resolve(&self.field) {
                 Some(Resolved::Leaf(_, leaf)) => paths.push(&leaf.path),
                 Some(Resolved::Object) => paths.extend(mapping.fields_under(&self.field).map(|leaf| &*leaf.path)),
-                None => {}
+                None => {
+                    unmapped(context, &self.field);
+                }
             }
         }
         if paths.is_empty() {

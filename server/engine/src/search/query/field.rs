@@ -48,10 +48,18 @@ impl<'m> FieldTarget<'m> {
             "_index" => FieldTarget::IndexName,
             _ => match schema.mapping().field(name) {
                 Some((number, leaf)) => FieldTarget::Leaf(number, leaf),
-                None => FlatPath::find(context, name).map_or(FieldTarget::Unmapped, FieldTarget::Flat),
+                None => FlatPath::find(context, name).map_or_else(|| unmapped(context, name), FieldTarget::Flat),
             },
         }
     }
+}
+
+/// A query that is being stored must name only mapped fields.
+pub(super) fn unmapped<'m>(context: &QueryContext<'_>, name: &str) -> FieldTarget<'m> {
+    if context.refuses_unmapped {
+        context.failure.record(context.query_shard(format!("No field mapping can be found for the field with name [{name}]"), None));
+    }
+    FieldTarget::Unmapped
 }
 
 /// The field that ids are found in; those of nested objects are the ids of the documents around them.
@@ -98,7 +106,9 @@ pub(super) fn exact_term(context: &QueryContext<'_>, number: u32, leaf: &LeafFie
         return Ok(None);
     }
     Ok(match leaf.field_type {
-        FieldType::Keyword | FieldType::Wildcard => Some(Term::from_field_text(field, &normalized(context, leaf, &text_of(value)))),
+        FieldType::Keyword | FieldType::Wildcard | FieldType::Join => {
+            Some(Term::from_field_text(field, &normalized(context, leaf, &text_of(value))))
+        }
         FieldType::Long | FieldType::Integer | FieldType::Short | FieldType::Byte | FieldType::TokenCount => {
             match query_number(&text_of(value), leaf.field_type)? {
                 Some(FieldValue::Long(value)) => Some(Term::from_field_i64(field, value)),
@@ -159,7 +169,14 @@ fn leaf_query(context: &QueryContext<'_>, number: u32, leaf: &LeafField, value: 
             return Ok(if fits { everything() } else { nothing() });
         }
         FieldType::Binary => return refuse("Binary fields do not support searching".to_owned()),
-        FieldType::GeoPoint => {
+        FieldType::Percolator => return refuse("Percolator fields are not searchable directly, use a percolate query instead".to_owned()),
+        FieldType::KnnVector => {
+            return refuse(format!("KNN vector do not support exact searching, use KNN queries instead: [{}]", leaf.path));
+        }
+        FieldType::RankFeature | FieldType::RankFeatures => {
+            return Err(Error::illegal_argument(format!("Queries on [{}] fields are not supported", leaf.field_type.name())));
+        }
+        field_type if field_type.is_spatial() => {
             let path = &leaf.path;
             return refuse(format!("Geometry fields do not support exact searching, use dedicated geometry queries instead: [{path}]"));
         }
@@ -174,7 +191,8 @@ fn leaf_query(context: &QueryContext<'_>, number: u32, leaf: &LeafField, value: 
     };
     if let Some(term) = exact_term(context, number, leaf, value)? {
         return Ok(match leaf.field_type {
-            FieldType::Keyword
+            FieldType::Join
+            | FieldType::Keyword
             | FieldType::Text
             | FieldType::SearchAsYouType
             | FieldType::Shingle

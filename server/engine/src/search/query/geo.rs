@@ -1,41 +1,18 @@
 //! `geo_distance`, `geo_bounding_box` and `geo_polygon`: places near a point, in a box, within an outline.
 
 use super::field::FieldTarget;
-use super::{Built, Common, Kind, Query, QueryContext, constant, flag, nothing, number, parsing_at, text, unsupported};
+use super::{Built, Common, Kind, Query, QueryContext, constant, flag, nothing, number, parsing_at, shapes, text, unsupported};
 use serde_json::{Value, json};
 use tandem_common::json::{Node, NodeValue, java_double};
 use tandem_common::mapping::FieldType;
 use tandem_common::mapping::field_types::{GeoPoint, geohash_size, number_of_query};
+use tandem_common::mapping::geometry::{Bounds, Geometry, Point};
 use tandem_common::{Error, Result};
 use tantivy::SegmentReader;
 use tantivy::columnar::Column;
 use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
 
-/// The mean radius of the earth, in meters.
-pub(in crate::search) const EARTH_RADIUS: f64 = 6_371_008.771_4;
-
-/// The units of length, with what they are in meters; those that end like others come first.
-pub(in crate::search) const UNITS: [(&str, f64); 19] = [
-    ("inch", 0.0254),
-    ("in", 0.0254),
-    ("yards", 0.9144),
-    ("yd", 0.9144),
-    ("feet", 0.3048),
-    ("ft", 0.3048),
-    ("nauticalmiles", 1852.0),
-    ("nmi", 1852.0),
-    ("NM", 1852.0),
-    ("kilometers", 1000.0),
-    ("km", 1000.0),
-    ("millimeters", 0.001),
-    ("mm", 0.001),
-    ("centimeters", 0.01),
-    ("cm", 0.01),
-    ("miles", 1609.344),
-    ("mi", 1609.344),
-    ("meters", 1.0),
-    ("m", 1.0),
-];
+pub(in crate::search) use tandem_common::distance::{EARTH_RADIUS, UNITS, distance, meters};
 
 #[derive(Clone, Debug)]
 pub(super) struct GeoQuery {
@@ -126,13 +103,6 @@ pub(super) fn parse(name: &str, body: &Node<'_>) -> Result<Query> {
 
 fn point(value: &Node<'_>) -> Result<GeoPoint> {
     GeoPoint::read(&value.to_value()?, true)
-}
-
-/// A length with its unit, in meters.
-pub(in crate::search) fn meters(text: &str, unit: f64) -> Result<f64> {
-    let found = UNITS.iter().find_map(|(name, size)| text.strip_suffix(name).map(|digits| (digits.trim(), *size)));
-    let (digits, unit) = found.unwrap_or((text.trim(), unit));
-    Ok(number_of_query(digits)? * unit)
 }
 
 fn parse_distance(body: &Node<'_>) -> Result<Query> {
@@ -329,7 +299,7 @@ impl GeoQuery {
         if leaf.field_type != FieldType::GeoPoint && name == "geo_polygon" {
             return Err(context.query_shard(format!("field [{field}] is not a geo_point field"), None));
         }
-        if leaf.field_type != FieldType::GeoPoint {
+        if !matches!(leaf.field_type, FieldType::GeoPoint | FieldType::GeoShape) {
             let type_name = leaf.field_type.name();
             let reason = format!(
                 "type [{type_name}] for field [{field}] is not supported for [{name}] queries. Must be one of [geo_point] or [geo_shape]"
@@ -337,6 +307,11 @@ impl GeoQuery {
             return Err(context.query_shard(reason, None));
         }
         let shape = self.valid_shape(context)?;
+        if leaf.field_type == FieldType::GeoShape
+            && let Some(geometry) = shape.geometry()
+        {
+            return shapes::intersecting(context, leaf, &geometry).map(constant);
+        }
         let path = leaf.path.to_string();
         let predicate = move |segment: &SegmentReader| {
             let column: Option<Column<u64>> = segment.fast_fields().column_opt(&path)?;
@@ -427,6 +402,17 @@ impl GeoQuery {
 }
 
 impl Shape {
+    /// What it is to a `geo_shape` field, which takes no outline.
+    fn geometry(&self) -> Option<Geometry> {
+        match *self {
+            Shape::Circle { center, meters } => Some(Geometry::Circle(center.into(), meters)),
+            Shape::Box { top, left, bottom, right } => {
+                Some(Geometry::Envelope(Bounds { min: Point { x: left, y: bottom }, max: Point { x: right, y: top } }))
+            }
+            Shape::Outline(_) => None,
+        }
+    }
+
     fn holds(&self, place: GeoPoint) -> bool {
         match self {
             Shape::Circle { center, meters } => distance(*center, place) <= *meters,
@@ -441,14 +427,6 @@ impl Shape {
             Shape::Outline(points) => is_within(points, place),
         }
     }
-}
-
-/// The distance of two places over the earth, in meters.
-pub(in crate::search) fn distance(a: GeoPoint, b: GeoPoint) -> f64 {
-    let half = |from: f64, to: f64| ((to - from).to_radians() / 2.0).sin().powi(2);
-    let latitudes = a.latitude.to_radians().cos() * b.latitude.to_radians().cos();
-    let h = half(a.latitude, b.latitude) + latitudes * half(a.longitude, b.longitude);
-    2.0 * EARTH_RADIUS * h.sqrt().min(1.0).asin()
 }
 
 /// Whether an odd number of lines of the outline lies to one side of a place.
