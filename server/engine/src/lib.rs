@@ -4,5 +4,6 @@
 #![warn(missing_docs)]
 
 pub mod analysis;
+pub mod script;
 pub mod search;
 pub mod shard;

@@ -45,6 +45,20 @@ impl Analyzer {
         tokens
     }
 
+    /// Applies only the filters that map characters, for text that must not be tokenized or stemmed.
+    pub fn normalize(&self, text: &str) -> String {
+        let text = self.char_filters.iter().fold(text.to_owned(), |text, filter| filter.apply(&text).text);
+        let mut word = Word { text, ..Word::default() };
+        for stage in super::chain::Stage::start(&self.filters) {
+            if let super::chain::Stage::Word(filter) = stage
+                && filter.normalizes()
+            {
+                filter.apply(&mut word);
+            }
+        }
+        word.text
+    }
+
     fn stream<'a>(&'a self, text: &'a str) -> Stream<'a> {
         Stream { chain: Chain::new(self, text, false), word: Word::default(), token: IndexToken::default(), next_position: 0 }
     }

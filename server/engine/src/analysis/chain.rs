@@ -30,6 +30,11 @@ pub(super) enum Fate {
 pub(super) trait WordFilter: Send + Sync + std::fmt::Debug {
     /// Changes the word, or says that it goes.
     fn apply(&self, word: &mut Word) -> Fate;
+
+    /// Whether it also applies to a part of a word, such as a prefix in a query string.
+    fn normalizes(&self) -> bool {
+        false
+    }
 }
 
 /// What an expander has to say about the words after the one it got.

@@ -7,7 +7,6 @@ use super::filters::letters::Lowercase;
 use super::filters::typed::TypedRuns;
 use super::filters::words::{Stop, WordSet};
 use super::filters::{self, folding::AsciiFolding};
-use super::java_regex::JavaRegex;
 use super::languages;
 use super::section::{Limits, Section};
 use super::similarity::Similarities;
@@ -15,6 +14,7 @@ use super::token::Token;
 use super::tokenizers::pattern::Pattern;
 use super::tokenizers::runs::{Keyword, Runs, Sort};
 use super::tokenizers::standard::{Standard, TOKEN_LENGTH_MAX};
+use crate::script::java_regex::JavaRegex;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 use tandem_common::mapping::field_types::split_typed_analyzer;
@@ -187,7 +187,7 @@ impl AnalyzerRegistry {
     }
 
     /// Builds the analyzer of a `search_as_you_type` sub-field: the base analyzer plus a filter for shingles and prefixes.
-    fn typed(&self, name: &str) -> Option<Analyzer> {
+    pub fn typed(&self, name: &str) -> Option<Analyzer> {
         let (base, size, keeps_beginnings) = split_typed_analyzer(name)?;
         let mut analyzer = Analyzer::clone(self.analyzers.get(base)?);
         analyzer.filters.push(Filter::expand(TypedRuns { size, beginnings: keeps_beginnings }));

@@ -2,8 +2,8 @@
 
 use super::{CharFilter, Corrections, Filtered};
 use crate::analysis::chain::utf16_length;
-use crate::analysis::java_regex::JavaRegex;
 use crate::analysis::section::Section;
+use crate::script::java_regex::JavaRegex;
 use tandem_common::{Error, Result};
 
 /// An expression and what stands in place of its matches.

@@ -3,58 +3,58 @@
 //! OpenSearch refuses a text when a script fails at one of its words; here such a word is one that the script does not hold for.
 
 use crate::analysis::chain::{End, Expander, ExpanderFactory, Filter, Queue, run};
-use crate::analysis::predicate::{Predicate, TokenView};
 use crate::analysis::token::Word;
+use crate::script::{Compiled, NoDocument, Runner, TokenView};
 
 /// Keeps the words that a script holds for.
 #[derive(Clone, Debug)]
-pub(in crate::analysis) struct Keep(pub(in crate::analysis) Predicate);
+pub(in crate::analysis) struct Keep(pub(in crate::analysis) Compiled);
 
 /// Filters for the words that a script holds for; the others stay as they are.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Condition {
-    pub(in crate::analysis) script: Predicate,
+    pub(in crate::analysis) script: Compiled,
     pub(in crate::analysis) filters: Vec<Filter>,
 }
 
 /// A script on its way through a text.
-struct Judge<'a> {
-    script: &'a Predicate,
+struct Judge {
+    script: Runner,
     /// The places up to the last word, counted from 1.
     places: usize,
 }
 
-impl Judge<'_> {
+impl Judge {
     fn holds(&mut self, word: &Word) -> bool {
         self.places += word.increment;
-        let count = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
         let token = TokenView {
             term: &word.text,
-            position: count(self.places) - 1,
-            position_increment: count(word.increment),
-            position_length: count(word.length),
-            start_offset: count(word.start),
-            end_offset: count(word.end),
+            position: self.places.saturating_sub(1),
+            position_increment: word.increment,
+            position_length: word.length,
+            start_offset: word.start,
+            end_offset: word.end,
             token_type: word.kind.name(),
             keyword: word.keyword,
         };
-        self.script.holds(&token).unwrap_or(false)
+        self.script.set(0, token.value());
+        self.script.run_bool(&mut NoDocument).unwrap_or(false)
     }
 }
 
-struct KeepAtWork<'a> {
-    judge: Judge<'a>,
+struct KeepAtWork {
+    judge: Judge,
     /// Places of words that went, before the next one that stays.
     empty: usize,
 }
 
 impl ExpanderFactory for Keep {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(KeepAtWork { judge: Judge { script: &self.0, places: 0 }, empty: 0 })
+        Box::new(KeepAtWork { judge: Judge { script: self.0.runner(), places: 0 }, empty: 0 })
     }
 }
 
-impl Expander for KeepAtWork<'_> {
+impl Expander for KeepAtWork {
     fn push(&mut self, mut word: Word, out: &mut Queue) {
         if self.judge.holds(&word) {
             word.increment += std::mem::take(&mut self.empty);
@@ -70,7 +70,7 @@ impl Expander for KeepAtWork<'_> {
 }
 
 struct ConditionAtWork<'a> {
-    judge: Judge<'a>,
+    judge: Judge,
     filters: &'a [Filter],
     /// The last words that the script holds for, without another between them: the filters see them as a text of their own.
     run: Vec<Word>,
@@ -80,7 +80,7 @@ struct ConditionAtWork<'a> {
 
 impl ExpanderFactory for Condition {
     fn start(&self) -> Box<dyn Expander + '_> {
-        let judge = Judge { script: &self.script, places: 0 };
+        let judge = Judge { script: self.script.runner(), places: 0 };
         Box::new(ConditionAtWork { judge, filters: &self.filters, run: Vec::new(), empty: 0 })
     }
 }
@@ -116,5 +116,99 @@ impl Expander for ConditionAtWork<'_> {
     fn finish(&mut self, out: &mut Queue, end: &mut End) {
         self.end_run(out);
         end.trailing += self.empty;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::script::{Script, contexts};
+    use tandem_common::Error;
+    use tandem_common::script::StoredScripts;
+
+    const WORDS: &[(&str, &str)] = &[
+        ("a", "<ALPHANUM>"),
+        ("bb", "<ALPHANUM>"),
+        ("quick1", "<ALPHANUM>"),
+        ("12", "<NUM>"),
+        ("été", "<ALPHANUM>"),
+        ("Foo", "<ALPHANUM>"),
+    ];
+
+    fn compile(source: &str) -> Result<Compiled, Error> {
+        Script::inline(source).compile(&contexts::ANALYSIS, &StoredScripts::new())
+    }
+
+    fn reason(error: Error) -> String {
+        error.cause().unwrap().to_string()
+    }
+
+    /// The words of a text that a script wants.
+    fn wanted(script: &str) -> Result<String, String> {
+        let mut runner = compile(script).map_err(reason)?.runner();
+        let (mut wanted, mut start_offset) = (Vec::new(), 0);
+        for (position, (term, token_type)) in (0..).zip(WORDS) {
+            let end_offset = start_offset + term.chars().count();
+            let (position_increment, position_length, keyword) = (1, 1, false);
+            let token = TokenView { term, position, position_increment, position_length, start_offset, end_offset, token_type, keyword };
+            runner.set(0, token.value());
+            if runner.run_bool(&mut NoDocument).map_err(reason)? {
+                wanted.push(*term);
+            }
+            start_offset = end_offset + 1;
+        }
+        Ok(wanted.join(" "))
+    }
+
+    #[test]
+    fn scripts_answer_as_in_opensearch() {
+        for (script, words) in [
+            ("token.getTerm().length() > 3", "quick1"),
+            ("token.term.length()>1&&token.type=='<NUM>'", "12"),
+            ("return token.position % 2 == 0;", "a quick1 été"),
+            ("if (token.position >> 1 == 0) { return true } false", "a bb"),
+            ("token.isKeyword()", ""),
+            ("token.startOffset > 3 && token.endOffset < 17", "quick1 12"),
+            ("token.term == 'a'", ""),
+            ("token.term.toString() == 'a'", "a"),
+            ("token.term.subSequence(0,1) == 'a'", "a"),
+            ("token.term.charAt(0) == (char)'a'", "a"),
+            ("'' + token.term.charAt(0) == 'a'", "a"),
+            ("token.term.toString() =~ /^[a-f]/", "a bb"),
+            ("token.term.toString() ==~ /[a-f]/", "a"),
+            ("/b/.matcher(token.term).find()", "bb"),
+            ("token.position / 2 == 1", "quick1 12"),
+            ("token.position / 2.0 == 1.5", "12"),
+            ("2147483647 + token.position < 0", "bb quick1 12 été Foo"),
+            ("(token.position - 10) / 4 == -2", "a bb quick1"),
+            ("true ? false : true ? false : true", ""),
+            ("'abb'.contains(token.term)", "a bb"),
+            ("token.type.substring(1,4) == 'NUM'", "12"),
+            ("token.type.indexOf('N') == 1", "12"),
+            ("token.type.equalsIgnoreCase('<num>')", "12"),
+            ("'é'.length() == 1", "a bb quick1 12 été Foo"),
+        ] {
+            assert_eq!(wanted(script).as_deref(), Ok(words), "{script}");
+        }
+    }
+
+    #[test]
+    fn what_opensearch_refuses_is_refused() {
+        for (script, reason) in [
+            ("token.term.length()", "Cannot cast from [int] to [boolean]."),
+            ("token.term =~ /^a/", "Cannot cast from [java.lang.CharSequence] to [java.lang.String]."),
+            ("token.term.length() >", "unexpected end of script."),
+            ("token.position > 0 || token.position / 0 == 1", "/ by zero"),
+            ("token.term.charAt(1) == 1", "Index 1 out of bounds for length 1"),
+            ("token.type.substring(4,1) == 'NUM'", "Range [4, 1) out of bounds for length 10"),
+        ] {
+            assert_eq!(wanted(script).unwrap_err(), reason, "{script}");
+        }
+        let types = ["token.term.startsWith('a')", "token.term.charAt(3) == 'c'", "token.position == '1'", "1 < 2 < 3", "'a' > 'b'"];
+        let words =
+            ["", "return", "token.foo", "token.position > 0;;", "(true", "true)", "2147483648 == 1", "'abc", "/a(/.matcher('a').find()"];
+        for script in types.iter().chain(&words) {
+            assert!(compile(script).is_err(), "{script}");
+        }
     }
 }

@@ -31,6 +31,10 @@ pub(in crate::analysis) fn folded(text: &str) -> Option<String> {
 }
 
 impl WordFilter for AsciiFolding {
+    fn normalizes(&self) -> bool {
+        true
+    }
+
     fn apply(&self, word: &mut Word) -> Fate {
         if let Some(text) = folded(&word.text) {
             word.text = text;

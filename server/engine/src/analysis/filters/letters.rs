@@ -17,6 +17,10 @@ pub(in crate::analysis) enum Lowercase {
 }
 
 impl WordFilter for Lowercase {
+    fn normalizes(&self) -> bool {
+        true
+    }
+
     fn apply(&self, word: &mut Word) -> Fate {
         match self {
             Lowercase::Plain => lowercase_word(&mut word.text),
@@ -96,6 +100,10 @@ fn is_mark(letter: char) -> bool {
 pub(in crate::analysis) struct Uppercase;
 
 impl WordFilter for Uppercase {
+    fn normalizes(&self) -> bool {
+        true
+    }
+
     fn apply(&self, word: &mut Word) -> Fate {
         if word.text.is_ascii() {
             word.text.make_ascii_uppercase();
@@ -111,6 +119,10 @@ impl WordFilter for Uppercase {
 pub(in crate::analysis) struct Trim;
 
 impl WordFilter for Trim {
+    fn normalizes(&self) -> bool {
+        true
+    }
+
     fn apply(&self, word: &mut Word) -> Fate {
         let trimmed = word.text.trim_matches(crate::analysis::charset::is_blank);
         if trimmed.len() != word.text.len() {
@@ -169,6 +181,10 @@ impl WordFilter for Length {
 pub(in crate::analysis) struct DecimalDigit;
 
 impl WordFilter for DecimalDigit {
+    fn normalizes(&self) -> bool {
+        true
+    }
+
     fn apply(&self, word: &mut Word) -> Fate {
         if !word.text.is_ascii() {
             word.text = word.text.chars().map(ascii_digit).collect();
@@ -225,6 +241,10 @@ pub(in crate::analysis) struct Elision {
 }
 
 impl WordFilter for Elision {
+    fn normalizes(&self) -> bool {
+        true
+    }
+
     fn apply(&self, word: &mut Word) -> Fate {
         if let Some(at) = word.text.find(['\'', '\u{2019}']) {
             let article = word.text.get(..at).unwrap_or_default();
@@ -252,6 +272,10 @@ const WIDE_KATAKANA: &str =
     "・ヲァィゥェォャュョッーアイウエオカキクケコサシスセソタチツテトナニヌネノハヒフヘホマミムメモヤユヨラリルレロワン\u{3099}\u{309A}";
 
 impl WordFilter for CjkWidth {
+    fn normalizes(&self) -> bool {
+        true
+    }
+
     fn apply(&self, word: &mut Word) -> Fate {
         if !word.text.chars().any(|letter| matches!(letter, '\u{FF01}'..='\u{FF5E}' | '\u{FF65}'..='\u{FF9F}')) {
             return Fate::Kept;

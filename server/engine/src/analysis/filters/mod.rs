@@ -31,14 +31,15 @@ pub(super) use normalizations::Normalization;
 pub(super) use synonyms::SynonymSettings;
 
 use super::chain::Filter;
-use super::java_regex::JavaRegex;
 use super::languages;
-use super::predicate::Predicate;
 use super::section::Section;
 use super::token::TokenKind;
+use crate::script::java_regex::JavaRegex;
+use crate::script::{Compiled, Script, contexts};
 use letters::Lowercase;
 use std::collections::HashSet;
 use std::sync::Arc;
+use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
 use words::WordSet;
 
@@ -51,7 +52,7 @@ pub(super) enum Part {
     /// Several chains of named filters.
     Multiplexer { chains: Vec<String>, preserve_original: bool },
     /// Named filters for the words that a script holds for.
-    Condition { script: Predicate, filters: Vec<String> },
+    Condition { script: Compiled, filters: Vec<String> },
 }
 
 /// How many hashes `min_hash` keeps of a text.
@@ -264,19 +265,15 @@ pub(super) fn old_name(name: &str, _what: &str) -> Error {
 }
 
 /// `script`: one that stands in the settings.
-fn script(section: &Section<'_>) -> Result<Predicate> {
+fn script(section: &Section<'_>) -> Result<Compiled> {
     if section.has("script.id") {
         return Err(missing(format!("Cannot use stored scripts in tokenfilter [{}]", section.name())));
     }
     let Some(source) = section.text("script.source") else {
         return Err(missing("must specify either [source] for an inline script or [id] for a stored script"));
     };
-    match section.text("script.lang") {
-        None | Some("painless") => {}
-        Some("expression") => return Err(missing("expression engine does not know how to handle script context [analysis]")),
-        Some(other) => return Err(missing(format!("script_lang not supported [{other}]"))),
-    }
-    Predicate::parse(source).map_err(|reason| Error::Script { script: source.to_owned(), cause: Box::new(missing(reason)) })
+    Script { lang: section.text("script.lang").map(str::to_owned), ..Script::inline(source) }
+        .compile(&contexts::ANALYSIS, &StoredScripts::new())
 }
 
 /// `stopwords`: words, or lists by the name of their language.

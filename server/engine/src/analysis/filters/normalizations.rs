@@ -38,6 +38,10 @@ impl Normalization {
 }
 
 impl WordFilter for Normalization {
+    fn normalizes(&self) -> bool {
+        true
+    }
+
     fn apply(&self, word: &mut Word) -> Fate {
         let plain = word.text.is_ascii();
         match self {

@@ -1,8 +1,8 @@
 //! Filters with regular expressions: `pattern_replace`, `pattern_capture`.
 
 use crate::analysis::chain::{Expander, ExpanderFactory, Fate, Queue, WordFilter};
-use crate::analysis::java_regex::JavaRegex;
 use crate::analysis::token::Word;
+use crate::script::java_regex::JavaRegex;
 
 /// Replaces what an expression matches in a word.
 #[derive(Clone, Debug)]

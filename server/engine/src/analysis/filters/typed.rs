@@ -45,7 +45,8 @@ impl AtWork {
             run.push_str(self.words.get(place).and_then(Option::as_ref).map_or("", |word| word.text.as_str()));
         }
         self.increment += 1;
-        let Some(first) = self.words.pop_front().flatten() else { return };
+        let Some(mut first) = self.words.pop_front().flatten() else { return };
+        first.end = self.words.iter().flatten().next_back().map_or(first.end, |last| last.end);
         if !self.runs.beginnings {
             out.push_back(Word { increment: std::mem::take(&mut self.increment), ..first.with_text(run) });
             return;

@@ -2,8 +2,8 @@
 
 use crate::analysis::chain::{End, Expander, ExpanderFactory, Fate, Queue, WordFilter};
 use crate::analysis::charset::lowercase;
-use crate::analysis::java_regex::JavaRegex;
 use crate::analysis::token::Word;
+use crate::script::java_regex::JavaRegex;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use tandem_common::{Error, Result};

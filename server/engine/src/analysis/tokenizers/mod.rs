@@ -16,8 +16,8 @@ mod unicode_classes;
 
 use super::chain::{Filter, Tokenizer};
 use super::filters::{check_grams, letters::Lowercase, old_name};
-use super::java_regex::JavaRegex;
 use super::section::Section;
+use crate::script::java_regex::JavaRegex;
 use runs::{Group, Runs, Sort};
 use standard::TOKEN_LENGTH_MAX;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! `pattern`: what an expression matches, or what lies between.
 
 use crate::analysis::chain::{Cut, Tokenizer};
-use crate::analysis::java_regex::JavaRegex;
 use crate::analysis::token::{TokenKind, Word};
+use crate::script::java_regex::JavaRegex;
 
 /// Cuts by an expression.
 #[derive(Clone, Debug)]

@@ -1,4 +1,4 @@
-//! The models of `moving_avg`: simple, linear, and single, double and triple exponential smoothing.
+//! The models of `moving_avg` and `MovingFunctions`: simple, linear, and single, double and triple exponential smoothing.
 
 use serde_json::{Map, Value};
 use tandem_common::json::java_double;
@@ -9,7 +9,7 @@ const PADDING: f64 = 0.000_000_000_1;
 
 /// A model with its settings.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Model {
+pub(crate) enum Model {
     /// The arithmetic mean.
     Simple,
     /// A mean with linear weights.
@@ -24,7 +24,7 @@ pub(super) enum Model {
 
 /// The seasonality of Holt-Winters.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Seasons {
+pub(crate) struct Seasons {
     period: usize,
     is_multiplicative: bool,
     padding: f64,
@@ -95,7 +95,7 @@ impl Model {
     ///
     /// # Errors
     /// Settings that it does not have.
-    pub(super) fn read(name: &str, mut settings: Map<String, Value>) -> Result<Option<Self>> {
+    pub(crate) fn read(name: &str, mut settings: Map<String, Value>) -> Result<Option<Self>> {
         let mut get = |name: &str, usual: f64| coefficient(&mut settings, name, usual);
         let model = match name {
             "simple" => Model::Simple,
@@ -116,12 +116,12 @@ impl Model {
     }
 
     /// How many values it needs.
-    pub(super) fn least(&self) -> usize {
+    pub(crate) fn least(&self) -> usize {
         if let Model::HoltWinters(_, seasons) = self { seasons.period.saturating_mul(2) } else { 1 }
     }
 
     /// The coefficients that can be fitted to the data.
-    pub(super) fn coefficients(&mut self) -> &mut [f64] {
+    pub(crate) fn coefficients(&mut self) -> &mut [f64] {
         match self {
             Model::Simple | Model::Linear => &mut [],
             Model::Ewma(coefficients) => coefficients,
@@ -131,7 +131,7 @@ impl Model {
     }
 
     /// The next values of a series; NaN where it has too few.
-    pub(super) fn forecast(&self, values: &[f64], count: usize) -> Vec<f64> {
+    pub(crate) fn forecast(&self, values: &[f64], count: usize) -> Vec<f64> {
         if values.len() < self.least() {
             return vec![f64::NAN; count];
         }

@@ -13,7 +13,7 @@ const SIZE_BYTES_MAX: usize = 10 << 20;
 
 /// A compiled expression.
 #[derive(Clone, Debug)]
-pub(super) enum JavaRegex {
+pub(crate) enum JavaRegex {
     /// Runs in linear time.
     Linear(regex::Regex),
     /// Looks around or refers back.
@@ -22,16 +22,16 @@ pub(super) enum JavaRegex {
 
 /// Where a match and its groups lie, in bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Groups(Vec<Option<(usize, usize)>>);
+pub(crate) struct Groups(Vec<Option<(usize, usize)>>);
 
 impl Groups {
     /// The bytes of a group; 0 is the whole match.
-    pub(super) fn get(&self, group: usize) -> Option<(usize, usize)> {
+    pub(crate) fn get(&self, group: usize) -> Option<(usize, usize)> {
         self.0.get(group).copied().flatten()
     }
 
     /// How many groups there are, the whole match among them.
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
 }
@@ -41,7 +41,7 @@ impl JavaRegex {
     ///
     /// # Errors
     /// An expression that is none, or that is too large.
-    pub(super) fn new(pattern: &str, flags: &str) -> Result<JavaRegex> {
+    pub(crate) fn new(pattern: &str, flags: &str) -> Result<JavaRegex> {
         let flags = Flags::parse(flags)?;
         let body = if flags.literal { regex::escape(pattern) } else { translate(pattern, flags.unicode_classes) };
         let mut switches = String::new();
@@ -65,18 +65,18 @@ impl JavaRegex {
     ///
     /// # Errors
     /// See [`JavaRegex::new`].
-    pub(super) fn whole(pattern: &str) -> Result<JavaRegex> {
+    pub(crate) fn whole(pattern: &str) -> Result<JavaRegex> {
         // Alone first: a bracket too many could find its partner in what is put around it.
         JavaRegex::new(pattern, "").and_then(|_| JavaRegex::new(&format!(r"\A(?:{pattern})\z"), ""))
     }
 
     /// Whether there is a match in a text.
-    pub(super) fn is_in(&self, text: &str) -> bool {
+    pub(crate) fn is_in(&self, text: &str) -> bool {
         self.find_at(text, 0).is_some()
     }
 
     /// The first match at or after a byte.
-    pub(super) fn find_at(&self, text: &str, at: usize) -> Option<(usize, usize)> {
+    pub(crate) fn find_at(&self, text: &str, at: usize) -> Option<(usize, usize)> {
         if at > text.len() {
             return None;
         }
@@ -87,24 +87,35 @@ impl JavaRegex {
     }
 
     /// The same with its groups.
-    pub(super) fn groups_at(&self, text: &str, at: usize) -> Option<Groups> {
-        if at > text.len() {
-            return None;
-        }
-        match self {
+    pub(crate) fn groups_at(&self, text: &str, at: usize) -> Option<Groups> {
+        self.try_groups_at(text, at).flatten()
+    }
+
+    /// Like [`JavaRegex::groups_at`], in `Some` unless backtracking exceeds its limit.
+    pub(crate) fn try_groups_at(&self, text: &str, at: usize) -> Option<Option<Groups>> {
+        Some(match self {
+            _ if at > text.len() => None,
             JavaRegex::Linear(regex) => {
-                let found = regex.captures_at(text, at)?;
-                Some(Groups(found.iter().map(|group| group.map(|group| (group.start(), group.end()))).collect()))
+                let found = regex.captures_at(text, at);
+                found.map(|found| Groups(found.iter().map(|group| group.map(|group| (group.start(), group.end()))).collect()))
             }
             JavaRegex::Backtracking(regex) => {
-                let found = regex.captures_from_pos(text, at).ok().flatten()?;
-                Some(Groups(found.iter().map(|group| group.map(|group| (group.start(), group.end()))).collect()))
+                let found = regex.captures_from_pos(text, at).ok()?;
+                found.map(|found| Groups(found.iter().map(|group| group.map(|group| (group.start(), group.end()))).collect()))
             }
+        })
+    }
+
+    /// The number of capturing groups.
+    pub(crate) fn group_count(&self) -> usize {
+        match self {
+            JavaRegex::Linear(regex) => regex.captures_len() - 1,
+            JavaRegex::Backtracking(regex) => regex.captures_len() - 1,
         }
     }
 
     /// The number of a group with a name.
-    fn named(&self, name: &str) -> Option<usize> {
+    pub(crate) fn named(&self, name: &str) -> Option<usize> {
         match self {
             JavaRegex::Linear(regex) => regex.capture_names().position(|known| known == Some(name)),
             JavaRegex::Backtracking(regex) => regex.capture_names().position(|known| known == Some(name)),
@@ -112,7 +123,7 @@ impl JavaRegex {
     }
 
     /// Where the next look begins after a match that ended here: past a character where the match was empty.
-    pub(super) fn after(text: &str, (start, end): (usize, usize)) -> usize {
+    pub(crate) fn after(text: &str, (start, end): (usize, usize)) -> usize {
         if end > start {
             return end;
         }
@@ -120,7 +131,7 @@ impl JavaRegex {
     }
 
     /// What a replacement stands for: `$1`, `${name}`, `\$`.
-    pub(super) fn expand(&self, replacement: &str, text: &str, groups: &Groups, out: &mut String) {
+    pub(crate) fn expand(&self, replacement: &str, text: &str, groups: &Groups, out: &mut String) {
         let group = |number: usize| groups.get(number).and_then(|(start, end)| text.get(start..end)).unwrap_or_default();
         let mut letters = replacement.chars().peekable();
         while let Some(letter) = letters.next() {

@@ -1,0 +1,78 @@
+//! What a script can ask about the current document.
+
+use super::Value;
+use tandem_common::{Error, Result};
+
+/// The document that a script runs on. The defaults describe a document without fields.
+pub trait Document {
+    /// Returns the slot of a field. A runner asks once for each name.
+    ///
+    /// # Errors
+    /// The field is not mapped or has no doc values.
+    fn field(&mut self, name: &str) -> Result<usize> {
+        Err(Error::illegal_argument(format!("No field found for [{name}] in mapping")))
+    }
+
+    /// Whether the field is mapped.
+    fn has_field(&mut self, _name: &str) -> bool {
+        false
+    }
+
+    /// The number of values in a slot.
+    fn count(&mut self, _field: usize) -> usize {
+        0
+    }
+
+    /// A value of a slot, in sorted order; `None` past the last.
+    fn value(&mut self, _field: usize, _index: usize) -> Option<Value> {
+        None
+    }
+
+    /// The vector in the slot of a `knn_vector` field.
+    fn vector(&mut self, _field: usize) -> Option<&[f32]> {
+        None
+    }
+
+    /// `_score`.
+    fn score(&mut self) -> f64 {
+        0.0
+    }
+
+    /// `params._source`. A runner asks once per run.
+    ///
+    /// # Errors
+    /// The source cannot be read.
+    fn source(&mut self) -> Result<Value> {
+        Ok(Value::Null)
+    }
+
+    /// `randomScore(seed[, field])`.
+    ///
+    /// # Errors
+    /// The field cannot be read.
+    fn random_score(&mut self, _seed: i32, _field: Option<&str>) -> Result<f64> {
+        Err(Error::illegal_argument("[randomScore] needs a document"))
+    }
+
+    /// `termFreq`, `totalTermFreq` or `sumTotalTermFreq`.
+    ///
+    /// # Errors
+    /// The field cannot be read.
+    fn term_statistic(&mut self, function: &str, _field: &str, _term: &str) -> Result<Value> {
+        Err(Error::illegal_argument(format!("[{function}] needs a document")))
+    }
+
+    /// Whether the score is being explained. Otherwise `explanation` is null.
+    fn is_explaining(&self) -> bool {
+        false
+    }
+
+    /// `explanation.set(description)`.
+    fn explain(&mut self, _description: &str) {}
+}
+
+/// The argument for contexts without `doc`.
+#[derive(Clone, Copy, Debug)]
+pub struct NoDocument;
+
+impl Document for NoDocument {}

@@ -1,0 +1,157 @@
+//! Lists, sets, arrays and iterators.
+
+use super::functions::{extreme, sort};
+use super::{Call, Members, Statics, maps, void};
+use crate::script::budget;
+use crate::script::fault::{Flow, fault, throw};
+use crate::script::value::family::{ANY_LIST, ARRAY, COLLECTION, DOC_VALUES, ITERATOR, MAP, SET};
+use crate::script::value::{ListKind, Map, Order, Value};
+
+pub(super) const MEMBERS: Members = &[
+    (COLLECTION | MAP, "size/0", |call| Ok(Value::size(call.this.length()))),
+    (ANY_LIST | ARRAY, "getLength/0", |call| Ok(Value::size(call.this.length()))),
+    (COLLECTION | MAP, "isEmpty/0", |call| Ok((call.this.length() == 0).into())),
+    (DOC_VALUES, "getValue/0", |call| call.this.row()?.get(0)),
+    (COLLECTION, "contains/1", |call| Ok(call.this.contains(&call.args[0])?.into())),
+    (COLLECTION, "containsAll/1", |call| Ok((shared(call.this, &call.args[0])? == call.args[0].length()).into())),
+    (COLLECTION, "add/1", |call| Ok(add(call.this, call.arg(0))?.into())),
+    (COLLECTION, "addAll/1", |call| add_all(call.this, call.args[0].elements()?)),
+    (COLLECTION, "clear/0", |call| void(remove_if(call.this, &mut |_| Ok(true)))),
+    (COLLECTION, "removeIf/1", |call| remove_if(call.this, &mut |item| call.apply_to(item)?.boolean())),
+    (COLLECTION, "removeAll/1", |call| remove_if(call.this, &mut |item| call.args[0].contains(item))),
+    (COLLECTION, "retainAll/1", |call| remove_if(call.this, &mut |item| Ok(!call.args[0].contains(item)?))),
+    (COLLECTION, "toArray/0 toArray/1", |call| ListKind::Array(None).of(call.this.elements()?)),
+    (COLLECTION, "asList/0 asCollection/0", |call| ListKind::List.of(call.this.elements()?)),
+    (SET, "remove/1", |call| match call.this {
+        Value::Set(set) => Ok(set.remove(&call.args[0])?.is_some().into()),
+        view => remove_if(view, &mut |item| item.equals(&call.args[0])),
+    }),
+    (SET, "first/0 last/0", |call| end(call.name, call.this.elements()?)),
+    (ANY_LIST, "getFirst/0 getLast/0", |call| end(call.name, call.this.elements()?)),
+    (ANY_LIST, "get/1", |call| call.this.row()?.get(call.int(0)?)),
+    (ANY_LIST, "set/2", |call| call.this.row()?.set(call.int(0)?, call.arg(1))),
+    (ANY_LIST, "add/2", |call| void(call.this.row()?.insert(call.int(0)?, vec![call.arg(1)]))),
+    (ANY_LIST, "addAll/2", |call| {
+        call.this.row()?.insert(call.int(0)?, call.args[1].elements()?).map(|()| (call.args[1].length() > 0).into())
+    }),
+    (ANY_LIST, "remove/1", |call| call.this.row()?.remove(call.int(0)?)),
+    (ANY_LIST, "indexOf/1", |call| Ok(call.args[0].position_in(&call.this.row()?.read())?.map_or(Value::Int(-1), Value::size))),
+    (ANY_LIST, "lastIndexOf/1", |call| {
+        let items = reversed(call.this)?;
+        Ok(call.args[0].position_in(&items)?.map_or(Value::Int(-1), |position| Value::size(items.len() - 1 - position)))
+    }),
+    (ANY_LIST, "subList/2", |call| match (call.int(0)?, call.int(1)?, call.this.row()?.read()) {
+        (from, ..) if from < 0 => throw!(IndexOutOfBounds, "fromIndex = {from}"),
+        (from, to, _) if from > to => throw!(IllegalArgument, "fromIndex({from}) > toIndex({to})"),
+        (_, to, items) if to as usize > items.len() => throw!(IndexOutOfBounds, "toIndex = {to}"),
+        (from, to, items) => ListKind::List.of(items[from as usize..to as usize].to_vec()),
+    }),
+    (ANY_LIST, "clone/0", |call| ListKind::List.of(call.this.elements()?)),
+    (ANY_LIST, "sort/1", |call| void(call.this.row()?.replace(sort(call.machine, call.this, &call.args[0])?))),
+    (ANY_LIST, "replaceAll/1", |call| void(call.this.row()?.replace(super::iteration::mapped(call)?))),
+    (COLLECTION, "iterator/0", |call| {
+        let row = match call.this {
+            Value::Set(set) => maps::view(set, ListKind::Keys)?,
+            list => list.clone(),
+        };
+        ListKind::Iterator.of(vec![row, Value::Int(0), false.into()])
+    }),
+    (ITERATOR, "hasNext/0 next/0 remove/0", iterate),
+];
+
+pub(super) const STATICS: Statics = &[
+    ("ArrayList LinkedList", "new/0 new/1", |call| ListKind::List.of(initial(call)?)),
+    ("HashSet LinkedHashSet", "new/0 new/1", |call| Map::set_of(maps::order_of(call.class), initial(call)?)),
+    ("TreeSet", "new/0", |_| Map::set_of(Order::Sorted, Vec::new())),
+    ("Arrays", "asList/1", |call| ListKind::List.of(initial(call)?)),
+    ("Collections", "emptyList/0 singletonList/1", |call| ListKind::List.of(call.args.to_vec())),
+    ("Collections", "emptySet/0 singleton/1", |call| Map::set_of(Order::Hash, call.args.to_vec())),
+    ("Collections", "addAll/2", |call| add_all(&call.args[0], call.args[1].elements()?)),
+    ("Collections", "disjoint/2", |call| Ok((shared(&call.args[0], &call.args[1])? == 0).into())),
+    ("Collections", "frequency/2", |call| Ok(Value::size(shared(&ListKind::List.of(vec![call.arg(1)])?, &call.args[0])?))),
+    ("Collections", "reverse/1", |call| void(list(call)?.row()?.replace(reversed(list(call)?)?))),
+    ("Collections", "sort/1 sort/2", |call| {
+        let (list, comparator) = (list(call)?, call.arg(1));
+        void(list.row()?.replace(sort(call.machine, list, &comparator)?))
+    }),
+    ("Collections", "swap/3", |call| {
+        let (list, a, b) = (list(call)?.row()?, call.int(1)?, call.int(2)?);
+        void(list.set(a, list.set(b, list.get(a)?)?))
+    }),
+    ("Collections", "max/1 max/2 min/1 min/2", |call| {
+        let comparator = call.arg(1);
+        extreme(call.machine, call.name, call.args[0].held_elements()?, &comparator)?.ok_or_else(|| fault!(NoSuchElement, ""))
+    }),
+    ("Collections", "nCopies/2", |call| {
+        let count = call.int(0)?.max(0) as usize;
+        budget::values(count)?;
+        ListKind::List.of(vec![call.arg(1); count])
+    }),
+];
+
+/// The first argument, which is about to be changed.
+fn list<'c>(call: &Call<'c, '_>) -> Flow<&'c Value> {
+    Some(&call.args[0]).filter(|list| list.is(ANY_LIST)).ok_or_else(|| call.args[0].is_no("java.util.List"))
+}
+
+fn initial(call: &Call<'_, '_>) -> Flow<Vec<Value>> {
+    call.args.first().map_or(Ok(Vec::new()), Value::elements)
+}
+
+fn reversed(collection: &Value) -> Flow<Vec<Value>> {
+    Ok(collection.elements()?.into_iter().rev().collect())
+}
+
+/// The first or the last item, as the name of the method says.
+pub(super) fn end(method: &str, mut items: Vec<Value>) -> Flow<Value> {
+    let item = if method.to_lowercase().contains("last") { items.pop() } else { items.into_iter().next() };
+    item.ok_or_else(|| fault!(NoSuchElement, ""))
+}
+
+/// How many of `items` the collection contains.
+fn shared(collection: &Value, items: &Value) -> Flow<usize> {
+    items.elements()?.iter().map(|item| collection.contains(item).map(usize::from)).sum()
+}
+
+fn add(collection: &Value, item: Value) -> Flow<bool> {
+    match collection {
+        Value::Set(set) => Ok(set.put(item, Value::Null)?.is_none()),
+        Value::List(list) if collection.is(ANY_LIST) => list.push(item).map(|()| true),
+        _ => throw!(UnsupportedOperation, ""),
+    }
+}
+
+pub(super) fn add_all(collection: &Value, items: Vec<Value>) -> Flow<Value> {
+    items.into_iter().try_fold(false, |has_changed, item| Ok(add(collection, item)? || has_changed)).map(Value::Bool)
+}
+
+fn remove_if(collection: &Value, test: &mut dyn FnMut(&Value) -> Flow<bool>) -> Flow<Value> {
+    let (mut kept, mut removed) = (Vec::new(), Vec::new());
+    for item in collection.held_elements()? {
+        if test(&item)? { removed.push(item) } else { kept.push(item) }
+    }
+    if let Value::Set(set) = collection {
+        set.clear();
+        add_all(collection, kept)?;
+    } else {
+        collection.row()?.replace(kept)?;
+        removed.iter().rev().try_for_each(|item| maps::remove_from_origin(collection.row()?, item))?;
+    }
+    Ok((!removed.is_empty()).into())
+}
+
+fn iterate(call: &mut Call<'_, '_>) -> Flow<Value> {
+    let iterator = call.this.row()?;
+    let (collection, position, may_remove) = (iterator.get(0)?, iterator.get(1)?.int()?, iterator.get(2)?.boolean()?);
+    let (row, has_next) = (collection.row()?, (position as usize) < collection.length());
+    let (result, next) = match call.name {
+        "hasNext" => return Ok(has_next.into()),
+        "next" if has_next => (row.get(position)?, position + 1),
+        "next" => throw!(NoSuchElement, ""),
+        _ if may_remove => (void(maps::remove_from_origin(row, &row.remove(position - 1)?))?, position - 1),
+        _ => throw!(IllegalState, ""),
+    };
+    iterator.set(1, next.into())?;
+    iterator.set(2, (next > position).into())?;
+    Ok(result)
+}

@@ -1,0 +1,74 @@
+//! Functional interfaces, and ordering by a `Comparator`.
+
+use super::{Members, Statics};
+use crate::script::fault::{Flow, throw};
+use crate::script::machine::Machine;
+use crate::script::value::family::FUNCTION;
+use crate::script::value::{ListKind, Value, sorted};
+
+pub(super) const MEMBERS: Members = &[
+    (FUNCTION, "get/0 apply/1 apply/2 test/1 test/2 accept/1 accept/2 compare/2", |call| call.machine.apply(call.this, call.args)),
+    (FUNCTION, "reversed/0", |call| ListKind::Function("reverseOrder").of(vec![call.this.clone()])),
+    (FUNCTION, "thenComparing/1", |call| ListKind::Function("thenComparing").of(vec![call.this.clone(), call.arg(0)])),
+    (FUNCTION, "thenComparing/2 thenComparingInt/1 thenComparingLong/1 thenComparingDouble/1", |call| {
+        ListKind::Function("thenComparing").of(vec![call.this.clone(), ListKind::Function("comparing").of(call.args.to_vec())?])
+    }),
+];
+
+const MAKE: super::Run = |call| ListKind::Function(call.name).of(call.args.to_vec());
+
+pub(super) const STATICS: Statics = &[
+    ("Comparator", "comparing/1 comparing/2 comparingInt/1 comparingLong/1 comparingDouble/1", MAKE),
+    ("Comparator", "naturalOrder/0 reverseOrder/0 nullsFirst/1 nullsLast/1", MAKE),
+    ("Collections", "reverseOrder/0 reverseOrder/1", MAKE),
+    ("Map.Entry", "comparingByKey/0 comparingByKey/1 comparingByValue/0 comparingByValue/1", MAKE),
+    ("Function", "identity/0", MAKE),
+];
+
+/// Calls the function that the method `name` made of `parts`.
+pub(in crate::script) fn apply(machine: &mut Machine<'_>, name: &str, parts: &[Value], arguments: &[Value]) -> Flow<Value> {
+    let (a, b) = match (name, arguments) {
+        ("identity", [value]) => return Ok(value.clone()),
+        (_, [a, b]) => (a, b),
+        _ => throw!(IllegalArgument, "[{name}] does not take [{}] arguments", arguments.len()),
+    };
+    let [first, second] = [0, 1].map(|index| parts.get(index).unwrap_or(&Value::Null));
+    let order = match name {
+        "nullsFirst" if a.is_null() || b.is_null() => b.is_null().cmp(&a.is_null()) as i32,
+        "nullsLast" if a.is_null() || b.is_null() => a.is_null().cmp(&b.is_null()) as i32,
+        "naturalOrder" | "nullsFirst" | "nullsLast" => compare(machine, first, a, b)?,
+        "reverseOrder" => compare(machine, first, b, a)?,
+        "comparingByKey" => compare(machine, first, &a.row()?.get(0)?, &b.row()?.get(0)?)?,
+        "comparingByValue" => compare(machine, first, &a.row()?.get(1)?, &b.row()?.get(1)?)?,
+        "thenComparing" => match compare(machine, first, a, b)? {
+            0 => compare(machine, second, a, b)?,
+            order => order,
+        },
+        _ => match (name, machine.apply(first, &arguments[..1])?, machine.apply(first, &arguments[1..])?) {
+            ("comparing", a, b) => compare(machine, second, &a, &b)?,
+            ("comparingDouble", a, b) => a.double()?.total_cmp(&b.double()?) as i32,
+            (_, a, b) => a.long()?.cmp(&b.long()?) as i32,
+        },
+    };
+    Ok(order.into())
+}
+
+/// A null comparator is the natural order.
+fn compare(machine: &mut Machine<'_>, comparator: &Value, a: &Value, b: &Value) -> Flow<i32> {
+    if comparator.is_null() { a.compare_to(b) } else { machine.apply(comparator, &[a.clone(), b.clone()])?.int() }
+}
+
+pub(super) fn sort(machine: &mut Machine<'_>, collection: &Value, comparator: &Value) -> Flow<Vec<Value>> {
+    let items = collection.held_elements()?;
+    let order = sorted(items.len(), &mut |a, b| Ok(compare(machine, comparator, &items[b], &items[a])? < 0))?;
+    Ok(order.into_iter().map(|index| items[index].clone()).collect())
+}
+
+/// The first greatest item if the method's name starts with `max`, or else the first least.
+pub(super) fn extreme(machine: &mut Machine<'_>, method: &str, items: Vec<Value>, comparator: &Value) -> Flow<Option<Value>> {
+    let (mut items, wanted) = (items.into_iter(), if method.starts_with("max") { 1 } else { -1 });
+    let Some(first) = items.next() else { return Ok(None) };
+    items
+        .try_fold(first, |best, item| Ok(if compare(machine, comparator, &item, &best)?.signum() == wanted { item } else { best }))
+        .map(Some)
+}

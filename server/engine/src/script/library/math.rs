@@ -1,0 +1,92 @@
+//! `Math` and `Random`.
+
+use super::{Call, Members, Statics};
+use crate::script::fault::{Flow, throw};
+use crate::script::value::family::RANDOM;
+use crate::script::value::{Object, Value};
+use parking_lot::Mutex;
+use tandem_common::env::rng;
+
+/// The multiplier of the generator that Java specifies for `Random`.
+const MULTIPLIER: u64 = 0x5_DEEC_E66D;
+
+pub(super) const MEMBERS: Members = &[(RANDOM, "nextInt/0 nextInt/1 nextLong/0 nextDouble/0 nextFloat/0 nextBoolean/0", draw)];
+
+pub(super) const STATICS: Statics = &[
+    // These two rows serve method references. A direct call compiles to the function itself.
+    ("Math", "abs/1 ceil/1 floor/1 rint/1 signum/1 sqrt/1 cbrt/1 exp/1 log/1 log10/1 log1p/1 sin/1 cos/1 tan/1", |call| {
+        call.double(0).map(|x| unary(call.name).map(|function| function(x)).into())
+    }),
+    ("Math", "max/2 min/2 pow/2 hypot/2 atan2/2", |call| {
+        let (x, y) = (call.double(0)?, call.double(1)?);
+        Ok(binary(call.name).map(|function| function(x, y)).into())
+    }),
+    ("Math", "round/1", |call| call.double(0).map(|x| Value::Long(if x - x.floor() >= 0.5 { x.ceil() } else { x.floor() } as i64))),
+    ("Math", "random/0", |_| Ok(((rng::next_u64() >> 11) as f64 / (1_u64 << 53) as f64).into())),
+    ("Random", "new/0", |_| Object::Random(Mutex::new(rng::next_u64())).value()),
+    ("Random", "new/1", |call| Object::Random(Mutex::new(call.long(0)? as u64 ^ MULTIPLIER)).value()),
+];
+
+pub(in crate::script) fn unary(name: &str) -> Option<fn(f64) -> f64> {
+    Some(match name {
+        "abs" => f64::abs,
+        "acos" => f64::acos,
+        "asin" => f64::asin,
+        "atan" => f64::atan,
+        "cbrt" => f64::cbrt,
+        "ceil" => f64::ceil,
+        "cos" => f64::cos,
+        "cosh" => f64::cosh,
+        "exp" => f64::exp,
+        "expm1" => f64::exp_m1,
+        "floor" => f64::floor,
+        "log" => f64::ln,
+        "log10" => f64::log10,
+        "log1p" => f64::ln_1p,
+        "nextDown" => f64::next_down,
+        "nextUp" => f64::next_up,
+        "rint" => f64::round_ties_even,
+        "signum" => |x| if x == 0.0 { x } else { x.signum() },
+        "sin" => f64::sin,
+        "sinh" => f64::sinh,
+        "sqrt" => f64::sqrt,
+        "tan" => f64::tan,
+        "tanh" => f64::tanh,
+        "toDegrees" => f64::to_degrees,
+        "toRadians" => f64::to_radians,
+        _ => return None,
+    })
+}
+
+pub(in crate::script) fn binary(name: &str) -> Option<fn(f64, f64) -> f64> {
+    Some(match name {
+        "atan2" => f64::atan2,
+        "copySign" => f64::copysign,
+        "hypot" => f64::hypot,
+        "pow" => f64::powf,
+        "max" => |x, y| if x.is_nan() || y.is_nan() { f64::NAN } else { std::cmp::max_by(x, y, f64::total_cmp) },
+        "min" => |x, y| if x.is_nan() || y.is_nan() { f64::NAN } else { std::cmp::min_by(x, y, f64::total_cmp) },
+        _ => return None,
+    })
+}
+
+fn draw(call: &mut Call<'_, '_>) -> Flow<Value> {
+    let Some(Object::Random(seed)) = call.this.as_object() else { return Err(call.this.is_no("java.util.Random")) };
+    let mut seed = seed.lock();
+    let mut bits = |count: u32| {
+        *seed = seed.wrapping_mul(MULTIPLIER).wrapping_add(11) % (1 << 48);
+        i64::from((*seed >> (48 - count)) as i32)
+    };
+    Ok(match (call.name, i64::from(call.int_or(0, 1)?)) {
+        ("nextBoolean", _) => (bits(1) == 1).into(),
+        ("nextLong", _) => (bits(32) << 32).wrapping_add(bits(32)).into(),
+        ("nextFloat", _) => (bits(24) as f32 / (1 << 24) as f32).into(),
+        ("nextDouble", _) => (((bits(26) << 27) + bits(27)) as f64 / (1_u64 << 53) as f64).into(),
+        _ if call.args.is_empty() => Value::Int(bits(32) as i32),
+        (_, ..=0) => throw!(IllegalArgument, "bound must be positive"),
+        (_, bound) if bound.count_ones() == 1 => Value::Int(((bound * bits(31)) >> 31) as i32),
+        (_, bound) => {
+            std::iter::repeat_with(|| bits(31)).find(|drawn| *drawn < (1 << 31) / bound * bound).map(|drawn| (drawn % bound) as i32).into()
+        }
+    })
+}

@@ -1,0 +1,148 @@
+//! The boxes of the primitive types, and `BigInteger` up to 128 bits.
+
+use super::{Call, Members, Statics};
+use crate::script::fault::{Flow, fault, throw};
+use crate::script::value::family::{BIG_INTEGER, BOOLEAN, NUMBER};
+use crate::script::value::{Cast, Object, Operator, Primitive, Value};
+
+const BOXES: &str = "Boolean Byte Short Character Integer Long Float Double";
+
+pub(super) const MEMBERS: Members = &[
+    (NUMBER | BIG_INTEGER, "byteValue/0 shortValue/0 intValue/0 longValue/0 floatValue/0 doubleValue/0", |call| {
+        call.this.to_primitive(primitive(call.name), Cast::Explicit)
+    }),
+    (BOOLEAN, "booleanValue/0", |call| Ok(call.this.clone())),
+    (NUMBER, "isNaN/0", |call| Ok(call.this.double()?.is_nan().into())),
+    (NUMBER, "isInfinite/0", |call| Ok(call.this.double()?.is_infinite().into())),
+    (NUMBER, "compareTo/1", |call| {
+        Ok(call.this.compare_to(&call.args[0].to_primitive(call.this.primitive().unwrap_or(Primitive::Double), Cast::Implicit)?)?.into())
+    }),
+    (BIG_INTEGER, "add/1 subtract/1 multiply/1 divide/1 remainder/1 mod/1", big_arithmetic),
+];
+
+pub(super) const STATICS: Statics = &[
+    (BOXES, "valueOf/1", |call| typed(call, 0)),
+    (BOXES, "toString/1", |call| Ok(typed(call, 0)?.string()?.into())),
+    (BOXES, "hashCode/1", |call| Ok(typed(call, 0)?.hash_code()?.into())),
+    (BOXES, "compare/2", |call| Ok(typed(call, 0)?.compare_to(&typed(call, 1)?)?.into())),
+    ("Integer Long Float Double", "sum/2", |call| Operator::Add.apply(&typed(call, 0)?, &typed(call, 1)?)),
+    ("Integer Long Float Double", "max/2 min/2", |call| {
+        let (a, b) = (typed(call, 0)?, typed(call, 1)?);
+        Ok(if (a.compare_to(&b)? >= 0) == (call.name == "max") { a } else { b })
+    }),
+    ("Boolean", "parseBoolean/1", |call| Ok((!call.args[0].is_null() && call.text(0)?.eq_ignore_ascii_case("true")).into())),
+    ("Byte", "parseByte/1 parseByte/2", parse_integer),
+    ("Short", "parseShort/1 parseShort/2", parse_integer),
+    ("Integer", "parseInt/1 parseInt/2", parse_integer),
+    ("Long", "parseLong/1 parseLong/2", parse_integer),
+    ("Float", "parseFloat/1", parse_decimal),
+    ("Double", "parseDouble/1", parse_decimal),
+    ("Float Double", "isNaN/1", |call| Ok(call.double(0)?.is_nan().into())),
+    ("Float Double", "isFinite/1", |call| Ok(call.double(0)?.is_finite().into())),
+    ("Float Double", "isInfinite/1", |call| Ok(call.double(0)?.is_infinite().into())),
+    ("Integer Long", "signum/1", |call| Ok(Value::Int(call.long(0)?.signum() as i32))),
+    ("Integer Long", "bitCount/1", |call| Ok(Value::Int(bits(call)?.count_ones() as i32))),
+    ("Integer Long", "toHexString/1", |call| Value::new_text(&format!("{:x}", bits(call)?))),
+    ("Integer Long", "toOctalString/1", |call| Value::new_text(&format!("{:o}", bits(call)?))),
+    ("Integer Long", "toBinaryString/1", |call| Value::new_text(&format!("{:b}", bits(call)?))),
+    ("Integer Long", "toUnsignedString/1", |call| Value::new_text(&bits(call)?.to_string())),
+    ("BigInteger", "valueOf/1", |call| big(call.long(0)?.into())),
+    ("BigInteger", "new/1", |call| {
+        call.text(0).and_then(|text| big(text.parse().map_err(|_| fault!(NumberFormat, "For input string: \"{text}\""))?))
+    }),
+];
+
+pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
+    Some(match (class, name) {
+        ("Math", "PI") => std::f64::consts::PI.into(),
+        ("Math", "E") => std::f64::consts::E.into(),
+        ("Boolean", "TRUE" | "FALSE") => (name == "TRUE").into(),
+        ("Byte", "MAX_VALUE") => Value::Byte(i8::MAX),
+        ("Byte", "MIN_VALUE") => Value::Byte(i8::MIN),
+        ("Short", "MAX_VALUE") => Value::Short(i16::MAX),
+        ("Short", "MIN_VALUE") => Value::Short(i16::MIN),
+        ("Integer", "MAX_VALUE") => i32::MAX.into(),
+        ("Integer", "MIN_VALUE") => i32::MIN.into(),
+        ("Long", "MAX_VALUE") => i64::MAX.into(),
+        ("Long", "MIN_VALUE") => i64::MIN.into(),
+        ("Float", "MAX_VALUE") => f32::MAX.into(),
+        ("Float", "MIN_VALUE") => f32::from_bits(1).into(),
+        ("Float", _) => Value::Float(constant("Double", name)?.as_f64()? as f32),
+        ("Double", "MAX_VALUE") => f64::MAX.into(),
+        ("Double", "MIN_VALUE") => f64::from_bits(1).into(),
+        ("Double", "NaN") => f64::NAN.into(),
+        ("Double", "POSITIVE_INFINITY") => f64::INFINITY.into(),
+        ("Double", "NEGATIVE_INFINITY") => f64::NEG_INFINITY.into(),
+        ("BigInteger", "ZERO") => Value::unsigned(0),
+        ("BigInteger", "ONE") => Value::unsigned(1),
+        ("BigInteger", "TEN") => Value::unsigned(10),
+        _ => return None,
+    })
+}
+
+/// The type that a class or a conversion is named after.
+fn primitive(name: &str) -> Primitive {
+    match name {
+        "Boolean" => Primitive::Boolean,
+        "Character" => Primitive::Char,
+        "Byte" | "byteValue" => Primitive::Byte,
+        "Short" | "shortValue" => Primitive::Short,
+        "Integer" | "intValue" => Primitive::Int,
+        "Long" | "longValue" => Primitive::Long,
+        "Float" | "floatValue" => Primitive::Float,
+        _ => Primitive::Double,
+    }
+}
+
+/// An argument as the type of the class.
+fn typed(call: &Call<'_, '_>, index: usize) -> Flow<Value> {
+    call.args[index].to_primitive(primitive(call.class), Cast::Implicit)
+}
+
+fn bits(call: &Call<'_, '_>) -> Flow<u64> {
+    Ok(if call.class == "Long" { call.long(0)? as u64 } else { (call.int(0)? as u32).into() })
+}
+
+fn parse_integer(call: &mut Call<'_, '_>) -> Flow<Value> {
+    if call.args[0].is_null() {
+        throw!(NumberFormat, "Cannot parse null string");
+    }
+    let (text, radix) = (call.text(0)?, call.int_or(1, 10)?);
+    let number = (2..=36).contains(&radix).then(|| i64::from_str_radix(text, radix as u32).ok()).flatten();
+    let narrowed = number.and_then(|number| Value::Long(number).to_primitive(primitive(call.class), Cast::Explicit).ok());
+    narrowed.filter(|narrowed| narrowed.as_i64() == number).ok_or_else(|| match radix {
+        10 => fault!(NumberFormat, "For input string: \"{text}\""),
+        _ => fault!(NumberFormat, "For input string: \"{text}\" under radix {radix}"),
+    })
+}
+
+fn parse_decimal(call: &mut Call<'_, '_>) -> Flow<Value> {
+    let text = call.text(0)?.trim();
+    let digits = text.strip_suffix(['d', 'D', 'f', 'F']).unwrap_or(text);
+    // Rust also reads `inf` and `nan`.
+    let is_java = !digits.contains(['n', 'N']) || digits.ends_with("NaN") || digits.ends_with("Infinity");
+    match if call.class == "Float" { digits.parse().map(Value::Float) } else { digits.parse().map(Value::Double) } {
+        Ok(number) if is_java => Ok(number),
+        _ if text.is_empty() => throw!(NumberFormat, "empty String"),
+        _ => throw!(NumberFormat, "For input string: \"{text}\""),
+    }
+}
+
+fn big(number: i128) -> Flow<Value> {
+    Object::BigInteger(number.to_string()).value()
+}
+
+fn big_arithmetic(call: &mut Call<'_, '_>) -> Flow<Value> {
+    if !call.args[0].is(BIG_INTEGER) {
+        return Err(call.args[0].is_no("java.math.BigInteger"));
+    }
+    let result = call.this.big_integer().zip(call.args[0].big_integer()).and_then(|(a, b)| match call.name {
+        "add" => a.checked_add(b),
+        "subtract" => a.checked_sub(b),
+        "multiply" => a.checked_mul(b),
+        "divide" => a.checked_div(b),
+        "remainder" => a.checked_rem(b),
+        _ => a.checked_rem_euclid(b),
+    });
+    big(result.ok_or_else(|| fault!(Arithmetic, "BigInteger divide by zero, or a number of more than 128 bits"))?)
+}

@@ -1,0 +1,77 @@
+//! `Object`, `Objects`, exceptions, `System`, `Debug` and `Processors`.
+
+use super::{Call, Members, Statics};
+use crate::script::budget;
+use crate::script::fault::{Exception, Fault, Flow, fault, throw};
+use crate::script::value::family::{ANY, BYTES, COMPARABLE, EXCEPTION};
+use crate::script::value::{Object, Type, Value};
+use tandem_common::env::{clock, rng};
+use tandem_common::script_failure::ExplainedValue;
+use tandem_common::{json, units};
+
+pub(super) const MEMBERS: Members = &[
+    (ANY, "toString/0", |call| Ok(call.this.string()?.into())),
+    (ANY, "equals/1", |call| Ok(call.this.equals(&call.args[0])?.into())),
+    (ANY, "hashCode/0", |call| Ok(call.this.hash_code()?.into())),
+    (COMPARABLE, "compareTo/1", |call| Ok(call.this.compare_to(&call.args[0])?.into())),
+    (EXCEPTION, "getMessage/0 getLocalizedMessage/0", |call| match call.this.as_object() {
+        Some(Object::Exception(fault)) if !fault.reason.is_empty() => Value::new_text(&fault.reason),
+        _ => Ok(Value::Null),
+    }),
+    (BYTES, "utf8ToString/0", |call| Value::new_text(&String::from_utf8_lossy(bytes(call.this)))),
+    (BYTES, "getLength/0", |call| Ok(Value::size(bytes(call.this).len()))),
+];
+
+pub(super) const STATICS: Statics = &[
+    ("Objects", "equals/2", |call| Ok(call.args[0].equals(&call.args[1])?.into())),
+    ("Objects", "hashCode/1", |call| Ok(call.args[0].hash_code()?.into())),
+    ("Objects", "isNull/1 nonNull/1", |call| Ok((call.args[0].is_null() == (call.name == "isNull")).into())),
+    ("Objects", "toString/1 toString/2", |call| Ok(call.arg(usize::from(call.args[0].is_null())).string()?.into())),
+    ("Objects", "requireNonNull/1 requireNonNull/2", |call| match call.arg(0) {
+        Value::Null => throw!(NullPointer, "{}", call.arg(1).as_str().unwrap_or_default()),
+        value => Ok(value),
+    }),
+    ("Exception", "new/0 new/1", |call| {
+        budget::steps(500)?;
+        let class = if let Some(Type::Exception(class)) = Type::named(call.class) { class } else { Exception::Any };
+        Object::Exception(Fault::new(class, format_args!("{}", call.arg(0).as_str().unwrap_or_default()))).value()
+    }),
+    ("System", "currentTimeMillis/0", |_| Ok(clock::wall_millis().into())),
+    ("System", "nanoTime/0", |_| Ok(clock::wall_millis().wrapping_mul(1_000_000).into())),
+    ("UUID", "randomUUID/0", |_| {
+        let hex = format!("{:016x}{:016x}", rng::next_u64() & !0xf000 | 0x4000, rng::next_u64() >> 2 | 1 << 63);
+        Value::new_text(&[&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-"))
+    }),
+    ("Debug", "explain/1", |call| {
+        let mut fault = fault!(Explain, "");
+        fault.explained = Some(ExplainedValue { class: call.args[0].class_name().to_owned(), text: call.args[0].string()? });
+        Err(fault)
+    }),
+    ("Processors", "lowercase/1", |call| Value::new_text(&call.text(0)?.to_lowercase())),
+    ("Processors", "uppercase/1", |call| Value::new_text(&call.text(0)?.to_uppercase())),
+    ("Processors", "bytes/1", |call| Ok(units::parse_bytes(call.text(0)?, "Ingest Field")?.into())),
+    ("Processors", "urlDecode/1", url_decode),
+    ("Processors", "json/1", |call| {
+        let text = call.args[0].string()?;
+        budget::values(text.len())?;
+        Ok(Value::from_node(&json::parse_tree(text.as_bytes())?))
+    }),
+];
+
+fn bytes(value: &Value) -> &[u8] {
+    if let Some(Object::Bytes(bytes)) = value.as_object() { bytes } else { &[] }
+}
+
+fn url_decode(call: &mut Call<'_, '_>) -> Flow<Value> {
+    let text = call.text(0)?.replace('+', " ");
+    let mut parts = text.split('%');
+    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
+    for part in parts {
+        let Some(byte) = part.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok()) else {
+            throw!(IllegalArgument, "URLDecoder: Illegal hex characters in escape (%) pattern");
+        };
+        bytes.push(byte);
+        bytes.extend(part.bytes().skip(2));
+    }
+    Value::new_text(&String::from_utf8_lossy(&bytes))
+}

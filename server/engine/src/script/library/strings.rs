@@ -1,0 +1,193 @@
+//! `String`, `StringBuilder` and `Character`. Strings are stored as UTF-8, and positions count UTF-16 units.
+
+use super::{Call, Members, Statics, printf};
+use crate::script::budget;
+use crate::script::fault::{Flow, fault, throw};
+use crate::script::value::family::{BUILDER, CHARACTER, STRING};
+use crate::script::value::{ListKind, Object, Primitive, Value, compare_text, push};
+use base64::Engine as _;
+use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD};
+use parking_lot::Mutex;
+
+pub(super) const MEMBERS: Members = &[
+    (STRING | BUILDER, "length/0", |call| read(call, |text, _| Ok(Value::size(length(text)?)))),
+    (STRING | BUILDER, "charAt/1", |call| read(call, |text, call| char_at(text, call.int(0)?))),
+    (STRING | BUILDER, "substring/1 substring/2 subSequence/2", |call| read(call, substring)),
+    (STRING | BUILDER, "indexOf/1 indexOf/2 lastIndexOf/1 lastIndexOf/2", |call| read(call, index_of)),
+    (STRING, "isEmpty/0", |call| Ok(call.this.text()?.is_empty().into())),
+    (STRING, "contains/1", |call| Ok(this(call)?.contains(&*call.args[0].characters()?).into())),
+    (STRING, "startsWith/1", |call| Ok(call.this.text()?.starts_with(call.text(0)?).into())),
+    (STRING, "startsWith/2", |call| {
+        let (text, from) = (this(call)?, call.int(1)?);
+        Ok((from >= 0 && text[byte_at(text, from)..].starts_with(call.text(0)?)).into())
+    }),
+    (STRING, "endsWith/1", |call| Ok(call.this.text()?.ends_with(call.text(0)?).into())),
+    (STRING, "toLowerCase/0 toLowerCase/1", |call| Value::new_text(&this(call)?.to_lowercase())),
+    (STRING, "toUpperCase/0 toUpperCase/1", |call| Value::new_text(&this(call)?.to_uppercase())),
+    (STRING, "trim/0", |call| Value::new_text(this(call)?.trim_matches(|letter| letter <= ' '))),
+    (STRING, "concat/1", |call| call.text(0).and_then(|_| call.this.joined(&call.args[0]))),
+    (STRING, "contentEquals/1", |call| Ok((this(call)? == call.args[0].string()?).into())),
+    (STRING, "equalsIgnoreCase/1", |call| {
+        Ok((!call.args[0].is_null() && this(call)?.to_lowercase() == call.text(0)?.to_lowercase()).into())
+    }),
+    (STRING, "compareToIgnoreCase/1", |call| Ok(compare_text(&this(call)?.to_lowercase(), &call.text(0)?.to_lowercase()).into())),
+    (STRING, "replace/2", |call| {
+        let (text, old, new) = (this(call)?, call.text(0)?, call.text(1)?);
+        budget::bytes(text.matches(old).count().saturating_mul(new.len()))?;
+        Value::new_text(&text.replace(old, new))
+    }),
+    (STRING, "splitOnToken/1 splitOnToken/2", |call| {
+        let (token, limit) = (call.text(0)?, usize::try_from(call.int_or(1, 0)?).ok().filter(|limit| *limit > 0));
+        let parts = this(call)?.splitn(if token.is_empty() { 1 } else { limit.unwrap_or(usize::MAX) }, token);
+        ListKind::Array(None).of(parts.map(Value::new_text).collect::<Flow<_>>()?)
+    }),
+    (STRING, "toCharArray/0", |call| units(call, ListKind::Array(Some(Primitive::Char)), Value::Char)),
+    (STRING | BUILDER, "chars/0", |call| units(call, ListKind::Stream(Some(Primitive::Int)), |unit| Value::Int(unit.into()))),
+    (STRING, "encodeBase64/0", |call| Value::new_text(&BASE64_STANDARD.encode(this(call)?))),
+    (STRING, "decodeBase64/0", |call| {
+        let bytes = BASE64_STANDARD_NO_PAD.decode(this(call)?.trim_end_matches('='));
+        Value::new_text(&String::from_utf8_lossy(&bytes.map_err(|error| fault!(IllegalArgument, "Illegal base64: {error}"))?))
+    }),
+    (STRING, "sha1/0", |call| Value::new_text(&sha1_smol::Sha1::from(this(call)?).digest().to_string())),
+    (STRING, "sha256/0", |call| {
+        Value::new_text(&hmac_sha256::Hash::hash(this(call)?.as_bytes()).map(|byte| format!("{byte:02x}")).concat())
+    }),
+    (BUILDER, "append/1", |call| {
+        let added = call.args[0].string()?;
+        builder(call.this)?.lock().push_str(&added);
+        Ok(call.this.clone())
+    }),
+    (BUILDER, "insert/2", |call| splice(call.this, call.int(0)?, call.int(0)?, &call.args[1].string()?)),
+    (BUILDER, "delete/2", |call| splice(call.this, call.int(0)?, call.int(1)?, "")),
+    (BUILDER, "replace/3", |call| splice(call.this, call.int(0)?, call.int(1)?, &call.args[2].string()?)),
+    (BUILDER, "deleteCharAt/1 setCharAt/2", |call| {
+        read(call, |text, call| char_at(text, call.int(0)?))?;
+        splice(call.this, call.int(0)?, call.int(0)? + 1, &call.args.get(1).map_or(Ok(String::new()), Value::string)?)
+    }),
+    (BUILDER, "setLength/1", |call| {
+        let (old, new) = (length(&builder(call.this)?.lock())? as i32, call.int(0)?);
+        let padding = new.saturating_sub(old).max(0) as usize;
+        budget::bytes(padding)?;
+        super::void(splice(call.this, old.min(new), old, &"\0".repeat(padding)))
+    }),
+    (BUILDER, "reverse/0", |call| splice(call.this, 0, i32::MAX, &call.this.string()?.chars().rev().collect::<String>())),
+    (CHARACTER, "charValue/0", |call| Ok(call.this.clone())),
+];
+
+pub(super) const STATICS: Statics = &[
+    ("String", "new/0", |_| Value::new_text("")),
+    ("String", "valueOf/1", |call| Ok(call.args[0].string()?.into())),
+    ("String", "copyValueOf/1", |call| Ok(join(&call.args[0].elements()?, "")?.into())),
+    ("String", "join/2", |call| Ok(join(&call.args[1].elements()?, call.text(0)?)?.into())),
+    ("String", "format/2 format/3", |call| printf::format(call.text(call.args.len() - 2)?, &call.args[call.args.len() - 1].elements()?)),
+    ("StringBuilder StringBuffer", "new/0 new/1", |call| {
+        Object::Builder(Mutex::new(call.args.first().map_or(Ok(String::new()), Value::string)?)).value()
+    }),
+    ("Character", "isDigit/1", |call| Ok(letter(call)?.is_numeric().into())),
+    ("Character", "isLetter/1 isAlphabetic/1", |call| Ok(letter(call)?.is_alphabetic().into())),
+    ("Character", "isLetterOrDigit/1", |call| Ok(letter(call)?.is_alphanumeric().into())),
+    ("Character", "isUpperCase/1", |call| Ok(letter(call)?.is_uppercase().into())),
+    ("Character", "isLowerCase/1", |call| Ok(letter(call)?.is_lowercase().into())),
+    ("Character", "isWhitespace/1", |call| Ok(letter(call)?.is_whitespace().into())),
+    ("Character", "getNumericValue/1", |call| Ok(letter(call)?.to_digit(36).map_or(-1, |digit| digit as i32).into())),
+    ("Character", "toUpperCase/1 toLowerCase/1", |call| {
+        let old = letter(call)?;
+        let new: String = if call.name == "toUpperCase" { old.to_uppercase().collect() } else { old.to_lowercase().collect() };
+        Ok(Value::Char(new.parse().unwrap_or(old) as u16))
+    }),
+];
+
+/// The receiver, charged as if it were read once.
+fn this<'c>(call: &Call<'c, '_>) -> Flow<&'c str> {
+    let text = call.this.text()?;
+    budget::steps(text.len() / 4).map(|()| text)
+}
+
+fn letter(call: &Call<'_, '_>) -> Flow<char> {
+    Ok(char::from_u32(call.int(0)? as u32).unwrap_or(char::REPLACEMENT_CHARACTER))
+}
+
+fn builder(value: &Value) -> Flow<&Mutex<String>> {
+    if let Some(Object::Builder(text)) = value.as_object() { Ok(text) } else { Err(value.is_no("java.lang.StringBuilder")) }
+}
+
+/// Runs a method on the text of a string or a builder.
+fn read(call: &Call<'_, '_>, method: fn(&str, &Call<'_, '_>) -> Flow<Value>) -> Flow<Value> {
+    if let Value::Text(text) = call.this { method(text, call) } else { method(&builder(call.this)?.lock(), call) }
+}
+
+pub(super) fn length(text: &str) -> Flow<usize> {
+    if text.is_ascii() {
+        return budget::steps(text.len() / 128).map(|()| text.len());
+    }
+    budget::steps(text.len() / 4).map(|()| text.encode_utf16().count())
+}
+
+/// The first character boundary at or after a position, within the text.
+pub(super) fn byte_at(text: &str, position: i32) -> usize {
+    let mut left = position.max(0) as usize;
+    if text.is_ascii() {
+        return left.min(text.len());
+    }
+    for (byte, letter) in text.char_indices() {
+        if left == 0 {
+            return byte;
+        }
+        left = left.saturating_sub(letter.len_utf16());
+    }
+    text.len()
+}
+
+fn byte_range(text: &str, start: i32, end: i32) -> Flow<std::ops::Range<usize>> {
+    let length = length(text)?;
+    if start < 0 || start > end || end as usize > length {
+        throw!(StringIndexOutOfBounds, "Range [{start}, {end}) out of bounds for length {length}");
+    }
+    Ok(byte_at(text, start)..byte_at(text, end))
+}
+
+fn substring(text: &str, call: &Call<'_, '_>) -> Flow<Value> {
+    Value::new_text(&text[byte_range(text, call.int(0)?, call.int_or(1, length(text)? as i32)?)?])
+}
+
+fn char_at(text: &str, index: i32) -> Flow<Value> {
+    let (length, at) = (length(text)?, index as usize);
+    let unit = if length == text.len() { text.as_bytes().get(at).copied().map(u16::from) } else { text.encode_utf16().nth(at) };
+    unit.map(Value::Char).ok_or_else(|| fault!(StringIndexOutOfBounds, "Index {index} out of bounds for length {length}"))
+}
+
+fn index_of(text: &str, call: &Call<'_, '_>) -> Flow<Value> {
+    budget::steps(text.len() / 4)?;
+    let sought = call.text(0)?;
+    let found = if call.name == "indexOf" {
+        let from = byte_at(text, call.int_or(1, 0)?);
+        text[from..].find(sought).map(|byte| from + byte)
+    } else {
+        let from = call.int_or(1, i32::MAX)?;
+        text[..text.floor_char_boundary(byte_at(text, from) + sought.len())].rfind(sought).filter(|_| from >= 0)
+    };
+    found.map_or(Ok(Value::Int(-1)), |byte| length(&text[..byte]).map(Value::size))
+}
+
+fn units(call: &Call<'_, '_>, kind: ListKind, value: fn(u16) -> Value) -> Flow<Value> {
+    let text = call.this.characters()?;
+    budget::values(text.len())?;
+    kind.of(text.encode_utf16().map(value).collect())
+}
+
+/// Replaces a range of a builder by text that has been charged.
+fn splice(this: &Value, start: i32, end: i32, new: &str) -> Flow<Value> {
+    let mut text = builder(this)?.lock();
+    let range = byte_range(&text, start, end.min(length(&text)? as i32))?;
+    text.replace_range(range, new);
+    Ok(this.clone())
+}
+
+pub(super) fn join(items: &[Value], separator: &str) -> Flow<String> {
+    let mut text = String::new();
+    for (position, item) in items.iter().enumerate() {
+        push(&mut text, if position > 0 { separator } else { "" })?;
+        item.print(&mut text)?;
+    }
+    Ok(text)
+}

@@ -1,0 +1,39 @@
+//! The variable `token` of the analysis context.
+
+use super::Members;
+use crate::script::value::family::TOKEN;
+use crate::script::value::{List, ListKind, Object, Value};
+use parking_lot::Mutex;
+use std::sync::Arc;
+
+pub(super) const MEMBERS: Members = &[
+    (TOKEN, "getTerm/0", |call| call.this.row()?.get(0)),
+    (TOKEN, "getType/0", |call| call.this.row()?.get(1)),
+    (TOKEN, "isKeyword/0", |call| call.this.row()?.get(2)),
+    (TOKEN, "getPosition/0", |call| call.this.row()?.get(3)),
+    (TOKEN, "getPositionIncrement/0", |call| call.this.row()?.get(4)),
+    (TOKEN, "getPositionLength/0", |call| call.this.row()?.get(5)),
+    (TOKEN, "getStartOffset/0", |call| call.this.row()?.get(6)),
+    (TOKEN, "getEndOffset/0", |call| call.this.row()?.get(7)),
+];
+
+/// What a script sees of a token.
+pub(crate) struct TokenView<'t> {
+    pub(crate) term: &'t str,
+    pub(crate) token_type: &'t str,
+    pub(crate) keyword: bool,
+    pub(crate) position: usize,
+    pub(crate) position_increment: usize,
+    pub(crate) position_length: usize,
+    pub(crate) start_offset: usize,
+    pub(crate) end_offset: usize,
+}
+
+impl TokenView<'_> {
+    pub(crate) fn value(&self) -> Value {
+        // The term is a `CharSequence` but no `String`, so it equals no string.
+        let term = Value::Object(Arc::new(Object::Builder(Mutex::new(self.term.to_owned()))));
+        let numbers = [self.position, self.position_increment, self.position_length, self.start_offset, self.end_offset].map(Value::size);
+        List::at_depth(ListKind::Token, 0, [term, self.token_type.into(), self.keyword.into()].into_iter().chain(numbers).collect())
+    }
+}

@@ -1,0 +1,109 @@
+//! Scripts with the answers of OpenSearch, and scripts that exceed a limit.
+
+use super::{Document, NoDocument, Script, ScriptContext, Value, contexts};
+use serde_json::json;
+use tandem_common::script::StoredScripts;
+use tandem_common::{Error, Result};
+
+/// The result as text, or `runtime error: type at offset: reason`.
+fn answer(source: &str, context: &'static ScriptContext, document: &mut dyn Document) -> String {
+    let params = json!({
+        "i": 4, "d": 2.5, "s": "abc", "t": true, "n": 5_000_000_000_i64, "big": u64::MAX,
+        "l": [3, 1, 2], "w": ["ab", "b", "ac"], "m": {"zeta": 1, "a": 2, "k": {"x": [7]}},
+    });
+    let script = Script::from_json(&json!({"source": source, "params": params})).unwrap();
+    match script.compile(context, &StoredScripts::new()).and_then(|compiled| compiled.runner().run(document)?.to_text()) {
+        Ok(text) => text,
+        Err(Error::ScriptFailed(failure)) => {
+            format!("{}: {} at {}: {}", failure.reason, failure.cause.type_name(), failure.position[0], failure.cause)
+        }
+        Err(other) => panic!("{source}: {other}"),
+    }
+}
+
+/// Runs on a stack as large as that of a node's threads.
+fn execute(source: &str) -> String {
+    let run = || answer(source, &contexts::PAINLESS_TEST, &mut NoDocument);
+    std::thread::scope(|scope| std::thread::Builder::new().stack_size(16 << 20).spawn_scoped(scope, run).unwrap().join().unwrap())
+}
+
+fn recorded() -> Vec<(&'static str, &'static str)> {
+    let lines: Vec<&str> = include_str!("answers.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
+    lines.chunks(2).map(|pair| (pair[0], pair[1].trim_start())).collect()
+}
+
+#[test]
+fn scripts_answer_as_in_opensearch() {
+    for (source, expected) in recorded() {
+        let found = execute(source);
+        assert!(found == expected || (expected.contains(" error: ") && found.starts_with(expected)), "{source}\n{expected}\n{found}");
+    }
+}
+
+#[test]
+fn a_script_that_is_cut_off_does_not_panic() {
+    for (source, _) in recorded() {
+        for (end, _) in source.char_indices().step_by(5) {
+            let _ = super::compiler::compile(&source[..end], super::Language::Painless, &contexts::SCORE);
+            let _ = super::compiler::compile(&source[end..], super::Language::Expression, &contexts::SCORE);
+        }
+    }
+}
+
+#[test]
+fn a_run_is_limited_in_memory_steps_and_nesting() {
+    for (source, reason) in [
+        ("def s = 'a'; while (true) { s += s }", "bytes of memory"),
+        ("new long[2000000000]", "bytes of memory"),
+        ("def s = 'a'; for (int i = 0; i < 20; i++) { s += s } while (true) { 'b'.endsWith(s) }", "steps"),
+        ("def l = []; while (true) { l = [l] }", "levels deep"),
+        ("def l = []; def m = ['l': [l]]; l.add(m)", "self-referencing"),
+        ("def l = []; l.add(Optional.of(l))", "self-referencing"),
+        ("def f(Function g) { g.apply(g) } f(g -> g.apply(g))", "stack_overflow_error"),
+    ] {
+        let found = execute(source);
+        assert!(found.contains(reason), "{source}: {found}");
+    }
+}
+
+#[test]
+fn deep_sources_are_refused() {
+    for piece in ["(", "[", "!", "(int)", "params.i + ", "params.t ? 1 : ", "if (params.t) ", "params.", "params.l.each(x -> "] {
+        let found = execute(&piece.repeat(1_100));
+        assert!(found.starts_with("compile error") && found.contains("more than"), "{piece}: {found}");
+    }
+    assert_eq!(execute(&format!("({}'').length()", "params.s + ".repeat(990))), "2970");
+}
+
+#[test]
+fn a_collection_may_be_its_own_argument() {
+    let source = "def m = params.m; m.putAll(m); m.remove(m); m.keys = m.keySet(); def l = params.l; l.each(x -> l.clear()); [m.keys, l]";
+    assert_eq!(execute(source), "[[zeta, a, k], []]");
+}
+
+#[test]
+fn untouched_numbers_of_a_source_keep_their_text() {
+    let node = tandem_common::json::parse_tree(br#"{"z":1.10,"b":[1e2,123456789012345678901234567890],"a":1.50}"#).unwrap();
+    let source = Value::from_node(&node);
+    let mut runner = Script::inline("ctx.a *= 2").compile(&contexts::UPDATE, &StoredScripts::new()).unwrap().runner();
+    runner.set(0, source.clone());
+    runner.run(&mut NoDocument).unwrap();
+    assert_eq!(source.to_source(Some(&node)).unwrap(), br#"{"z":1.10,"b":[1e2,123456789012345678901234567890],"a":3.0}"#);
+}
+
+#[test]
+fn vector_functions_follow_their_formulas() {
+    struct Vector;
+    impl Document for Vector {
+        fn field(&mut self, _name: &str) -> Result<usize> {
+            Ok(0)
+        }
+
+        fn vector(&mut self, _field: usize) -> Option<&[f32]> {
+            Some(&[1.0, 2.0, 3.0])
+        }
+    }
+    let calls =
+        ["l2Squared", "l1Norm", "lInfNorm", "innerProduct", "hamming", "cosineSimilarity"].map(|name| format!("{name}(params.l, doc.v)"));
+    assert_eq!(answer(&format!("[{}]", calls.join(", ")), &contexts::FIELD, &mut Vector), "[6.0, 4.0, 2.0, 11.0, 4.0, 0.78571427]");
+}

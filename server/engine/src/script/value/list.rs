@@ -1,0 +1,161 @@
+//! Values in a row. Every object that holds values and is not a map is one, so that `nesting` sees them all.
+
+use super::nesting::Depth;
+use super::{Cast, Map, Primitive, Value};
+use crate::script::budget;
+use crate::script::fault::{Fault, Flow, fault, throw};
+use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, Weak};
+
+/// What a [`List`] is to a script.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ListKind {
+    List,
+    /// `doc['field']`, which is read-only.
+    DocValues,
+    Array(Option<Primitive>),
+    /// `keySet()`, `values()` and `entrySet()` are copies that pass removals on to their map.
+    Keys,
+    Values,
+    Entries,
+    /// A key and a value.
+    Entry,
+    /// The attributes of a token.
+    Token,
+    /// Streams are evaluated eagerly.
+    Stream(Option<Primitive>),
+    /// No value or one.
+    Optional,
+    /// The collection, the next position, and whether `remove` is allowed.
+    Iterator,
+    /// A function of the program, with its captured values.
+    Lambda(usize),
+    /// A method reference of the program, with its receiver if it is bound.
+    Reference(usize),
+    /// A comparator or function of the library, with the arguments of the method that made it.
+    Function(&'static str),
+    /// The same for a collector.
+    Collector(&'static str),
+}
+
+impl ListKind {
+    /// Makes a value, charged to the budget.
+    pub(crate) fn of(self, items: Vec<Value>) -> Flow<Value> {
+        self.view(items, Weak::new())
+    }
+
+    /// Makes a value whose changes go to a map.
+    pub(crate) fn view(self, items: Vec<Value>, origin: Weak<Map>) -> Flow<Value> {
+        budget::values(items.capacity() + 4)?;
+        let depth = Depth::default();
+        items.iter().try_for_each(|item| depth.adopt(item))?;
+        Ok(Value::List(Arc::new(List { kind: self, depth, version: AtomicUsize::new(0), items: RwLock::new(items), origin })))
+    }
+}
+
+/// Values in a row.
+#[derive(Debug)]
+pub struct List {
+    pub(crate) kind: ListKind,
+    pub(crate) origin: Weak<Map>,
+    pub(super) depth: Depth,
+    version: AtomicUsize,
+    items: RwLock<Vec<Value>>,
+}
+
+impl List {
+    /// The containers among `items` must be deeper than `depth`.
+    pub(crate) fn at_depth(kind: ListKind, depth: usize, items: Vec<Value>) -> Value {
+        Value::List(Arc::new(List {
+            kind,
+            depth: Depth::new(depth),
+            version: AtomicUsize::new(0),
+            items: RwLock::new(items),
+            origin: Weak::new(),
+        }))
+    }
+
+    pub(crate) fn read(&self) -> RwLockReadGuard<'_, Vec<Value>> {
+        self.items.read()
+    }
+
+    fn write(&self) -> Flow<RwLockWriteGuard<'_, Vec<Value>>> {
+        if self.kind == ListKind::DocValues {
+            throw!(UnsupportedOperation, "doc values are unmodifiable");
+        }
+        self.version.store(self.version() + 1, Relaxed);
+        Ok(self.items.write())
+    }
+
+    /// A number that grows with every change.
+    pub(crate) fn version(&self) -> usize {
+        self.version.load(Relaxed)
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.read().len()
+    }
+
+    pub(crate) fn get(&self, index: i32) -> Flow<Value> {
+        let items = self.read();
+        Ok(items[self.position(index, items.len())?].clone())
+    }
+
+    /// Returns the previous element.
+    pub(crate) fn set(&self, index: i32, mut value: Value) -> Flow<Value> {
+        if let ListKind::Array(Some(element)) = self.kind {
+            value = value.to_primitive(element, Cast::Implicit)?;
+        }
+        self.depth.adopt(&value)?;
+        let mut items = self.write()?;
+        let position = self.position(index, items.len())?;
+        Ok(std::mem::replace(&mut items[position], value))
+    }
+
+    pub(crate) fn push(&self, value: Value) -> Flow<()> {
+        budget::values(1)?;
+        self.depth.adopt(&value)?;
+        self.write()?.push(value);
+        Ok(())
+    }
+
+    pub(crate) fn insert(&self, index: i32, values: Vec<Value>) -> Flow<()> {
+        budget::values(values.len())?;
+        values.iter().try_for_each(|value| self.depth.adopt(value))?;
+        let mut items = self.write()?;
+        let Some(at) = usize::try_from(index).ok().filter(|at| *at <= items.len()) else {
+            throw!(IndexOutOfBounds, "Index: {index}, Size: {}", items.len());
+        };
+        budget::steps((items.len() - at) / 4)?;
+        items.splice(at..at, values);
+        Ok(())
+    }
+
+    pub(crate) fn remove(&self, index: i32) -> Flow<Value> {
+        let mut items = self.write()?;
+        let position = self.position(index, items.len())?;
+        budget::steps((items.len() - position) / 4)?;
+        Ok(items.remove(position))
+    }
+
+    /// Replaces the elements by at most as many others.
+    pub(crate) fn replace(&self, values: Vec<Value>) -> Flow<()> {
+        values.iter().try_for_each(|value| self.depth.adopt(value))?;
+        *self.write()? = values;
+        Ok(())
+    }
+
+    fn position(&self, index: i32, length: usize) -> Flow<usize> {
+        usize::try_from(index).ok().filter(|position| *position < length).ok_or_else(|| match self.kind {
+            ListKind::DocValues if length == 0 => List::no_doc_value(),
+            ListKind::Array(_) => fault!(ArrayIndexOutOfBounds, "Index {index} out of bounds for length {length}"),
+            _ => fault!(IndexOutOfBounds, "Index {index} out of bounds for length {length}"),
+        })
+    }
+
+    pub(crate) fn no_doc_value() -> Box<Fault> {
+        let advice = "Use doc[<field>].size()==0 to check if a document is missing a field!";
+        fault!(IllegalState, "A document doesn't have a value for a field! {advice}")
+    }
+}

@@ -1,0 +1,51 @@
+//! Keeps containers free of cycles and bounds their nesting.
+//!
+//! Every container has a depth, which is greater than that of each container that holds it. An insertion pushes the depths below it down
+//! as far as necessary, usually not at all. A cycle shows as the holder itself being pushed.
+
+use super::Value;
+use crate::script::budget;
+use crate::script::fault::{Flow, throw};
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+/// The deepest document, and a few levels around it.
+const DEPTH_MAX: usize = tandem_common::json::DEPTH_MAX + 24;
+
+#[derive(Debug, Default)]
+pub(super) struct Depth(AtomicUsize);
+
+impl Depth {
+    pub(super) fn new(depth: usize) -> Depth {
+        Depth(AtomicUsize::new(depth))
+    }
+
+    /// Prepares `child` for being put into the container with this depth.
+    pub(super) fn adopt(&self, child: &Value) -> Flow<()> {
+        self.push_down(child, self.0.load(Relaxed) + 1)
+    }
+
+    fn push_down(&self, value: &Value, depth: usize) -> Flow<()> {
+        let own = match value {
+            Value::List(list) => &list.depth,
+            Value::Map(map) | Value::Set(map) => &map.depth,
+            _ => return Ok(()),
+        };
+        if own.0.load(Relaxed) >= depth {
+            return Ok(());
+        }
+        if std::ptr::eq(own, self) {
+            throw!(IllegalArgument, "Iterable object is self-referencing itself");
+        }
+        if depth > DEPTH_MAX {
+            throw!(Limit, "The script has nested values more than [{DEPTH_MAX}] levels deep.");
+        }
+        budget::steps(value.length() + 1)?;
+        match value {
+            Value::Map(map) | Value::Set(map) => map.visit(&mut |child| self.push_down(child, depth + 1))?,
+            _ => value.row()?.read().iter().try_for_each(|child| self.push_down(child, depth + 1))?,
+        }
+        // Last, so that the rule also holds after a failure.
+        own.0.store(depth, Relaxed);
+        Ok(())
+    }
+}
