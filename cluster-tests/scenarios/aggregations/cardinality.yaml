@@ -3,8 +3,6 @@ about: The cardinality aggregation.
 indices: [distinct-a, distinct-b]
 
 differences:
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
   - name: wording
     why: What is refused is the same; the message has other words or names another place in the text.
 
@@ -145,12 +143,8 @@ scenarios:
     steps:
       - do: POST /distinct-a/_search
         body: {size: 0, aggs: {a: {cardinality: {script: "doc['tag'].size()"}}, b: {cardinality: {field: n, script: _value / 2}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[cardinality] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.a: {value: 3}, aggregations.b: {value: 3}}
+        status: 200
+        match: {aggregations.a: {value: 3}, aggregations.b: {value: 3}}
 
   - name: typed_keys and meta
     steps:

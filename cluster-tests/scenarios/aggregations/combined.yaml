@@ -3,8 +3,6 @@ about: Aggregations with sub-aggregations, over several indices, and beside othe
 indices: [combined-a, combined-b, combined-c, combined-d]
 
 differences:
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
   - name: server-errors
     why: These are mistakes of the client; OpenSearch answers them with a server error (500), and Tandem never does that for a mistake of the client.
 
@@ -220,12 +218,8 @@ scenarios:
     steps:
       - do: 'POST /combined-a/_search?scroll=1m'
         body: {size: 2, aggs: {m: {max: {field: price}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: 'scroll is not supported yet; page with search_after'}}
-          opensearch:
-            status: 200
-            match: {aggregations.m: {value: 10}}
+        status: 200
+        match: {aggregations.m: {value: 10}}
 
   - name: documents beyond the hits count, and those after search_after's too
     steps:
@@ -237,12 +231,8 @@ scenarios:
     steps:
       - do: POST /combined-a/_search
         body: {size: 1, collapse: {field: shop}, aggs: {m: {value_count: {field: price}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[collapse] is not supported in a search'}}
-          opensearch:
-            status: 200
-            match: {aggregations.m: {value: 5}}
+        status: 200
+        match: {aggregations.m: {value: 5}}
 
   - name: a document may stand for several
     steps:

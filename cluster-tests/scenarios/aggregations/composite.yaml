@@ -5,8 +5,6 @@ indices: [composite-a]
 differences:
   - name: filter-holds
     why: OpenSearch counts documents that the filter around the sources leaves out.
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
 
 before:
   - do: PUT /composite-a
@@ -195,12 +193,8 @@ scenarios:
     steps:
       - do: POST /composite-a/_search
         body: {size: 0, aggs: {c: {composite: {sources: [{t: {terms: {script: "doc['n'].value % 2"}}}]}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[1:47] [composite] failed to parse field [sources]'}}
-          opensearch:
-            status: 200
-            match: {aggregations.c: {after_key: {t: '1'}, buckets: [{key: {t: '0'}, doc_count: 1}, {key: {t: '1'}, doc_count: 4}]}}
+        status: 200
+        match: {aggregations.c: {after_key: {t: '1'}, buckets: [{key: {t: '0'}, doc_count: 1}, {key: {t: '1'}, doc_count: 4}]}}
 
   - name: a composite may stand below a filter
     steps:

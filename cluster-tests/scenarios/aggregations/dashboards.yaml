@@ -2,10 +2,6 @@ about: The aggregations that dashboards send.
 
 indices: [dash-a]
 
-differences:
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
-
 before:
   - do: PUT /dash-a
     body:
@@ -54,19 +50,15 @@ scenarios:
               should: []
               must_not: []
           highlight: {pre_tags: ['@highlighted-field@'], post_tags: ['@/highlighted-field@'], fields: {'*': {}}, fragment_size: 2147483647}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[highlight] is not supported in a search'}}
-          opensearch:
-            status: 200
-            match:
-              hits.total.value: 5
-              hits.hits.0.fields: {'@timestamp': ['2024-05-01T10:02:41.000Z']}
-              aggregations.2:
-                buckets:
-                  - {key_as_string: '2024-05-01T12:00:00.000+02:00', key: 1714557600000, doc_count: 2}
-                  - {key_as_string: '2024-05-01T12:01:00.000+02:00', key: 1714557660000, doc_count: 1}
-                  - {key_as_string: '2024-05-01T12:02:30.000+02:00', key: 1714557750000, doc_count: 2}
+        status: 200
+        match:
+          hits.total.value: 5
+          hits.hits.0.fields: {'@timestamp': ['2024-05-01T10:02:41.000Z']}
+          aggregations.2:
+            buckets:
+              - {key_as_string: '2024-05-01T12:00:00.000+02:00', key: 1714557600000, doc_count: 2}
+              - {key_as_string: '2024-05-01T12:01:00.000+02:00', key: 1714557660000, doc_count: 1}
+              - {key_as_string: '2024-05-01T12:02:30.000+02:00', key: 1714557750000, doc_count: 2}
 
   - name: a table of terms, ordered by a metric
     steps:
@@ -142,12 +134,8 @@ scenarios:
                   status:200: {query_string: {query: status:200, analyze_wildcard: true, time_zone: Europe/Berlin}}
                   status:>=400: {query_string: {query: status:>=400, analyze_wildcard: true, time_zone: Europe/Berlin}}
               aggs: {'1': {cardinality: {field: host}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[query_string] query does not support [time_zone]'}}
-          opensearch:
-            status: 200
-            match: {aggregations.2: {buckets: {status:200: {doc_count: 3, '1': {value: 3}}, status:>=400: {doc_count: 2, '1': {value: 1}}}}}
+        status: 200
+        match: {aggregations.2: {buckets: {status:200: {doc_count: 3, '1': {value: 3}}, status:>=400: {doc_count: 2, '1': {value: 1}}}}}
 
   - name: the best bucket, and the growth from one to the next
     steps:
@@ -187,23 +175,19 @@ scenarios:
                 timeseries:
                   date_histogram: {field: '@timestamp', min_doc_count: 0, time_zone: Europe/Berlin, extended_bounds: {min: 1714557540000, max: 1714557840000}, fixed_interval: '60s'}
                   aggs: {'61ca57f2': {bucket_script: {buckets_path: {count: _count}, script: {source: 'count * 1', lang: expression}, gap_policy: skip}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.q:
-                meta: {timeField: '@timestamp', intervalString: '60s', bucketSize: 60, seriesId: '61ca57f1'}
-                doc_count: 5
-                timeseries:
-                  buckets:
-                    - {key_as_string: '2024-05-01T11:59:00.000+02:00', key: 1714557540000, doc_count: 0, '61ca57f2': {value: 0}}
-                    - {key_as_string: '2024-05-01T12:00:00.000+02:00', key: 1714557600000, doc_count: 2, '61ca57f2': {value: 2}}
-                    - {key_as_string: '2024-05-01T12:01:00.000+02:00', key: 1714557660000, doc_count: 1, '61ca57f2': {value: 1}}
-                    - {key_as_string: '2024-05-01T12:02:00.000+02:00', key: 1714557720000, doc_count: 2, '61ca57f2': {value: 2}}
-                    - {key_as_string: '2024-05-01T12:03:00.000+02:00', key: 1714557780000, doc_count: 0, '61ca57f2': {value: 0}}
-                    - {key_as_string: '2024-05-01T12:04:00.000+02:00', key: 1714557840000, doc_count: 0, '61ca57f2': {value: 0}}
+        status: 200
+        match:
+          aggregations.q:
+            meta: {timeField: '@timestamp', intervalString: '60s', bucketSize: 60, seriesId: '61ca57f1'}
+            doc_count: 5
+            timeseries:
+              buckets:
+                - {key_as_string: '2024-05-01T11:59:00.000+02:00', key: 1714557540000, doc_count: 0, '61ca57f2': {value: 0}}
+                - {key_as_string: '2024-05-01T12:00:00.000+02:00', key: 1714557600000, doc_count: 2, '61ca57f2': {value: 2}}
+                - {key_as_string: '2024-05-01T12:01:00.000+02:00', key: 1714557660000, doc_count: 1, '61ca57f2': {value: 1}}
+                - {key_as_string: '2024-05-01T12:02:00.000+02:00', key: 1714557720000, doc_count: 2, '61ca57f2': {value: 2}}
+                - {key_as_string: '2024-05-01T12:03:00.000+02:00', key: 1714557780000, doc_count: 0, '61ca57f2': {value: 0}}
+                - {key_as_string: '2024-05-01T12:04:00.000+02:00', key: 1714557840000, doc_count: 0, '61ca57f2': {value: 0}}
 
   - name: the last document of a series
     steps:
@@ -235,12 +219,8 @@ scenarios:
     steps:
       - do: POST /_msearch
         lines: [{index: dash-a, ignore_unavailable: true}, {size: 0, aggs: {a: {sum: {field: bytes}}}}, {index: dash-a}, {size: 0, aggs: {a: {avg: {field: host}}}}]
-        differs:
-          name: missing-parts
-          tandem: {status: 400}
-          opensearch:
-            status: 200
-            match:
-              responses.0.aggregations: {a: {value: 1460}}
-              responses.1.status: 400
-              responses.1.error.root_cause.0.reason: 'Field [host] of type [keyword] is not supported for aggregation [avg]'
+        status: 200
+        match:
+          responses.0.aggregations: {a: {value: 1460}}
+          responses.1.status: 400
+          responses.1.error.root_cause.0.reason: 'Field [host] of type [keyword] is not supported for aggregation [avg]'

@@ -3,8 +3,6 @@ about: The date_histogram aggregation.
 indices: [datehisto-a]
 
 differences:
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
   - name: server-errors
     why: These are mistakes of the client; OpenSearch answers them with a server error (500), and Tandem never does that for a mistake of the client.
 
@@ -304,25 +302,17 @@ scenarios:
         body:
           size: 0
           aggs: {t: {date_histogram: {script: "doc['day'].size() == 0 ? 0L : doc['day'].value.toInstant().toEpochMilli()", calendar_interval: year, min_doc_count: 1}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[date_histogram] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.t.buckets: [{key_as_string: '1970-01-01T00:00:00.000Z', key: 0, doc_count: 1}, {key_as_string: '2024-01-01T00:00:00.000Z', key: 1704067200000, doc_count: 4}]
+        status: 200
+        match:
+          aggregations.t.buckets: [{key_as_string: '1970-01-01T00:00:00.000Z', key: 0, doc_count: 1}, {key_as_string: '2024-01-01T00:00:00.000Z', key: 1704067200000, doc_count: 4}]
       - do: POST /datehisto-a/_search
         body: {size: 0, aggs: {t: {date_histogram: {field: day, script: _value + 86400000L, calendar_interval: day, min_doc_count: 1}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[date_histogram] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.t.buckets:
-                - {key_as_string: '2024-01-02T00:00:00.000Z', key: 1704153600000, doc_count: 2}
-                - {key_as_string: '2024-01-03T00:00:00.000Z', key: 1704240000000, doc_count: 1}
-                - {key_as_string: '2024-01-06T00:00:00.000Z', key: 1704499200000, doc_count: 1}
+        status: 200
+        match:
+          aggregations.t.buckets:
+            - {key_as_string: '2024-01-02T00:00:00.000Z', key: 1704153600000, doc_count: 2}
+            - {key_as_string: '2024-01-03T00:00:00.000Z', key: 1704240000000, doc_count: 1}
+            - {key_as_string: '2024-01-06T00:00:00.000Z', key: 1704499200000, doc_count: 1}
 
   - name: typed_keys and meta
     steps:

@@ -3,8 +3,6 @@ about: The histogram aggregation.
 indices: [histo-a]
 
 differences:
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
   - name: wording
     why: What is refused is the same; the message has other words or names another place in the text.
   - name: server-errors
@@ -215,20 +213,12 @@ scenarios:
     steps:
       - do: POST /histo-a/_search
         body: {size: 0, aggs: {t: {histogram: {script: "doc['n'].size()", interval: 1}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[histogram] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.t.buckets: [{key: 0, doc_count: 1}, {key: 1, doc_count: 3}, {key: 2, doc_count: 0}, {key: 3, doc_count: 1}]}
+        status: 200
+        match: {aggregations.t.buckets: [{key: 0, doc_count: 1}, {key: 1, doc_count: 3}, {key: 2, doc_count: 0}, {key: 3, doc_count: 1}]}
       - do: POST /histo-a/_search
         body: {size: 0, aggs: {t: {histogram: {field: n, script: '_value * 2', interval: 20}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[histogram] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.t.buckets: [{key: 0, doc_count: 2}, {key: 20, doc_count: 2}, {key: 40, doc_count: 0}, {key: 60, doc_count: 1}]}
+        status: 200
+        match: {aggregations.t.buckets: [{key: 0, doc_count: 2}, {key: 20, doc_count: 2}, {key: 40, doc_count: 0}, {key: 60, doc_count: 1}]}
 
   - name: typed_keys and meta
     steps:

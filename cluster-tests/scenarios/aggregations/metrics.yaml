@@ -2,10 +2,6 @@ about: The avg, sum, min, max, value_count and stats aggregations.
 
 indices: [metric-a, metric-b]
 
-differences:
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
-
 before:
   - do: PUT /metric-a
     body:
@@ -202,21 +198,13 @@ scenarios:
             a: {avg: {script: "doc['n'].size()"}}
             b: {sum: {field: n, script: '_value * 2'}}
             c: {max: {field: n, script: {source: '_value * params.k', params: {k: -1}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[avg] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.a: {value: 1.25}, aggregations.b: {value: 2}, aggregations.c: {value: 10}}
+        status: 200
+        match: {aggregations.a: {value: 1.25}, aggregations.b: {value: 2}, aggregations.c: {value: 10}}
       - do: POST /metric-a/_search
         body: {size: 0, aggs: {a: {avg: {script: 'doc['}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[avg] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 400
-            error: {type: search_phase_execution_exception, reason: all shards failed, root: script_exception}
-            match: {error.root_cause.0.reason: compile error}
+        status: 400
+        error: {type: search_phase_execution_exception, reason: all shards failed, root: script_exception}
+        match: {error.root_cause.0.reason: compile error}
 
   - name: metrics of fields without numbers are refused
     steps:

@@ -3,10 +3,10 @@ about: The bucket_script, bucket_selector and bucket_sort pipeline aggregations.
 indices: [bucketpipe-a]
 
 differences:
+  - name: server-errors
+    why: These are mistakes of the client; OpenSearch answers them with a server error (500), and Tandem never does that for a mistake of the client.
   - name: wording
     why: What is refused is the same; the message has other words or names another place in the text.
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
 
 before:
   - {do: PUT /bucketpipe-a, body: {settings: {number_of_replicas: 0}, mappings: {properties: {tag: {type: keyword}, kind: {type: keyword}, n: {type: integer}, m: {type: integer}}}}, status: 200}
@@ -32,60 +32,44 @@ scenarios:
         body:
           size: 0
           aggs: {t: {terms: {field: tag}, aggs: {n: {sum: {field: n}}, m: {sum: {field: m}}, c: {bucket_script: {buckets_path: {x: n, y: m}, script: params.y / params.x}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.t.buckets:
-                - {key: a, doc_count: 2, m: {value: 30}, n: {value: 4}, c: {value: 7.5}}
-                - {key: b, doc_count: 1, m: {value: 5}, n: {value: 2}, c: {value: 2.5}}
-                - {key: c, doc_count: 1, m: {value: 0}, n: {value: 4}, c: {value: 0}}
-                - {key: d, doc_count: 1, m: {value: 0}, n: {value: 0}, c: {value: null}}
+        status: 200
+        match:
+          aggregations.t.buckets:
+            - {key: a, doc_count: 2, m: {value: 30}, n: {value: 4}, c: {value: 7.5}}
+            - {key: b, doc_count: 1, m: {value: 5}, n: {value: 2}, c: {value: 2.5}}
+            - {key: c, doc_count: 1, m: {value: 0}, n: {value: 4}, c: {value: 0}}
+            - {key: d, doc_count: 1, m: {value: 0}, n: {value: 0}, c: {value: null}}
       - do: POST /bucketpipe-a/_search
         body:
           size: 0
           aggs: {t: {terms: {field: tag}, aggs: {n: {avg: {field: n}}, c: {bucket_script: {buckets_path: {x: n, c: _count}, script: 'params.x * params.c', format: '0.0'}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.t.buckets:
-                - {key: a, doc_count: 2, n: {value: 2}, c: {value: 4, value_as_string: '4.0'}}
-                - {key: b, doc_count: 1, n: {value: 2}, c: {value: 2, value_as_string: '2.0'}}
-                - {key: c, doc_count: 1, n: {value: 4}, c: {value: 4, value_as_string: '4.0'}}
-                - {key: d, doc_count: 1, n: {value: null}}
+        status: 200
+        match:
+          aggregations.t.buckets:
+            - {key: a, doc_count: 2, n: {value: 2}, c: {value: 4, value_as_string: '4.0'}}
+            - {key: b, doc_count: 1, n: {value: 2}, c: {value: 2, value_as_string: '2.0'}}
+            - {key: c, doc_count: 1, n: {value: 4}, c: {value: 4, value_as_string: '4.0'}}
+            - {key: d, doc_count: 1, n: {value: null}}
       - do: POST /bucketpipe-a/_search
         body:
           size: 0
           aggs: {t: {terms: {field: tag}, aggs: {n: {avg: {field: n}}, c: {bucket_script: {buckets_path: {x: n}, script: params.x + 1, gap_policy: insert_zeros}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.t.buckets:
-                - {key: a, doc_count: 2, n: {value: 2}, c: {value: 3}}
-                - {key: b, doc_count: 1, n: {value: 2}, c: {value: 3}}
-                - {key: c, doc_count: 1, n: {value: 4}, c: {value: 5}}
-                - {key: d, doc_count: 1, n: {value: null}, c: {value: 1}}
+        status: 200
+        match:
+          aggregations.t.buckets:
+            - {key: a, doc_count: 2, n: {value: 2}, c: {value: 3}}
+            - {key: b, doc_count: 1, n: {value: 2}, c: {value: 3}}
+            - {key: c, doc_count: 1, n: {value: 4}, c: {value: 5}}
+            - {key: d, doc_count: 1, n: {value: null}, c: {value: 1}}
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {n: {sum: {field: n}}, c: {bucket_script: {buckets_path: n, script: 'params._value * 2'}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.t.buckets:
-                - {key: a, doc_count: 2, n: {value: 4}, c: {value: 8}}
-                - {key: b, doc_count: 1, n: {value: 2}, c: {value: 4}}
-                - {key: c, doc_count: 1, n: {value: 4}, c: {value: 8}}
-                - {key: d, doc_count: 1, n: {value: 0}, c: {value: 0}}
+        status: 200
+        match:
+          aggregations.t.buckets:
+            - {key: a, doc_count: 2, n: {value: 4}, c: {value: 8}}
+            - {key: b, doc_count: 1, n: {value: 2}, c: {value: 4}}
+            - {key: c, doc_count: 1, n: {value: 4}, c: {value: 8}}
+            - {key: d, doc_count: 1, n: {value: 0}, c: {value: 0}}
       - do: POST /bucketpipe-a/_search
         body:
           size: 0
@@ -93,32 +77,24 @@ scenarios:
             t:
               terms: {field: tag}
               aggs: {n: {sum: {field: n}}, m: {sum: {field: m}}, c: {bucket_script: {buckets_path: [n, m], script: params._value0 + params._value1}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.t.buckets:
-                - {key: a, doc_count: 2, m: {value: 30}, n: {value: 4}, c: {value: 34}}
-                - {key: b, doc_count: 1, m: {value: 5}, n: {value: 2}, c: {value: 7}}
-                - {key: c, doc_count: 1, m: {value: 0}, n: {value: 4}, c: {value: 4}}
-                - {key: d, doc_count: 1, m: {value: 0}, n: {value: 0}, c: {value: 0}}
+        status: 200
+        match:
+          aggregations.t.buckets:
+            - {key: a, doc_count: 2, m: {value: 30}, n: {value: 4}, c: {value: 34}}
+            - {key: b, doc_count: 1, m: {value: 5}, n: {value: 2}, c: {value: 7}}
+            - {key: c, doc_count: 1, m: {value: 0}, n: {value: 4}, c: {value: 4}}
+            - {key: d, doc_count: 1, m: {value: 0}, n: {value: 0}, c: {value: 0}}
       - do: POST /bucketpipe-a/_search
         body:
           size: 0
           aggs: {t: {terms: {field: tag}, aggs: {n: {sum: {field: n}}, c: {bucket_script: {buckets_path: {x: n}, script: {source: 'params.x * params.k', params: {k: 10}}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.t.buckets:
-                - {key: a, doc_count: 2, n: {value: 4}, c: {value: 40}}
-                - {key: b, doc_count: 1, n: {value: 2}, c: {value: 20}}
-                - {key: c, doc_count: 1, n: {value: 4}, c: {value: 40}}
-                - {key: d, doc_count: 1, n: {value: 0}, c: {value: 0}}
+        status: 200
+        match:
+          aggregations.t.buckets:
+            - {key: a, doc_count: 2, n: {value: 4}, c: {value: 40}}
+            - {key: b, doc_count: 1, n: {value: 2}, c: {value: 20}}
+            - {key: c, doc_count: 1, n: {value: 4}, c: {value: 40}}
+            - {key: d, doc_count: 1, n: {value: 0}, c: {value: 0}}
       - do: POST /bucketpipe-a/_search
         body:
           size: 0
@@ -130,59 +106,35 @@ scenarios:
                 f: {filter: {term: {kind: x}}, aggs: {n: {sum: {field: n}}}}
                 k: {terms: {field: kind}, aggs: {n: {sum: {field: n}}}}
                 c: {bucket_script: {buckets_path: {a: f>n, b: "k['y']>n"}, script: params.a - params.b}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.t.buckets.0.c: {value: -2}}
+        status: 200
+        match: {aggregations.t.buckets.0.c: {value: -2}}
 
   - name: a selector keeps the buckets for which its script is true
     steps:
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {n: {sum: {field: n}}, c: {bucket_selector: {buckets_path: {x: n}, script: params.x > 2}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_selector] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.t: {doc_count_error_upper_bound: 0, sum_other_doc_count: 0, buckets: [{key: a, doc_count: 2, n: {value: 4}}, {key: c, doc_count: 1, n: {value: 4}}]}
+        status: 200
+        match:
+          aggregations.t: {doc_count_error_upper_bound: 0, sum_other_doc_count: 0, buckets: [{key: a, doc_count: 2, n: {value: 4}}, {key: c, doc_count: 1, n: {value: 4}}]}
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {c: {bucket_selector: {buckets_path: {c: _count}, script: params.c == 1}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_selector] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.t.buckets: [{key: b, doc_count: 1}, {key: c, doc_count: 1}, {key: d, doc_count: 1}]}
+        status: 200
+        match: {aggregations.t.buckets: [{key: b, doc_count: 1}, {key: c, doc_count: 1}, {key: d, doc_count: 1}]}
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {n: {avg: {field: n}}, c: {bucket_selector: {buckets_path: {x: n}, script: params.x < 3}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_selector] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.t.buckets: [{key: a, doc_count: 2, n: {value: 2}}, {key: b, doc_count: 1, n: {value: 2}}]}
+        status: 200
+        match: {aggregations.t.buckets: [{key: a, doc_count: 2, n: {value: 2}}, {key: b, doc_count: 1, n: {value: 2}}]}
       - do: POST /bucketpipe-a/_search
         body:
           size: 0
           aggs: {t: {terms: {field: tag}, aggs: {n: {avg: {field: n}}, c: {bucket_selector: {buckets_path: {x: n}, gap_policy: insert_zeros, script: params.x < 3}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_selector] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.t.buckets: [{key: a, doc_count: 2, n: {value: 2}}, {key: b, doc_count: 1, n: {value: 2}}, {key: d, doc_count: 1, n: {value: null}}]}
+        status: 200
+        match: {aggregations.t.buckets: [{key: a, doc_count: 2, n: {value: 2}}, {key: b, doc_count: 1, n: {value: 2}}, {key: d, doc_count: 1, n: {value: null}}]}
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {k: {terms: {field: kind}}, c: {bucket_selector: {buckets_path: {c: k._bucket_count}, script: params.c > 1}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_selector] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.t.buckets: [{key: a, doc_count: 2, k: {doc_count_error_upper_bound: 0, sum_other_doc_count: 0, buckets: [{key: x, doc_count: 1}, {key: y, doc_count: 1}]}}]
+        status: 200
+        match:
+          aggregations.t.buckets: [{key: a, doc_count: 2, k: {doc_count_error_upper_bound: 0, sum_other_doc_count: 0, buckets: [{key: x, doc_count: 1}, {key: y, doc_count: 1}]}}]
 
   - name: buckets are sorted and paged
     steps:
@@ -237,64 +189,40 @@ scenarios:
               terms: {field: tag}
               aggs: {n: {sum: {field: n}}, s: {bucket_sort: {sort: [{c: desc}], size: 2}}, c: {bucket_script: {buckets_path: {x: n}, script: 'params.x * 2'}}}
             u: {max_bucket: {buckets_path: t>c}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.t.buckets: [{key: a, doc_count: 2, n: {value: 4}, c: {value: 8}}, {key: c, doc_count: 1, n: {value: 4}, c: {value: 8}}]
-              aggregations.u: {value: 8, keys: [a, c]}
+        status: 200
+        match:
+          aggregations.t.buckets: [{key: a, doc_count: 2, n: {value: 4}, c: {value: 8}}, {key: c, doc_count: 1, n: {value: 4}, c: {value: 8}}]
+          aggregations.u: {value: 8, keys: [a, c]}
 
   - name: typed_keys and meta
     steps:
       - do: POST /bucketpipe-a/_search?filter_path=aggregations&typed_keys=true
         body: {size: 0, aggs: {t: {terms: {field: tag, size: 1}, aggs: {a: {sum: {field: n}}, b: {bucket_script: {buckets_path: {x: a}, script: params.x}, meta: {x: 1}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            text: '{"aggregations":{"sterms#t":{"doc_count_error_upper_bound":0,"sum_other_doc_count":3,"buckets":[{"key":"a","doc_count":2,"sum#a":{"value":4.0},"simple_value#b":{"meta":{"x":1},"value":4.0}}]}}}'
+        status: 200
+        text: '{"aggregations":{"sterms#t":{"doc_count_error_upper_bound":0,"sum_other_doc_count":3,"buckets":[{"key":"a","doc_count":2,"sum#a":{"value":4.0},"simple_value#b":{"meta":{"x":1},"value":4.0}}]}}}'
 
   - name: scripts and sorts that make no sense are refused
     steps:
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {c: {bucket_script: {buckets_path: {x: n}, script: params.x}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 400
-            error: {type: action_request_validation_exception, reason: 'Validation Failed: 1: No aggregation found for path [n];'}
+        status: 400
+        error: {type: action_request_validation_exception, reason: 'Validation Failed: 1: No aggregation found for path [n];'}
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {c: {bucket_script: {buckets_path: {x: zz}, script: params.x}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 400
-            error: {type: action_request_validation_exception, reason: 'Validation Failed: 1: No aggregation found for path [zz];'}
+        status: 400
+        error: {type: action_request_validation_exception, reason: 'Validation Failed: 1: No aggregation found for path [zz];'}
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {c: {bucket_script: {script: '1'}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 400
-            error: {type: illegal_argument_exception, reason: 'Required [buckets_path]'}
+        status: 400
+        error: {type: illegal_argument_exception, reason: 'Required [buckets_path]'}
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {c: {bucket_script: {buckets_path: {x: _count}}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 400
-            error: {type: illegal_argument_exception, reason: 'Required [script]'}
+        status: 400
+        error: {type: illegal_argument_exception, reason: 'Required [script]'}
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {k: {terms: {field: kind}}, c: {bucket_script: {buckets_path: {x: k}, script: params.x}}}}}}
         differs:
-          name: missing-parts
+          name: server-errors
           tandem: {status: 400}
           opensearch:
             status: 500
@@ -305,13 +233,9 @@ scenarios:
               error.caused_by.reason: 'buckets_path must reference either a number value or a single value numeric metric aggregation, got: [StringTerms] at aggregation [k]'
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {c: {bucket_selector: {buckets_path: {x: _count}, script: 'true', foo: 1}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_selector] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 400
-            error: {type: parsing_exception, reason: 'Unexpected token VALUE_NUMBER in [c].'}
-            match: {error.col: 132}
+        status: 400
+        error: {type: parsing_exception, reason: 'Unexpected token VALUE_NUMBER in [c].'}
+        match: {error.col: 132}
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {s: {bucket_sort: {}}}}}}
         status: 400
@@ -368,25 +292,13 @@ scenarios:
     steps:
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {c: {bucket_script: {buckets_path: {x: _count}, script: params.}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 400
-            match: {error.type: search_phase_execution_exception, error.reason: '', error.caused_by.type: script_exception, error.caused_by.reason: compile error}
+        status: 400
+        match: {error.type: search_phase_execution_exception, error.reason: '', error.caused_by.type: script_exception, error.caused_by.reason: compile error}
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {c: {bucket_script: {buckets_path: {x: _count}, script: "'a'"}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_script] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 400
-            match: {error.type: search_phase_execution_exception, error.reason: '', error.caused_by.type: script_exception, error.caused_by.reason: compile error}
+        status: 400
+        match: {error.type: search_phase_execution_exception, error.reason: '', error.caused_by.type: script_exception, error.caused_by.reason: compile error}
       - do: POST /bucketpipe-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {c: {bucket_selector: {buckets_path: {x: _count}, script: params.x}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[bucket_selector] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 400
-            match: {error.type: search_phase_execution_exception, error.reason: '', error.caused_by.type: script_exception, error.caused_by.reason: runtime error}
+        status: 400
+        match: {error.type: search_phase_execution_exception, error.reason: '', error.caused_by.type: script_exception, error.caused_by.reason: runtime error}

@@ -5,8 +5,6 @@ indices: [series-a]
 differences:
   - name: wording
     why: What is refused is the same; the message has other words or names another place in the text.
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
 
 before:
   - {do: PUT /series-a, body: {settings: {number_of_replicas: 0}, mappings: {properties: {tag: {type: keyword}, n: {type: integer}, m: {type: integer}, day: {type: date}}}}, status: 200}
@@ -115,18 +113,14 @@ scenarios:
             h:
               histogram: {field: n, interval: 1}
               aggs: {s: {sum: {field: m}}, f: {moving_fn: {buckets_path: s, window: 2, script: MovingFunctions.unweightedAvg(values)}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[moving_fn] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.h.buckets:
-                - {key: 1, doc_count: 2, s: {value: 30}, f: {value: null}}
-                - {key: 2, doc_count: 1, s: {value: 5}, f: {value: 30}}
-                - {key: 3, doc_count: 0, s: {value: 0}}
-                - {key: 4, doc_count: 1, s: {value: 15}, f: {value: 17.5}}
-                - {key: 5, doc_count: 1, s: {value: 50}, f: {value: 10}}
+        status: 200
+        match:
+          aggregations.h.buckets:
+            - {key: 1, doc_count: 2, s: {value: 30}, f: {value: null}}
+            - {key: 2, doc_count: 1, s: {value: 5}, f: {value: 30}}
+            - {key: 3, doc_count: 0, s: {value: 0}}
+            - {key: 4, doc_count: 1, s: {value: 15}, f: {value: 17.5}}
+            - {key: 5, doc_count: 1, s: {value: 50}, f: {value: 10}}
       - do: POST /series-a/_search
         body:
           size: 0
@@ -138,18 +132,14 @@ scenarios:
                 f: {moving_fn: {buckets_path: s, window: 2, shift: 1, script: MovingFunctions.sum(values)}}
                 g: {moving_fn: {buckets_path: s, window: 3, script: MovingFunctions.max(values)}}
                 h: {moving_fn: {buckets_path: s, window: 2, script: values.length}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[moving_fn] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.h.buckets:
-                - {key: 1, doc_count: 2, s: {value: 30}, f: {value: 30}, g: {value: null}, h: {value: 0}}
-                - {key: 2, doc_count: 1, s: {value: 5}, f: {value: 35}, g: {value: 30}, h: {value: 1}}
-                - {key: 3, doc_count: 0, s: {value: 0}}
-                - {key: 4, doc_count: 1, s: {value: 15}, f: {value: 20}, g: {value: 30}, h: {value: 2}}
-                - {key: 5, doc_count: 1, s: {value: 50}, f: {value: 65}, g: {value: 30}, h: {value: 2}}
+        status: 200
+        match:
+          aggregations.h.buckets:
+            - {key: 1, doc_count: 2, s: {value: 30}, f: {value: 30}, g: {value: null}, h: {value: 0}}
+            - {key: 2, doc_count: 1, s: {value: 5}, f: {value: 35}, g: {value: 30}, h: {value: 1}}
+            - {key: 3, doc_count: 0, s: {value: 0}}
+            - {key: 4, doc_count: 1, s: {value: 15}, f: {value: 20}, g: {value: 30}, h: {value: 2}}
+            - {key: 5, doc_count: 1, s: {value: 50}, f: {value: 65}, g: {value: 30}, h: {value: 2}}
       - do: POST /series-a/_search
         body:
           size: 0
@@ -161,29 +151,25 @@ scenarios:
                 f: {moving_fn: {buckets_path: s, window: 3, gap_policy: insert_zeros, script: 'MovingFunctions.stdDev(values, MovingFunctions.unweightedAvg(values))'}}
                 g: {moving_fn: {buckets_path: s, window: 3, script: MovingFunctions.linearWeightedAvg(values)}}
                 h: {moving_fn: {buckets_path: s, window: 3, script: 'MovingFunctions.ewma(values, 0.5)'}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[moving_fn] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.h.buckets.0: {key: 1, doc_count: 2, s: {value: 30}, f: {value: null}, g: {value: null}, h: {value: null}}
-              aggregations.h.buckets.1: {key: 2, doc_count: 1, s: {value: 5}, f: {value: 0}, g: {value: 15}, h: {value: 30}}
-              aggregations.h.buckets.2: {key: 3, doc_count: 0, s: {value: 0}, f: {value: 12.5}}
-              aggregations.h.buckets.3.key: 4
-              aggregations.h.buckets.3.doc_count: 1
-              aggregations.h.buckets.3.s: {value: 15}
-              aggregations.h.buckets.3.g: {value: 10}
-              aggregations.h.buckets.3.h: {value: 17.5}
-              aggregations.h.buckets.4.key: 5
-              aggregations.h.buckets.4.doc_count: 1
-              aggregations.h.buckets.4.s: {value: 50}
-              aggregations.h.buckets.4.h: {value: 16.25}
-            close:
-              aggregations.h.buckets.3.f.value: 13.123346456686352
-              aggregations.h.buckets.4.f.value: 6.236095644623235
-              aggregations.h.buckets.4.g.value: 12.142857142857142
-            length: {aggregations.h.buckets: 5}
+        status: 200
+        match:
+          aggregations.h.buckets.0: {key: 1, doc_count: 2, s: {value: 30}, f: {value: null}, g: {value: null}, h: {value: null}}
+          aggregations.h.buckets.1: {key: 2, doc_count: 1, s: {value: 5}, f: {value: 0}, g: {value: 15}, h: {value: 30}}
+          aggregations.h.buckets.2: {key: 3, doc_count: 0, s: {value: 0}, f: {value: 12.5}}
+          aggregations.h.buckets.3.key: 4
+          aggregations.h.buckets.3.doc_count: 1
+          aggregations.h.buckets.3.s: {value: 15}
+          aggregations.h.buckets.3.g: {value: 10}
+          aggregations.h.buckets.3.h: {value: 17.5}
+          aggregations.h.buckets.4.key: 5
+          aggregations.h.buckets.4.doc_count: 1
+          aggregations.h.buckets.4.s: {value: 50}
+          aggregations.h.buckets.4.h: {value: 16.25}
+        close:
+          aggregations.h.buckets.3.f.value: 13.123346456686352
+          aggregations.h.buckets.4.f.value: 6.236095644623235
+          aggregations.h.buckets.4.g.value: 12.142857142857142
+        length: {aggregations.h.buckets: 5}
 
   - name: moving_avg has models
     steps:
@@ -264,12 +250,8 @@ scenarios:
         body:
           size: 0
           aggs: {h: {histogram: {field: n, interval: 3}, aggs: {s: {sum: {field: m}}, d: {moving_fn: {buckets_path: s, window: 1, script: MovingFunctions.max(values)}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[moving_fn] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            text: '{"aggregations":{"histogram#h":{"buckets":[{"key":0.0,"doc_count":3,"sum#s":{"value":35.0},"simple_value#d":{"value":null}},{"key":3.0,"doc_count":2,"sum#s":{"value":65.0},"simple_value#d":{"value":35.0}}]}}}'
+        status: 200
+        text: '{"aggregations":{"histogram#h":{"buckets":[{"key":0.0,"doc_count":3,"sum#s":{"value":35.0},"simple_value#d":{"value":null}},{"key":3.0,"doc_count":2,"sum#s":{"value":65.0},"simple_value#d":{"value":35.0}}]}}}'
 
   - name: a lag may be longer than the series
     steps:
@@ -294,14 +276,10 @@ scenarios:
           reason: 'Validation Failed: 1: derivative aggregation [c] must have a histogram, date_histogram or auto_date_histogram as parent;'
       - do: POST /series-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {c: {moving_fn: {buckets_path: _count, window: 2, script: MovingFunctions.max(values)}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[moving_fn] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 400
-            error:
-              type: action_request_validation_exception
-              reason: 'Validation Failed: 1: moving_fn aggregation [c] must have a histogram, date_histogram or auto_date_histogram as parent;'
+        status: 400
+        error:
+          type: action_request_validation_exception
+          reason: 'Validation Failed: 1: moving_fn aggregation [c] must have a histogram, date_histogram or auto_date_histogram as parent;'
       - do: POST /series-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag}, aggs: {c: {serial_diff: {buckets_path: _count}}}}}}
         status: 400
@@ -366,12 +344,8 @@ scenarios:
             match: {error.col: 121}
       - do: POST /series-a/_search
         body: {size: 0, aggs: {h: {histogram: {field: n, interval: 1}, aggs: {c: {moving_fn: {buckets_path: _count, script: MovingFunctions.max(values)}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[moving_fn] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 400
-            error: {type: illegal_argument_exception, reason: 'Required [window]'}
+        status: 400
+        error: {type: illegal_argument_exception, reason: 'Required [window]'}
       - do: POST /series-a/_search
         body: {size: 0, aggs: {h: {histogram: {field: n, interval: 1}, aggs: {c: {moving_fn: {buckets_path: _count, window: 0, script: MovingFunctions.max(values)}}}}}}
         status: 400
@@ -379,12 +353,8 @@ scenarios:
         match: {error.caused_by.caused_by.reason: '[window] must be a positive, non-zero integer.'}
       - do: POST /series-a/_search
         body: {size: 0, aggs: {h: {histogram: {field: n, interval: 1}, aggs: {c: {moving_fn: {buckets_path: _count, window: 2}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[moving_fn] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 400
-            error: {type: illegal_argument_exception, reason: 'Required [script]'}
+        status: 400
+        error: {type: illegal_argument_exception, reason: 'Required [script]'}
       - do: POST /series-a/_search
         body: {size: 0, aggs: {h: {histogram: {field: n, interval: 1}, aggs: {c: {moving_avg: {buckets_path: _count, model: foo}}}}}}
         status: 400

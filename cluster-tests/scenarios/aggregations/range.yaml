@@ -3,8 +3,6 @@ about: The range aggregation.
 indices: [range-a]
 
 differences:
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
   - name: wording
     why: What is refused is the same; the message has other words or names another place in the text.
 
@@ -136,12 +134,8 @@ scenarios:
     steps:
       - do: POST /range-a/_search
         body: {size: 0, aggs: {t: {range: {script: "doc['n'].size()", ranges: [{to: 1}, {from: 1, to: 2}, {from: 2}]}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[range] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.t.buckets: [{key: '*-1.0', to: 1, doc_count: 1}, {key: '1.0-2.0', from: 1, to: 2, doc_count: 3}, {key: '2.0-*', from: 2, doc_count: 1}]}
+        status: 200
+        match: {aggregations.t.buckets: [{key: '*-1.0', to: 1, doc_count: 1}, {key: '1.0-2.0', from: 1, to: 2, doc_count: 3}, {key: '2.0-*', from: 2, doc_count: 1}]}
 
   - name: typed_keys and meta
     steps:

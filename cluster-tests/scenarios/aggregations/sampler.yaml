@@ -3,8 +3,6 @@ about: The sampler and diversified_sampler aggregations.
 indices: [sampler-a]
 
 differences:
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
   - name: server-errors
     why: These are mistakes of the client; OpenSearch answers them with a server error (500), and Tandem never does that for a mistake of the client.
 
@@ -79,12 +77,8 @@ scenarios:
     steps:
       - do: POST /sampler-a/_search
         body: {size: 0, aggs: {s: {diversified_sampler: {script: "doc['n'].value % 2"}, aggs: {t: {terms: {field: tag}}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[diversified_sampler] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.s: {doc_count: 2, t: {doc_count_error_upper_bound: 0, sum_other_doc_count: 0, buckets: [{key: a, doc_count: 1}, {key: b, doc_count: 1}]}}}
+        status: 200
+        match: {aggregations.s: {doc_count: 2, t: {doc_count_error_upper_bound: 0, sum_other_doc_count: 0, buckets: [{key: a, doc_count: 1}, {key: b, doc_count: 1}]}}}
 
   - name: typed_keys and meta
     steps:

@@ -3,8 +3,6 @@ about: The significant_terms and significant_text aggregations.
 indices: [signif-a]
 
 differences:
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
   - name: server-errors
     why: These are mistakes of the client; OpenSearch answers them with a server error (500), and Tandem never does that for a mistake of the client.
 
@@ -194,20 +192,16 @@ scenarios:
           size: 0
           query: {term: {kind: x}}
           aggs: {s: {significant_terms: {field: tag, script_heuristic: {script: '1.0 * params._subset_freq / params._superset_freq'}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[significant_terms] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match:
-              aggregations.s.doc_count: 6
-              aggregations.s.bg_count: 20
-              aggregations.s.buckets.0.key: hot
-              aggregations.s.buckets.0.doc_count: 5
-              aggregations.s.buckets.0.bg_count: 6
-              aggregations.s.buckets.1: {key: common, doc_count: 6, score: 0.3, bg_count: 20}
-            close: {aggregations.s.buckets.0.score: 0.8333333333333334}
-            length: {aggregations.s.buckets: 2}
+        status: 200
+        match:
+          aggregations.s.doc_count: 6
+          aggregations.s.bg_count: 20
+          aggregations.s.buckets.0.key: hot
+          aggregations.s.buckets.0.doc_count: 5
+          aggregations.s.buckets.0.bg_count: 6
+          aggregations.s.buckets.1: {key: common, doc_count: 6, score: 0.3, bg_count: 20}
+        close: {aggregations.s.buckets.0.score: 0.8333333333333334}
+        length: {aggregations.s.buckets: 2}
 
   - name: the background can be a part of the index
     steps:

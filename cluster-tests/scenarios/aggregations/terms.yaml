@@ -5,8 +5,6 @@ indices: [terms-a, terms-b]
 differences:
   - name: error-of-one
     why: OpenSearch takes an error of exactly one for an unknown one, and its bound is one too high.
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
 
 before:
   - do: PUT /terms-a
@@ -416,25 +414,13 @@ scenarios:
     steps:
       - do: POST /terms-a/_search
         body: {size: 0, aggs: {t: {terms: {script: "doc['n'].size() == 0 ? 'none' : 'n' + doc['n'].value"}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[terms] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.t.buckets: [{key: n2, doc_count: 3}, {key: n1, doc_count: 1}, {key: n10, doc_count: 1}, {key: none, doc_count: 1}]}
+        status: 200
+        match: {aggregations.t.buckets: [{key: n2, doc_count: 3}, {key: n1, doc_count: 1}, {key: n10, doc_count: 1}, {key: none, doc_count: 1}]}
       - do: POST /terms-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag, script: "_value + '!'"}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[terms] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.t.buckets: [{key: 'a!', doc_count: 3}, {key: 'b!', doc_count: 2}, {key: 'c!', doc_count: 1}]}
+        status: 200
+        match: {aggregations.t.buckets: [{key: 'a!', doc_count: 3}, {key: 'b!', doc_count: 2}, {key: 'c!', doc_count: 1}]}
       - do: POST /terms-a/_search
         body: {size: 0, aggs: {t: {terms: {script: {source: "doc['n'].size() * params.k", params: {k: 2}}, value_type: long}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[terms] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.t.buckets: [{key: 2, doc_count: 4}, {key: 0, doc_count: 1}, {key: 6, doc_count: 1}]}
+        status: 200
+        match: {aggregations.t.buckets: [{key: 2, doc_count: 4}, {key: 0, doc_count: 1}, {key: 6, doc_count: 1}]}

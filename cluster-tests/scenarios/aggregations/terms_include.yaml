@@ -3,8 +3,6 @@ about: Terms aggregations with include and exclude.
 indices: [include-a]
 
 differences:
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
   - name: wording
     why: What is refused is the same; the message has other words or names another place in the text.
   - name: server-errors
@@ -43,12 +41,8 @@ scenarios:
       - {do: POST /include-a/_search, body: {size: 0, aggs: {t: {terms: {field: tag, include: ''}}}}, status: 200, match: {aggregations.t.buckets: []}}
       - do: POST /include-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag, include: '@&~(ap.+)'}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[&] is not supported in patterns of include and exclude: [@&~(ap.+)]'}}
-          opensearch:
-            status: 200
-            match: {aggregations.t.buckets: []}
+        status: 200
+        match: {aggregations.t.buckets: []}
       - do: POST /include-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag, include: 'p.*', size: 1}}}}
         status: 200

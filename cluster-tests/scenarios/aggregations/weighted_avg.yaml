@@ -3,8 +3,6 @@ about: The weighted_avg aggregation.
 indices: [weighted-a]
 
 differences:
-  - name: missing-parts
-    why: Scripts, highlights, scrolls, collapsed hits, several searches at once and patterns of fields are still missing, and refused.
   - name: wording
     why: What is refused is the same; the message has other words or names another place in the text.
   - name: server-errors
@@ -36,12 +34,8 @@ scenarios:
     steps:
       - do: POST /weighted-a/_search
         body: {size: 0, aggs: {a: {weighted_avg: {value: {script: "doc['n'].size()"}, weight: {field: w}}}}}
-        differs:
-          name: missing-parts
-          tandem: {status: 400, match: {error.root_cause.0.reason: '[weighted_avg] does not support [script]: there are no scripts in aggregations'}}
-          opensearch:
-            status: 200
-            match: {aggregations.a: {value: 0.8}}
+        status: 200
+        match: {aggregations.a: {value: 0.8}}
 
   - name: weights that make no sense are refused
     steps:

@@ -2,16 +2,18 @@
 
 use super::bucketing::{
     AdjacencyMatrixAggregation, AutoDateHistogramAggregation, CompositeAggregation, DateHistogramAggregation, FiltersAggregation,
-    GeoDistanceAggregation, GeoGridAggregation, HistogramAggregation, IpRangeAggregation, MultiTermsAggregation, NestedAggregation,
-    RangeAggregation, RareTermsAggregation, SamplerAggregation, SignificantTermsAggregation, SignificantTextAggregation, SingleAggregation,
-    TermsAggregation, VariableWidthHistogramAggregation,
+    GeoDistanceAggregation, GeoGridAggregation, HistogramAggregation, IpRangeAggregation, JoinAggregation, MultiTermsAggregation,
+    NestedAggregation, RangeAggregation, RareTermsAggregation, SamplerAggregation, SignificantTermsAggregation, SignificantTextAggregation,
+    SingleAggregation, TermsAggregation, VariableWidthHistogramAggregation,
 };
 use super::metrics::{
-    CardinalityAggregation, MatrixStatsAggregation, MomentsAggregation, PercentilesAggregation, PlacesAggregation, TopHitsAggregation,
-    WeightedAvgAggregation,
+    CardinalityAggregation, MatrixStatsAggregation, MomentsAggregation, PercentilesAggregation, PlacesAggregation,
+    ScriptedMetricAggregation, TopHitsAggregation, WeightedAvgAggregation,
 };
 use super::params::Params;
-use super::pipeline::{BucketMetrics, BucketSort, CumulativeSum, Derivative, MovingAverage, Pipeline, SerialDifference};
+use super::pipeline::{
+    BucketMetrics, BucketScript, BucketSort, CumulativeSum, Derivative, MovingAverage, MovingFunction, Pipeline, SerialDifference,
+};
 use super::tree::Aggregation;
 use tandem_common::json::Node;
 use tandem_common::settings::nearest;
@@ -23,7 +25,7 @@ pub(super) enum Read {
     Pipeline(Box<dyn Pipeline>),
 }
 
-const NAMES: [&str; 57] = [
+const NAMES: [&str; 59] = [
     "terms",
     "histogram",
     "date_histogram",
@@ -35,6 +37,8 @@ const NAMES: [&str; 57] = [
     "global",
     "nested",
     "reverse_nested",
+    "children",
+    "parent",
     "avg",
     "sum",
     "min",
@@ -99,6 +103,7 @@ pub(super) fn read(name: &str, kind: &str, node: &Node<'_>) -> Result<Read> {
         "multi_terms" => Box::new(MultiTermsAggregation::read(name, params)?),
         "composite" => Box::new(CompositeAggregation::read(name, params)?),
         "filters" => Box::new(FiltersAggregation::read(params)?),
+        "children" | "parent" => Box::new(JoinAggregation::read(name, kind, params)?),
         "nested" | "reverse_nested" => Box::new(NestedAggregation::read(name, kind, params)?),
         "avg" | "sum" | "min" | "max" | "value_count" | "stats" | "extended_stats" => Box::new(MomentsAggregation::read(kind, params)?),
         "percentiles" => Box::new(PercentilesAggregation::read(name, "percentiles", params)?),
@@ -106,6 +111,7 @@ pub(super) fn read(name: &str, kind: &str, node: &Node<'_>) -> Result<Read> {
         "median_absolute_deviation" => Box::new(PercentilesAggregation::read(name, "median_absolute_deviation", params)?),
         "geo_bounds" => Box::new(PlacesAggregation::read("geo_bounds", params)?),
         "geo_centroid" => Box::new(PlacesAggregation::read("geo_centroid", params)?),
+        "scripted_metric" => Box::new(ScriptedMetricAggregation::read(name, params)?),
         "top_hits" => Box::new(TopHitsAggregation::read(params)?),
         "weighted_avg" => Box::new(WeightedAvgAggregation::read(params)?),
         "cardinality" => Box::new(CardinalityAggregation::read(name, params)?),
@@ -137,10 +143,8 @@ fn read_pipeline(name: &str, kind: &str, params: Params<'_>) -> Result<Box<dyn P
         "derivative" => Box::new(Derivative::read(name, params)?),
         "serial_diff" => Box::new(SerialDifference::read(name, params)?),
         "bucket_sort" => Box::new(BucketSort::read(params)?),
-        "moving_fn" if params.int("window")?.is_some_and(|window| window <= 0) => {
-            return Err(params.refused("script", params.not_built("[window] must be a positive, non-zero integer.")));
-        }
-        "bucket_script" | "bucket_selector" | "moving_fn" | "scripted_metric" => return Err(super::values::no_scripts(kind)),
+        "moving_fn" => Box::new(MovingFunction::read(params)?),
+        "bucket_script" | "bucket_selector" => Box::new(BucketScript::read(name, kind, params)?),
         _ => return Err(unknown(kind, params.node)),
     })
 }

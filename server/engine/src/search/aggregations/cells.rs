@@ -4,6 +4,7 @@ use crate::search::query::meters;
 use std::f64::consts::PI;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::mapping::field_types::GeoPoint;
+use tandem_common::mapping::field_types::geohash::letters_within;
 use tandem_common::{Error, Result};
 
 /// The letters of geohashes, each worth five bits.
@@ -11,9 +12,6 @@ const LETTERS: [char; 32] = [
     '0', '1', '2', '3', '4', '5', '6', '7', '8', '9', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'j', 'k', 'm', 'n', 'p', 'q', 'r', 's', 't', 'u',
     'v', 'w', 'x', 'y', 'z',
 ];
-
-const EQUATOR_METERS: f64 = 2.0 * PI * 6_378_137.0;
-const POLE_TO_POLE_METERS: f64 = PI * 6_356_752.314_245;
 
 /// A grid with its precision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -110,21 +108,6 @@ fn whole(node: &Node<'_>) -> Result<Option<i64>> {
         NodeValue::Text(text) => Ok(text.parse::<i32>().ok().map(i64::from)),
         _ => Err(Error::illegal_argument("[precision] must be a number")),
     }
-}
-
-/// The length of the geohashes whose cells do not exceed a distance.
-fn letters_within(meters: f64) -> i64 {
-    if meters <= 0.0 {
-        return 24;
-    }
-    let width = meters / (1.0 + POLE_TO_POLE_METERS / EQUATOR_METERS);
-    let cells = (EQUATOR_METERS / width).ceil();
-    if cells <= 1.0 {
-        return 1;
-    }
-    let bits = cells.log2().ceil() as i64;
-    let (full, left) = (bits / 5, bits % 5);
-    2 * full + i64::from(left > 0) + i64::from(left > 3)
 }
 
 /// Spreads 32 bits out to every second of 64, for interleaving.

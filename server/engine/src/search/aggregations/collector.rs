@@ -3,11 +3,15 @@
 use super::memory::{Held, Limits, Memory};
 use super::partial::{Bucket, Key, Partial};
 use super::tree::{Aggregations, Entry, Sorts, Tree};
+use crate::script::{Script, ScriptContext};
 use crate::search::filter::SegmentContext;
 use crate::search::matches::{BLOCK, Docs, Matches};
 use crate::search::query::QueryContext;
+use crate::search::scripts::ShardScript;
 use crate::shard::columns::NumberColumn;
+use std::cell::Cell;
 use std::ops::Range;
+use std::rc::Rc;
 use std::sync::Arc;
 use tandem_common::Result;
 use tantivy::{DocId, Score};
@@ -40,7 +44,17 @@ pub(in crate::search) struct Batch<'b> {
     pub(super) weights: &'b [u32],
 }
 
-impl Batch<'_> {
+impl<'b> Batch<'b> {
+    /// Documents without scores, for reading their values.
+    pub(super) fn of(docs: &'b [DocId]) -> Self {
+        Batch { docs, owning: Owning::One(0), scores: &[], weights: &[] }
+    }
+
+    /// Returns the score of the document at index `at`. Below `global` all score 1.
+    pub(super) fn score(&self, at: usize) -> Score {
+        self.scores.get(at).copied().unwrap_or(1.0)
+    }
+
     /// Returns the `_doc_count` of the document at index `at`.
     pub(super) fn weight(&self, at: usize) -> u64 {
         self.weights.get(at).map_or(1, |weight| u64::from(*weight))
@@ -117,9 +131,18 @@ pub(in crate::search) struct CollectorContext<'s> {
     pub(super) is_single: bool,
     /// Whether any document in the shard has a `_doc_count`.
     pub(super) has_weights: bool,
+    /// Whether any script compiled so far reads `_score`.
+    pub(super) scripts_use_score: Rc<Cell<bool>>,
 }
 
 impl<'s> CollectorContext<'s> {
+    /// Compiles a script that runs on the collected documents.
+    pub(super) fn compile(&self, script: &Script, context: &'static ScriptContext) -> Result<ShardScript> {
+        let script = ShardScript::compile(&self.query, script, context)?;
+        self.scripts_use_score.update(|earlier| earlier || script.uses_score());
+        Ok(script)
+    }
+
     /// Returns the context for the sub-aggregation `entry`.
     fn below(&self, entry: &'s Entry) -> CollectorContext<'s> {
         let is_single = self.is_single && self.entry.is_none_or(|parent| parent.aggregation.sorts() == Sorts::Single);
@@ -142,7 +165,7 @@ impl<'s> Subs<'s> {
     /// # Errors
     /// Parameters that do not fit the mapping.
     pub(super) fn new(tree: &'s Tree, building: &CollectorContext<'s>) -> Result<Self> {
-        let collectors = tree.entries.iter().map(|entry| entry.aggregation.collector(&entry.subs, &building.below(entry)));
+        let collectors = tree.entries.iter().map(|entry| entry.collector(building.below(entry)));
         Ok(Subs { collectors: collectors.collect::<Result<_>>()?, memory: Arc::clone(&building.memory) })
     }
 
@@ -220,7 +243,7 @@ impl Chosen {
 
 /// Runs a search's aggregations on one shard.
 pub(in crate::search) struct Aggregating<'s> {
-    tree: &'s Tree,
+    needs_scores: bool,
     /// The collector of each top-level aggregation, and whether it is `global`.
     collectors: Vec<(Box<dyn Collector + 's>, bool)>,
     memory: Arc<Memory>,
@@ -251,17 +274,18 @@ impl<'s> Aggregating<'s> {
             entry: None,
             parent: None,
             is_single: true,
+            scripts_use_score: Rc::default(),
             has_weights,
         };
-        let collector =
-            |entry: &'s Entry| Ok((entry.aggregation.collector(&entry.subs, &building.below(entry))?, entry.aggregation.is_global()));
+        let collector = |entry: &'s Entry| Ok((entry.collector(building.below(entry))?, entry.aggregation.is_global()));
         let collectors = tree.entries.iter().map(collector).collect::<Result<_>>()?;
-        Ok(Aggregating { tree, collectors, memory, has_weights, doc_counts: None })
+        let needs_scores = tree.needs_scores() || building.scripts_use_score.get();
+        Ok(Aggregating { needs_scores, collectors, memory, has_weights, doc_counts: None })
     }
 
     /// Whether any aggregation needs scores.
     pub(in crate::search) fn needs_scores(&self) -> bool {
-        self.tree.needs_scores()
+        self.needs_scores
     }
 
     /// Returns whether there are `global` aggregations, and whether there are non-global ones.

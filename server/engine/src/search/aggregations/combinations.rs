@@ -1,6 +1,7 @@
 //! Multi-field keys: each combination of a document's values in several fields is one key.
 
 use super::cells::Cells;
+use super::collector::Batch;
 use super::keys::{Keys, code_of_long};
 use super::memory::Memory;
 use super::partial::Key;
@@ -11,7 +12,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use tandem_common::mapping::field_types::DateRounding;
 use tandem_common::{Error, Result};
-use tantivy::DocId;
 
 /// The values of one field, raw or rounded.
 pub(super) enum Part {
@@ -47,9 +47,9 @@ impl Field {
     }
 
     /// Reads each document's codes into `out`, in the order of `docs`.
-    fn read(&mut self, docs: &[DocId], out: &mut Vec<Vec<Option<u64>>>) -> Result<()> {
+    fn read(&mut self, batch: &Batch<'_>, out: &mut Vec<Vec<Option<u64>>>) -> Result<()> {
         out.iter_mut().for_each(Vec::clear);
-        out.resize_with(docs.len(), Vec::new);
+        out.resize_with(batch.docs.len(), Vec::new);
         let with_repeats = self.with_repeats;
         let mut add = |at: u32, code: u64| {
             if let Some(codes) = out.get_mut(at as usize)
@@ -62,19 +62,19 @@ impl Field {
             Part::Absent | Part::Tiles(..) => {}
             Part::Values(keys) => {
                 if with_repeats && !keys.has_small_codes() {
-                    keys.read_all(docs)?
+                    keys.read_all(batch)?
                 } else {
-                    keys.read(docs)?
+                    keys.read(batch)?
                 };
                 keys.read.at.iter().zip(&keys.read.values).for_each(|(at, code)| add(*at, *code));
             }
             Part::Histogram(values, interval) => {
-                values.read(docs);
+                values.read(batch)?;
                 let code = |value: &f64| code_of_long((value / *interval).floor() as i64);
                 values.read.at.iter().zip(&values.read.values).for_each(|(at, value)| add(*at, code(value)));
             }
             Part::Dates(values, rounding) => {
-                values.read(docs);
+                values.read(batch)?;
                 let mut known = (0, 0);
                 for (at, millis) in values.read.at.iter().zip(&values.read.values) {
                     if !(known.0..known.1).contains(millis) {
@@ -86,7 +86,7 @@ impl Field {
             }
         }
         if let Part::Tiles(points, cells) = &mut self.part {
-            points.read(docs);
+            points.read(batch.docs);
             for (at, place) in points.each() {
                 let Some(codes) = out.get_mut(at) else { continue };
                 let code = Some(cells.of(place));
@@ -133,16 +133,16 @@ impl Combinations {
         self.fields.iter_mut().try_for_each(|field| field.open(place))
     }
 
-    /// Calls `take` for each combination of each document, with the index in `docs` and the combination's number.
+    /// Calls `take` for each combination of each document, with the index in `batch` and the combination's number.
     ///
     /// # Errors
     /// The memory limit is exceeded, or `take` fails.
-    pub(super) fn each(&mut self, docs: &[DocId], take: &mut dyn FnMut(usize, u64) -> Result<()>) -> Result<()> {
+    pub(super) fn each(&mut self, batch: &Batch<'_>, take: &mut dyn FnMut(usize, u64) -> Result<()>) -> Result<()> {
         for (field, read) in self.fields.iter_mut().zip(&mut self.read) {
-            field.read(docs, read)?;
+            field.read(batch, read)?;
         }
         let mut combination = Vec::with_capacity(self.fields.len());
-        for at in 0..docs.len() {
+        for at in 0..batch.docs.len() {
             let lists: Vec<&[Option<u64>]> = self.read.iter().map(|read| read.get(at).map_or(&[][..], Vec::as_slice)).collect();
             let count: usize = lists.iter().map(|codes| codes.len()).product();
             for number in 0..count {

@@ -4,7 +4,7 @@ use tandem_common::{Error, Result};
 
 /// A pattern, read once.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct DecimalFormat {
+pub(in crate::search) struct DecimalFormat {
     positive: (String, String),
     /// What stands around negative numbers, if the pattern says.
     negative: Option<(String, String)>,
@@ -28,7 +28,7 @@ impl DecimalFormat {
     ///
     /// # Errors
     /// One that means nothing.
-    pub(super) fn new(pattern: &str) -> Result<Self> {
+    pub(in crate::search) fn new(pattern: &str) -> Result<Self> {
         let (positive, negative) = split_unquoted(pattern);
         let (prefix, number, suffix, factor) = affixes(&positive);
         let mut format = Self::of_digits(&number).ok_or_else(|| malformed(pattern))?;
@@ -90,7 +90,7 @@ impl DecimalFormat {
     }
 
     /// Prints a number; halves are rounded to the even neighbour.
-    pub(super) fn print(&self, value: f64) -> String {
+    pub(in crate::search) fn print(&self, value: f64) -> String {
         if value.is_nan() {
             return "NaN".to_owned();
         }

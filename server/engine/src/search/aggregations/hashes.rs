@@ -1,7 +1,7 @@
 //! Hashes as OpenSearch computes them, where answers depend on them.
 
 /// The mixing of whole numbers: variant 9 of David Stafford's, as the HPPC library has it.
-pub(super) fn mix64(value: u64) -> u64 {
+pub(in crate::search) fn mix64(value: u64) -> u64 {
     let value = (value ^ (value >> 32)).wrapping_mul(0x4cd6_944c_5cc2_0b6d);
     let value = (value ^ (value >> 29)).wrapping_mul(0xfc12_c5b1_9d32_59e9);
     value ^ (value >> 32)
@@ -54,7 +54,7 @@ pub(super) fn murmur3(bytes: &[u8]) -> u64 {
 }
 
 /// MurmurHash3 x86 32, by which texts are shared out among partitions.
-pub(super) fn murmur3_32(bytes: &[u8], seed: u32) -> u32 {
+pub(in crate::search) fn murmur3_32(bytes: &[u8], seed: u32) -> u32 {
     let mixed = |word: u32| word.wrapping_mul(0xcc9e_2d51).rotate_left(15).wrapping_mul(0x1b87_3593);
     let (blocks, rest) = bytes.as_chunks::<4>();
     let mut hash = seed;

@@ -1,11 +1,12 @@
 //! Maps field values of any type to codes: `u64`s that identify a value across all segments of a shard.
 
-use super::collector::each_list;
+use super::collector::{Batch, each_list};
 use super::format::{Format, Printer};
 use super::hashes::{mix64, murmur3};
 use super::memory::Memory;
 use super::partial::{ALLOCATION_BYTES, Key};
 use super::reading::{Doubles, Longs, Read};
+use super::scripted::Scripted;
 use super::values::{ValuesField, ValuesKind, ip_of};
 use super::words::Words;
 use crate::search::filter::SegmentContext;
@@ -95,8 +96,8 @@ impl Keys {
     ///
     /// # Errors
     /// The term dictionary cannot be read, or the memory limit is exceeded.
-    pub(super) fn read(&mut self, docs: &[DocId]) -> Result<()> {
-        self.read_all(docs)?;
+    pub(super) fn read(&mut self, batch: &Batch<'_>) -> Result<()> {
+        self.read_all(batch)?;
         self.read.dedup_each();
         Ok(())
     }
@@ -105,22 +106,22 @@ impl Keys {
     ///
     /// # Errors
     /// As `read`.
-    pub(super) fn read_all(&mut self, docs: &[DocId]) -> Result<()> {
+    pub(super) fn read_all(&mut self, batch: &Batch<'_>) -> Result<()> {
         match &mut self.source {
             Source::Long(values) => {
-                values.read(docs);
+                values.read(batch)?;
                 self.read.take_over(&mut values.read, code_of_long);
             }
             Source::Unsigned(values) => {
-                values.read(docs);
+                values.read(batch)?;
                 self.read.take_over(&mut values.read, |value| value as u64);
             }
             Source::Double(values) => {
-                values.read(docs);
+                values.read(batch)?;
                 self.read.take_over(&mut values.read, code_of_double);
             }
-            Source::Text(texts) => texts.read(docs, &mut self.read)?,
-            Source::Ip(ips) => ips.read(docs, &mut self.read)?,
+            Source::Text(texts) => texts.read(batch, &mut self.read)?,
+            Source::Ip(ips) => ips.read(batch.docs, &mut self.read)?,
         }
         Ok(())
     }
@@ -204,7 +205,7 @@ impl Keys {
             }
             Source::Long(_) | Source::Unsigned(_) | Source::Double(_) => {
                 each_list(docs, &mut |docs| {
-                    self.read_all(docs)?;
+                    self.read_all(&Batch::of(docs))?;
                     self.read.values.iter().for_each(|code| take(self.hash(*code)));
                     Ok(())
                 })?;
@@ -259,6 +260,13 @@ impl<T: Clone + Eq + std::hash::Hash> Names<T> {
     }
 }
 
+impl Names<String> {
+    /// Like [`Names::number`], but copies only a new string.
+    fn number_of(&mut self, text: &str) -> Result<u32> {
+        self.numbers.get(text).copied().map_or_else(|| self.number(text.to_owned(), text.len()), Ok)
+    }
+}
+
 /// Reads strings as codes.
 struct Texts {
     field: ValuesField,
@@ -268,6 +276,7 @@ struct Texts {
     /// Fielddata, for a field without doc values.
     words: Option<Words>,
     entries: Option<Entries>,
+    scripted: Option<Box<Scripted>>,
     /// Maps the current segment's term ordinals to code plus one. 0 means not yet looked up.
     known: Vec<u32>,
     names: Names<String>,
@@ -279,7 +288,17 @@ const LEFT_OUT: u32 = u32::MAX;
 impl Texts {
     fn new(field: ValuesField, memory: &Arc<Memory>) -> Result<Self> {
         let missing = field.missing.as_ref().map(crate::search::sort_keys::text_of);
-        Ok(Texts { field, missing, column: None, ords: None, words: None, entries: None, known: Vec::new(), names: Names::new(memory) })
+        Ok(Texts {
+            field,
+            missing,
+            column: None,
+            ords: None,
+            words: None,
+            entries: None,
+            scripted: None,
+            known: Vec::new(),
+            names: Names::new(memory),
+        })
     }
 
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
@@ -288,6 +307,7 @@ impl Texts {
             None => (None, None),
         };
         self.entries = self.field.flat_path.as_ref().map(|path| Entries::find(self.column.as_ref(), path)).transpose()?;
+        self.scripted = Scripted::open(&self.field, place)?;
         self.words = self.field.words.map(|field| Words::read(place.segment, field, &self.names.memory)).transpose()?;
         let terms = self.words.as_ref().map(Words::count).or_else(|| self.column.as_ref().map(|column| column.num_terms())).unwrap_or(0);
         self.known.clear();
@@ -315,7 +335,18 @@ impl Texts {
         self.names.number(text, bytes)
     }
 
-    fn read(&mut self, docs: &[DocId], read: &mut Read<u64>) -> Result<()> {
+    fn read(&mut self, batch: &Batch<'_>, read: &mut Read<u64>) -> Result<()> {
+        match &mut self.scripted {
+            Some(scripted) => scripted.texts(batch, read, &mut |text| self.names.number_of(text))?,
+            None => self.read_field(batch.docs, read)?,
+        }
+        if let Some(missing) = &self.missing {
+            read.fill(batch.docs.len(), self.names.number_of(missing)?.into());
+        }
+        Ok(())
+    }
+
+    fn read_field(&mut self, docs: &[DocId], read: &mut Read<u64>) -> Result<()> {
         if let Some(constant) = &self.field.constant {
             let number = self.names.number(constant.clone(), constant.len())?;
             read.all(docs.len(), u64::from(number));
@@ -345,10 +376,6 @@ impl Texts {
         }
         if self.entries.is_some() {
             read.retain(|number| number != u64::from(LEFT_OUT));
-        }
-        if let Some(missing) = &self.missing {
-            let number = self.names.number(missing.clone(), missing.len())?;
-            read.fill(docs.len(), u64::from(number));
         }
         Ok(())
     }

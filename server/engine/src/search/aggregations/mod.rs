@@ -16,7 +16,7 @@ mod combinations;
 mod decimal_format;
 mod filter;
 mod format;
-mod hashes;
+pub(super) mod hashes;
 mod keys;
 mod memory;
 mod metrics;
@@ -25,10 +25,12 @@ mod params;
 mod partial;
 mod pipeline;
 mod presence;
+mod profile;
 mod ranking;
 mod reading;
 mod render;
 mod repeats;
+mod scripted;
 mod tree;
 mod values;
 mod wire;
@@ -42,6 +44,8 @@ pub use tree::Aggregations;
 pub use wire::{from_wire, to_wire};
 
 pub(super) use collector::Aggregating;
+pub(super) use decimal_format::DecimalFormat;
+pub(super) use hashes::{mix64, murmur3_32};
 
 #[cfg(test)]
 mod merge_tests;

@@ -1,5 +1,6 @@
 //! Parses the parameters of an aggregation and rejects unknown ones.
 
+use crate::script::Script;
 use crate::search::query::{failed_at, unknown_field, wrong_kind};
 use serde_json::Value;
 use std::cell::{Cell, RefCell};
@@ -185,6 +186,20 @@ impl<'n> Params<'n> {
     /// Like `value`, but treats `null` as absent.
     pub(super) fn scalar_or_null(&self, key: &'static str) -> Result<Option<Value>> {
         if self.get(key)?.is_some_and(Node::is_null) { Ok(None) } else { self.value(key) }
+    }
+
+    /// Reads a script.
+    pub(super) fn script(&self, key: &'static str) -> Result<Option<Script>> {
+        match self.get(key)? {
+            Some(value) if !value.is_object() && value.as_str().is_none() => Err(self.wrong(key, value)),
+            value => value.map(|value| Script::parse(value).map_err(|cause| failed_at(self.kind, key, value.close, cause))).transpose(),
+        }
+    }
+
+    /// Returns the error for those of `keys` that are absent.
+    pub(super) fn required(&self, keys: &[&str]) -> Error {
+        let absent: Vec<&str> = keys.iter().copied().filter(|key| self.node.get(key).is_none()).collect();
+        Error::illegal_argument(format!("Required [{}]", absent.join(", ")))
     }
 
     /// Reads an object.

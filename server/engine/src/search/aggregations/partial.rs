@@ -3,6 +3,7 @@
 use super::format::Format;
 use super::metrics::{Digest, Distinct, Hits, Matrix, Moments, Places, Weighted};
 use super::tree::Tree;
+use crate::script::WireValue;
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use std::net::Ipv6Addr;
@@ -31,6 +32,8 @@ pub enum Partial {
     Matrix(Matrix),
     /// The best documents.
     Hits(Hits),
+    /// What the combine script of a `scripted_metric` returned on each shard.
+    States(Vec<WireValue>),
 }
 
 /// One bucket.
@@ -192,6 +195,10 @@ impl Partial {
             }
             (Partial::Matrix(matrix), Partial::Matrix(other)) => {
                 matrix.merge(other);
+                Ok(())
+            }
+            (Partial::States(states), Partial::States(other)) => {
+                states.extend(other);
                 Ok(())
             }
             (Partial::Places(places), Partial::Places(other)) => {

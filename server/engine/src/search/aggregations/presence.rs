@@ -1,7 +1,9 @@
 //! Counts each document's values without decoding them.
 
+use super::collector::Batch;
 use super::memory::Memory;
 use super::reading::Read;
+use super::scripted::Scripted;
 use super::values::{ValuesField, ValuesKind};
 use super::words::Words;
 use crate::search::filter::SegmentContext;
@@ -9,7 +11,6 @@ use crate::search::sort_columns::Entries;
 use crate::shard::columns::NumberColumn;
 use std::sync::Arc;
 use tandem_common::Result;
-use tantivy::DocId;
 use tantivy::columnar::Cardinality;
 
 /// Counts the values of a field by document.
@@ -28,6 +29,7 @@ enum Values {
     /// Keywords and IP addresses. Duplicates within a document count once.
     Distinct(Arc<NumberColumn>, Option<Entries>),
     Words(Words),
+    Scripted(Box<Scripted>),
 }
 
 impl Presence {
@@ -36,7 +38,7 @@ impl Presence {
     }
 
     pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        self.column = Values::None;
+        self.column = Scripted::open(&self.field, place)?.map_or(Values::None, Values::Scripted);
         if self.field.constant.is_some() {
             self.column = Values::Constant;
             return Ok(());
@@ -64,12 +66,13 @@ impl Presence {
         match &self.column {
             Values::Constant => true,
             Values::Column(column) | Values::Distinct(column, None) => column.cardinality() == Cardinality::Full,
-            Values::None | Values::Distinct(..) | Values::Words(_) => false,
+            Values::None | Values::Distinct(..) | Values::Words(_) | Values::Scripted(_) => false,
         }
     }
 
-    /// Calls `take` with each document's index in `docs` and its value count.
-    pub(super) fn each(&mut self, docs: &[DocId], take: &mut dyn FnMut(usize, u64)) {
+    /// Calls `take` with each document's index in `batch` and its value count.
+    pub(super) fn each(&mut self, batch: &Batch<'_>, take: &mut dyn FnMut(usize, u64)) -> Result<()> {
+        let docs = batch.docs;
         let stands_for_missing = u64::from(self.field.missing.is_some());
         match &self.column {
             Values::None => (0..docs.len()).for_each(|at| take(at, stands_for_missing)),
@@ -80,8 +83,9 @@ impl Presence {
                     take(at, u64::from(column.count(*doc)).max(stands_for_missing));
                 }
             }
-            Values::Distinct(..) | Values::Words(_) => {
-                match &self.column {
+            Values::Distinct(..) | Values::Words(_) | Values::Scripted(_) => {
+                match &mut self.column {
+                    Values::Scripted(scripted) => scripted.presence(batch, &mut self.ords)?,
                     Values::Words(words) => words.of(docs, &mut self.ords),
                     Values::Distinct(column, entries) => {
                         self.ords.read(Some(&**column), docs);
@@ -102,5 +106,6 @@ impl Presence {
                 }
             }
         }
+        Ok(())
     }
 }

@@ -1,5 +1,7 @@
 //! Reads a segment's doc values in batches.
 
+use super::collector::Batch;
+use super::scripted::Scripted;
 use super::values::{ValuesField, ValuesKind};
 use crate::search::filter::SegmentContext;
 use crate::search::sort_keys::index_error;
@@ -81,7 +83,7 @@ impl Read<u64> {
 }
 
 impl<T: Copy + PartialOrd> Read<T> {
-    fn sort_each(&mut self) {
+    pub(super) fn sort_each(&mut self) {
         let mut rest = &mut *self.values;
         for document in self.at.chunk_by(|a, b| a == b) {
             let (values, others) = rest.split_at_mut(document.len());
@@ -180,6 +182,7 @@ pub(super) struct Doubles {
     field: ValuesField,
     missing: Option<f64>,
     column: Option<Arc<NumberColumn>>,
+    scripted: Option<Box<Scripted>>,
     numbers: Read<u64>,
     pub(super) read: Read<f64>,
 }
@@ -193,11 +196,12 @@ impl Doubles {
     /// `missing` is not a number.
     pub(super) fn new(field: ValuesField, now_millis: i64) -> Result<Self> {
         let missing = field.missing.as_ref().map(|value| field.number_of(value, now_millis, field.format.zone())).transpose()?;
-        Ok(Doubles { field, missing, column: None, numbers: Read::default(), read: Read::default() })
+        Ok(Doubles { field, missing, column: None, scripted: None, numbers: Read::default(), read: Read::default() })
     }
 
     pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.column = column_of(&self.field, place)?;
+        self.scripted = Scripted::open(&self.field, place)?;
         Ok(())
     }
 
@@ -210,7 +214,18 @@ impl Doubles {
     }
 
     /// Reads the values of documents into [`Doubles::read`].
-    pub(super) fn read(&mut self, docs: &[DocId]) {
+    pub(super) fn read(&mut self, batch: &Batch<'_>) -> Result<()> {
+        match &mut self.scripted {
+            Some(scripted) => scripted.doubles(batch, &mut self.read)?,
+            None => self.read_column(batch.docs),
+        }
+        if let Some(missing) = self.missing {
+            self.read.fill(batch.docs.len(), missing);
+        }
+        Ok(())
+    }
+
+    fn read_column(&mut self, docs: &[DocId]) {
         self.numbers.read(self.column.as_deref(), docs);
         let (read, numbers) = (&mut self.read, &mut self.numbers);
         match self.field.kind {
@@ -221,9 +236,6 @@ impl Doubles {
             ValuesKind::Unsigned | ValuesKind::Point | ValuesKind::Boolean | ValuesKind::Text | ValuesKind::Ip => {
                 read.take_over(numbers, |number| number as f64);
             }
-        }
-        if let Some(missing) = self.missing {
-            self.read.fill(docs.len(), missing);
         }
     }
 }
@@ -236,6 +248,7 @@ pub(super) struct Longs {
     /// The current segment's inverted index, if the field is indexed.
     index: Option<Arc<InvertedIndexReader>>,
     documents: DocId,
+    scripted: Option<Box<Scripted>>,
     numbers: Read<u64>,
     pub(super) read: Read<i64>,
 }
@@ -253,11 +266,21 @@ impl Longs {
             Some(value) => Some(field.number_of(value, now_millis, field.format.zone())? as i64),
             None => None,
         };
-        Ok(Longs { field, missing, column: None, index: None, documents: 0, numbers: Read::default(), read: Read::default() })
+        Ok(Longs {
+            field,
+            missing,
+            column: None,
+            index: None,
+            documents: 0,
+            scripted: None,
+            numbers: Read::default(),
+            read: Read::default(),
+        })
     }
 
     pub(super) fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.column = column_of(&self.field, place)?;
+        self.scripted = Scripted::open(&self.field, place)?;
         self.documents = place.segment.max_doc();
         let schema = place.segment.schema();
         let field = self.field.column.as_deref().and_then(|name| schema.get_field(name).ok());
@@ -311,16 +334,24 @@ impl Longs {
     }
 
     /// Reads the values of documents into [`Longs::read`].
-    pub(super) fn read(&mut self, docs: &[DocId]) {
+    pub(super) fn read(&mut self, batch: &Batch<'_>) -> Result<()> {
+        match &mut self.scripted {
+            Some(scripted) => scripted.longs(batch, &mut self.read)?,
+            None => self.read_column(batch.docs),
+        }
+        if let Some(missing) = self.missing {
+            self.read.fill(batch.docs.len(), missing);
+        }
+        Ok(())
+    }
+
+    fn read_column(&mut self, docs: &[DocId]) {
         self.numbers.read(self.column.as_deref(), docs);
         let (read, numbers) = (&mut self.read, &mut self.numbers);
         match self.field.kind {
             // The common types get a specialized loop.
             ValuesKind::Long | ValuesKind::Date => read.take_over(numbers, tantivy::u64_to_i64),
             kind => read.take_over(numbers, |number| value_of(kind, number)),
-        }
-        if let Some(missing) = self.missing {
-            self.read.fill(docs.len(), missing);
         }
     }
 }

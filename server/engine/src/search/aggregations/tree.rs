@@ -7,12 +7,14 @@ use super::memory::{Held, Limits, Memory};
 use super::order::invalid_path;
 use super::partial::{Partial, different_types};
 use super::pipeline::{Pipeline, in_order};
+use crate::script::{Runner, Script, ScriptContext};
 use crate::search::query::parsing_at;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::fmt::Debug;
 use std::sync::Arc;
 use tandem_common::json::{Node, parse_tree};
+use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
 
 /// How deep aggregations may nest, which bounds recursion.
@@ -93,6 +95,8 @@ pub(in crate::search) trait Aggregation: Debug + Send + Sync {
 #[derive(Debug)]
 pub(in crate::search) struct Reducing {
     buckets: std::cell::Cell<usize>,
+    /// The stored scripts that the request names.
+    pub(super) scripts: StoredScripts,
     memory: Arc<Memory>,
 }
 
@@ -105,7 +109,12 @@ const NUMBER_BYTES: usize = 240;
 impl Reducing {
     /// Starts a reduce under `limits`.
     pub(in crate::search) fn new(limits: Limits) -> Self {
-        Reducing { buckets: std::cell::Cell::new(0), memory: Memory::new(limits) }
+        Reducing { buckets: std::cell::Cell::new(0), scripts: StoredScripts::new(), memory: Memory::new(limits) }
+    }
+
+    /// Compiles a script that runs in the final reduce.
+    pub(super) fn runner(&self, script: &Script, context: &'static ScriptContext) -> Result<Runner> {
+        Ok(script.compile(context, &self.scripts)?.runner())
     }
 
     /// Counts `count` response buckets against the limits.
@@ -226,8 +235,8 @@ impl Aggregations {
     ///
     /// # Errors
     /// The bucket limit or the memory limit is exceeded, or a pipeline aggregation has invalid input.
-    pub fn finish(&self, partials: Vec<Partial>, limits: Limits) -> Result<(Vec<AggregationResult>, Held)> {
-        let reducing = Reducing::new(limits);
+    pub fn reduce(&self, partials: Vec<Partial>, limits: Limits, scripts: &StoredScripts) -> Result<(Vec<AggregationResult>, Held)> {
+        let reducing = Reducing { scripts: scripts.clone(), ..Reducing::new(limits) };
         let answers = self.tree.finish(partials, &reducing)?;
         Ok((answers, Held::new(reducing.memory)))
     }
@@ -374,7 +383,7 @@ impl Tree {
             }
             if let Body::Buckets(buckets) = &mut body {
                 for inner in &entry.subs.pipelines {
-                    inner.pipeline.within(&inner.name, inner.meta.as_ref(), buckets)?;
+                    inner.pipeline.within(&inner.name, inner.meta.as_ref(), buckets, reducing)?;
                 }
             }
             answers.push(AggregationResult { name: entry.name.clone(), meta: entry.meta.clone(), body });

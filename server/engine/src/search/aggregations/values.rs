@@ -1,10 +1,14 @@
 //! The values that aggregations read: from the parameters and the mapping to the columns of a segment.
 
+use super::collector::CollectorContext;
 use super::format::Format;
 use super::params::Params;
+use super::scripted::ValuesScript;
+use crate::script::Script;
 use crate::search::query::{ColumnType, QueryContext, column_type};
 use crate::search::sort_keys::{has_words, no_columns};
 use serde_json::Value;
+use std::sync::Arc;
 use tandem_common::mapping::field_types::{DateFormat, Rounding};
 use tandem_common::mapping::field_types::{number_of_query, parse_date_math, parse_ip, parse_zone};
 use tandem_common::mapping::{FieldType, LeafField};
@@ -15,11 +19,15 @@ use tantivy::schema::Field;
 #[derive(Clone, Debug, Default)]
 pub(super) struct ValuesParams {
     pub(super) field: Option<String>,
+    pub(super) script: Option<Script>,
     pub(super) missing: Option<Value>,
     pub(super) format: Option<String>,
     pub(super) zone: Option<String>,
     pub(super) value_type: Option<String>,
 }
+
+/// The aggregations over values that have no parameter `script`.
+const WITHOUT_SCRIPTS: [&str; 5] = ["geo_bounds", "geo_distance", "geohash_grid", "geotile_grid", "ip_range"];
 
 /// The names that `value_type` may have.
 const VALUE_TYPES: [&str; 13] =
@@ -72,17 +80,17 @@ pub(super) struct ValuesField {
     pub(super) words: Option<Field>,
     /// Whether numbers are taken for texts (`value_type: string`).
     pub(super) as_text: bool,
+    /// The script that computes the values. Then there is no column.
+    pub(super) script: Option<Arc<ValuesScript>>,
 }
 
 impl ValuesParams {
-    /// Reads `field`, `missing`, `format`, `time_zone` and `value_type`.
+    /// Reads `field`, `script`, `missing`, `format`, `time_zone` and `value_type`.
     ///
     /// # Errors
-    /// Values of the wrong shape, and scripts.
+    /// Values of the wrong shape.
     pub(super) fn read(params: &Params<'_>) -> Result<Self> {
-        if params.get("script")?.is_some() {
-            return Err(no_scripts(params.kind));
-        }
+        let script = if WITHOUT_SCRIPTS.contains(&params.kind) { None } else { params.script("script")? };
         let value_type = params.text("value_type")?;
         if let Some(unknown) = value_type.as_deref().filter(|name| !VALUE_TYPES.contains(name)) {
             return Err(params.refused("value_type", Error::illegal_argument(format!("Unknown value type [{unknown}]"))));
@@ -92,15 +100,15 @@ impl ValuesParams {
         let zone =
             zone.map(|zone| zone.parse::<i32>().ok().filter(|_| zone.len() <= "+18".len()).map_or(zone, |hours| format!("{hours:+03}:00")));
         let (field, missing, format) = (params.text("field")?, params.value("missing")?, params.text("format")?);
-        Ok(ValuesParams { field, missing, format, zone, value_type })
+        Ok(ValuesParams { field, script, missing, format, zone, value_type })
     }
 
     /// # Errors
-    /// No field.
+    /// Neither a field nor a script.
     pub(super) fn check_field(&self) -> Result<()> {
-        match &self.field {
-            Some(_) => Ok(()),
-            None => Err(Error::illegal_argument("Required one of fields [field, script], but none were specified. ")),
+        match (&self.field, &self.script) {
+            (Some(_), _) | (_, Some(_)) => Ok(()),
+            (None, None) => Err(Error::illegal_argument("Required one of fields [field, script], but none were specified. ")),
         }
     }
 
@@ -108,7 +116,33 @@ impl ValuesParams {
     ///
     /// # Errors
     /// A field whose values the aggregation cannot work with.
-    pub(super) fn resolve(&self, aggregation: &str, accepts: Accepts, context: &QueryContext<'_>) -> Result<Option<ValuesField>> {
+    pub(super) fn resolve(&self, aggregation: &str, accepts: Accepts, building: &CollectorContext<'_>) -> Result<Option<ValuesField>> {
+        if let (None, Some(script)) = (&self.field, &self.script) {
+            return ValuesScript::alone(script, self.yielded(aggregation, accepts)?, building).map(Some);
+        }
+        match (self.resolve_field(aggregation, accepts, &building.query)?, &self.script) {
+            (Some(field), Some(script)) => ValuesScript::on_values(script, field, building).map(Some),
+            (field, _) => Ok(field),
+        }
+    }
+
+    /// What the values of a script without a field are.
+    fn yielded(&self, aggregation: &str, accepts: Accepts) -> Result<ValuesField> {
+        let mut field = match (self.value_type.as_deref(), accepts) {
+            (Some(name @ ("string" | "ip" | "geo_point")), Accepts::Numbers) => {
+                return Err(Error::illegal_argument(format!("Script yielding [{name}] is not supported for aggregation [{aggregation}]")));
+            }
+            (_, Accepts::Points) => ValuesField::of(ValuesKind::Point, Format::Text),
+            (Some("number" | "numeric"), Accepts::Anything) => ValuesField::of(ValuesKind::Long, Format::Long),
+            (Some("ip"), _) => ValuesField::of(ValuesKind::Text, Format::Text),
+            _ => self.declared(aggregation, accepts),
+        };
+        field.missing.clone_from(&self.missing);
+        self.apply_format(&mut field)?;
+        Ok(field)
+    }
+
+    fn resolve_field(&self, aggregation: &str, accepts: Accepts, context: &QueryContext<'_>) -> Result<Option<ValuesField>> {
         let name = self.field.as_deref().unwrap_or_default();
         let mapping = context.shard.schema.mapping();
         let mut field = match mapping.field(name) {
@@ -171,17 +205,7 @@ impl ValuesParams {
 
     /// A field that is not in the mapping.
     fn unmapped(&self, name: &str, (aggregation, accepts): (&str, Accepts), context: &QueryContext<'_>) -> Result<Option<ValuesField>> {
-        let plain = |column: Option<String>, kind, format| ValuesField {
-            column,
-            kind,
-            missing: None,
-            format,
-            date_format: DateFormat::default(),
-            constant: None,
-            flat_path: None,
-            words: None,
-            as_text: false,
-        };
+        let plain = |column: Option<String>, kind, format| ValuesField { column, ..ValuesField::of(kind, format) };
         let index = &context.shard.shard.index;
         if let Some((_, leaf, path)) = context.shard.schema.mapping().flat_field(name) {
             let column = crate::shard::schema::entries_name(&leaf.path);
@@ -195,22 +219,25 @@ impl ValuesParams {
             }
             ("_seq_no" | "_version", _) => Some(plain(Some(name.to_owned()), ValuesKind::Long, Format::Long)),
             (_, None) => None,
-            (_, Some(_)) => {
-                let takes_dates = ["date_histogram", "date_range", "auto_date_histogram"].contains(&aggregation);
-                let (kind, format) = match (self.value_type.as_deref(), accepts) {
-                    (Some("long" | "integer" | "short" | "byte"), _) => (ValuesKind::Long, Format::Long),
-                    (Some("double" | "float" | "number" | "numeric"), _) => (ValuesKind::Double, Format::Double),
-                    (Some("date"), _) => (ValuesKind::Date, date_format_of(&DateFormat::default())),
-                    (Some("boolean"), _) => (ValuesKind::Boolean, Format::Boolean),
-                    (Some("ip"), _) => (ValuesKind::Ip, Format::Ip),
-                    (_, Accepts::Numbers) if takes_dates => (ValuesKind::Date, date_format_of(&DateFormat::default())),
-                    (_, Accepts::Numbers) => (ValuesKind::Double, Format::Double),
-                    (_, Accepts::Points) => (ValuesKind::Point, Format::Text),
-                    (_, Accepts::Anything) => (ValuesKind::Text, Format::Text),
-                };
-                Some(plain(None, kind, format))
-            }
+            (_, Some(_)) => Some(self.declared(aggregation, accepts)),
         })
+    }
+
+    /// The values that `value_type` declares, or else those that the aggregation prefers.
+    fn declared(&self, aggregation: &str, accepts: Accepts) -> ValuesField {
+        let takes_dates = ["date_histogram", "date_range", "auto_date_histogram"].contains(&aggregation);
+        let (kind, format) = match (self.value_type.as_deref(), accepts) {
+            (Some("long" | "integer" | "short" | "byte"), _) => (ValuesKind::Long, Format::Long),
+            (Some("double" | "float" | "number" | "numeric"), _) => (ValuesKind::Double, Format::Double),
+            (Some("date"), _) => (ValuesKind::Date, date_format_of(&DateFormat::default())),
+            (Some("boolean"), _) => (ValuesKind::Boolean, Format::Boolean),
+            (Some("ip"), _) => (ValuesKind::Ip, Format::Ip),
+            (_, Accepts::Numbers) if takes_dates => (ValuesKind::Date, date_format_of(&DateFormat::default())),
+            (_, Accepts::Numbers) => (ValuesKind::Double, Format::Double),
+            (_, Accepts::Points) => (ValuesKind::Point, Format::Text),
+            (_, Accepts::Anything) => (ValuesKind::Text, Format::Text),
+        };
+        ValuesField::of(kind, format)
     }
 
     /// Stands for a field that no document has, where the result has a shape all the same.
@@ -220,18 +247,7 @@ impl ValuesParams {
     pub(super) fn absent(&self, is_date: bool) -> Result<ValuesField> {
         let (kind, format) =
             if is_date { (ValuesKind::Date, date_format_of(&DateFormat::default())) } else { (ValuesKind::Double, Format::Double) };
-        let date_format = DateFormat::default();
-        let mut field = ValuesField {
-            column: None,
-            kind,
-            missing: None,
-            format,
-            date_format,
-            constant: None,
-            flat_path: None,
-            words: None,
-            as_text: false,
-        };
+        let mut field = ValuesField::of(kind, format);
         self.apply_format(&mut field)?;
         Ok(field)
     }
@@ -258,11 +274,6 @@ impl ValuesParams {
         }
         Ok(())
     }
-}
-
-/// What needs a script, in place of an answer without it.
-pub(super) fn no_scripts(aggregation: &str) -> Error {
-    Error::illegal_argument(format!("[{aggregation}] does not support [script]: there are no scripts in aggregations"))
 }
 
 fn date_format_of(format: &DateFormat) -> Format {
@@ -295,20 +306,26 @@ fn of_leaf(name: &str, leaf: &LeafField, context: &QueryContext<'_>) -> Result<V
     let constant = (leaf.field_type == FieldType::ConstantKeyword)
         .then(|| options.constant.clone().unwrap_or_else(|| context.shard.shard.index.clone()));
     let column = (constant.is_none() && words.is_none()).then(|| leaf.path.to_string());
-    Ok(ValuesField {
-        column,
-        kind,
-        missing: None,
-        format,
-        date_format: DateFormat::clone(&options.date_format),
-        constant,
-        flat_path: None,
-        words,
-        as_text: false,
-    })
+    Ok(ValuesField { column, date_format: DateFormat::clone(&options.date_format), constant, words, ..ValuesField::of(kind, format) })
 }
 
 impl ValuesField {
+    /// Values that no document has.
+    pub(super) fn of(kind: ValuesKind, format: Format) -> Self {
+        ValuesField {
+            column: None,
+            kind,
+            missing: None,
+            format,
+            date_format: DateFormat::default(),
+            constant: None,
+            flat_path: None,
+            words: None,
+            as_text: false,
+            script: None,
+        }
+    }
+
     /// A number of a parameter: `missing`, or a bound.
     ///
     /// # Errors

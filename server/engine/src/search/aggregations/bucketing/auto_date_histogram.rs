@@ -179,7 +179,7 @@ impl Aggregation for AutoDateHistogramAggregation {
         if self.buckets > limit {
             return Err(Error::illegal_argument(format!("buckets must be less than {limit}")));
         }
-        let field = self.values.resolve("auto_date_histogram", Accepts::Numbers, &building.query)?;
+        let field = self.values.resolve("auto_date_histogram", Accepts::Numbers, building)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         Ok(Box::new(AutoDateHistogramCollector {
             asked: self,
@@ -298,7 +298,7 @@ impl Collector for AutoDateHistogramCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.values.read(batch.docs);
+        self.values.read(batch)?;
         self.chosen.clear();
         let read = std::mem::take(&mut self.values.read);
         // `known` caches the previous value's owning bucket, interval and ordinal. `last` holds its document and ordinal.

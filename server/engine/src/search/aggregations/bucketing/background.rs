@@ -1,6 +1,6 @@
 //! Background frequencies: the document frequencies of terms in the whole shard, or within `background_filter`.
 
-use crate::search::aggregations::collector::each_list;
+use crate::search::aggregations::collector::{Batch, each_list};
 use crate::search::aggregations::filter::Filter;
 use crate::search::aggregations::keys::Keys;
 use crate::search::filter::SegmentContext;
@@ -129,7 +129,7 @@ impl<'s> Background<'s> {
                 filter.open(place)?;
             }
             each_list(0..place.segment.max_doc(), &mut |docs| {
-                keys.read(docs)?;
+                keys.read(&Batch::of(docs))?;
                 for (at, code) in keys.read.at.iter().zip(&keys.read.values) {
                     let Some(count) = self.counts.get_mut(code) else { continue };
                     let doc = docs.get(*at as usize).copied().unwrap_or_default();

@@ -248,7 +248,7 @@ impl Aggregation for CompositeAggregation {
                 SourceKind::Histogram(_) => "histogram",
                 SourceKind::Dates(_) => "date_histogram",
             };
-            let field = source.values.resolve(kind, accepts, &building.query)?;
+            let field = source.values.resolve(kind, accepts, building)?;
             let given = self.after.as_ref().and_then(|after| after.get(&source.name));
             if let Some(after_all) = &self.after
                 && !after_all.contains_key(&source.name)
@@ -351,7 +351,7 @@ impl Collector for CompositeCollector<'_> {
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         self.chosen.clear();
         let (table, chosen) = (&mut self.table, &mut self.chosen);
-        self.combinations.each(batch.docs, &mut |at, number| {
+        self.combinations.each(batch, &mut |at, number| {
             let ordinal = table.collect(batch, at, number)?;
             chosen.push(batch, at, ordinal);
             Ok(())

@@ -185,7 +185,7 @@ impl Aggregation for DateHistogramAggregation {
             let hard = self.resolve(&self.hard, &ranges.field, now_millis)?;
             return ranges.collector(Intervals::Dates { rounding, hard }, vec![min, max], subs, building);
         }
-        let field = self.values.resolve("date_histogram", Accepts::Numbers, &building.query)?;
+        let field = self.values.resolve("date_histogram", Accepts::Numbers, building)?;
         let field = match field {
             Some(field) => field,
             // `extended_bounds` yields empty buckets even for an unmapped field.
@@ -307,7 +307,7 @@ impl Collector for DateHistogramCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.values.read(batch.docs);
+        self.values.read(batch)?;
         if self.collect_together(batch)? {
             return Ok(());
         }

@@ -124,7 +124,7 @@ impl Aggregation for GeoDistanceAggregation {
         if self.ranges.is_empty() {
             return Err(Error::illegal_argument(format!("No [ranges] specified for the [{}] aggregation", self.name)));
         }
-        let field = self.values.resolve("geo_distance", Accepts::Points, &building.query)?;
+        let field = self.values.resolve("geo_distance", Accepts::Points, building)?;
         let points = field.map(Points::new).transpose()?;
         Ok(Box::new(GeoDistanceCollector { asked: self, points, buckets: Numbered::new(self.ranges.len(), subs, building)? }))
     }

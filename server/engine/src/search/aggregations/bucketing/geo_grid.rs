@@ -114,7 +114,7 @@ fn cell_of(bucket: &Bucket) -> u64 {
 
 impl Aggregation for GeoGridAggregation {
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let field = self.values.resolve(self.kind, Accepts::Points, &building.query)?;
+        let field = self.values.resolve(self.kind, Accepts::Points, building)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         Ok(Box::new(GeoGridCollector {
             asked: self,

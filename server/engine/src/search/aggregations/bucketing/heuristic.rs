@@ -1,11 +1,13 @@
 //! Significance heuristics: how much more frequent a term is in a subset of the documents than in the background.
 
+use crate::script::{NoDocument, Runner, Script, contexts};
 use crate::search::aggregations::params::Params;
 use tandem_common::json::Node;
+use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
 
 /// One of them, with its parameters.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) enum Heuristic {
     /// The absolute times the relative change of the probability.
     Jlh,
@@ -16,6 +18,7 @@ pub(super) enum Heuristic {
     ChiSquare(Comparison),
     /// Google normalized distance.
     Distance(Comparison),
+    Script(Box<Script>),
 }
 
 /// How the subset relates to the background.
@@ -60,6 +63,7 @@ impl Heuristic {
             "percentage" => Heuristic::Percentage,
             "mutual_information" => Heuristic::Mutual(comparison(true)?),
             "chi_square" => Heuristic::ChiSquare(comparison(true)?),
+            "script_heuristic" => Heuristic::Script(params.script("script")?.ok_or_else(|| params.required(&["script"]))?.into()),
             "gnd" => Heuristic::Distance(comparison(false)?),
             _ => return Ok(None),
         };
@@ -67,14 +71,40 @@ impl Heuristic {
         Ok(Some(heuristic))
     }
 
+    pub(super) fn scorer<'h>(&'h self, stored: &'h StoredScripts) -> Scorer<'h> {
+        Scorer { heuristic: self, stored, runner: None }
+    }
+}
+
+/// Scores terms by a heuristic.
+pub(super) struct Scorer<'h> {
+    heuristic: &'h Heuristic,
+    stored: &'h StoredScripts,
+    runner: Option<Runner>,
+}
+
+impl Scorer<'_> {
+    fn run(&mut self, script: &Script, found: Frequencies) -> Result<f64> {
+        let runner = match &mut self.runner {
+            Some(runner) => runner,
+            unset => unset.insert(script.compile(&contexts::SCRIPT_HEURISTIC, self.stored)?.runner()),
+        };
+        runner.set_param("_subset_freq", (found.subset_frequency as i64).into());
+        runner.set_param("_subset_size", (found.subset_size as i64).into());
+        runner.set_param("_superset_freq", (found.superset_frequency as i64).into());
+        runner.set_param("_superset_size", (found.superset_size as i64).into());
+        runner.run_number(&mut NoDocument)
+    }
+
     /// The score of a term; terms without a positive one are not significant.
     ///
     /// # Errors
     /// A background that lacks documents of the subset.
-    pub(super) fn score(self, found: Frequencies) -> Result<f64> {
+    pub(super) fn score(&mut self, found: Frequencies) -> Result<f64> {
         let (subset_frequency, subset_size) = (found.subset_frequency as f64, found.subset_size as f64);
         let (superset_frequency, superset_size) = (found.superset_frequency as f64, found.superset_size as f64);
-        Ok(match self {
+        Ok(match self.heuristic {
+            Heuristic::Script(script) => self.run(script, found)?,
             Heuristic::Jlh if found.subset_size == 0 || found.superset_size == 0 => 0.0,
             Heuristic::Jlh => {
                 let share = subset_frequency / subset_size;
@@ -186,11 +216,12 @@ impl Table {
 mod tests {
     use super::*;
     use tandem_common::json::parse_tree;
+    use tandem_common::script::StoredScripts;
 
     fn score(name: &str, json: &str, counts: [u64; 4]) -> Result<f64> {
         let [subset_frequency, subset_size, superset_frequency, superset_size] = counts;
         let heuristic = Heuristic::read(name, &parse_tree(json.as_bytes()).unwrap()).unwrap().unwrap();
-        heuristic.score(Frequencies { subset_frequency, subset_size, superset_frequency, superset_size })
+        heuristic.scorer(&StoredScripts::new()).score(Frequencies { subset_frequency, subset_size, superset_frequency, superset_size })
     }
 
     #[test]

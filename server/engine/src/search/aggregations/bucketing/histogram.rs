@@ -117,7 +117,7 @@ impl Aggregation for HistogramAggregation {
             let intervals = Intervals::Numbers { interval: self.interval, offset: self.offset, hard: self.hard };
             return ranges.collector(intervals, Vec::new(), subs, building);
         }
-        let field = self.values.resolve("histogram", Accepts::Numbers, &building.query)?;
+        let field = self.values.resolve("histogram", Accepts::Numbers, building)?;
         let field = match field {
             Some(field) => field,
             // `extended_bounds` yields empty buckets even for an unmapped field.
@@ -193,7 +193,7 @@ impl Collector for HistogramCollector<'_> {
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let HistogramAggregation { interval, offset, hard, .. } = self.asked;
-        self.values.read(batch.docs);
+        self.values.read(batch)?;
         self.chosen.clear();
         let mut last = None;
         for (at, value) in self.values.read.at.iter().zip(&self.values.read.values) {

@@ -5,10 +5,11 @@ use crate::search::aggregations::hashes::{mix64, murmur3_32};
 use crate::search::aggregations::params::{Params, text_of};
 use crate::search::aggregations::partial::Key;
 use crate::search::aggregations::values::{ValuesField, ValuesKind, ip_of};
+use crate::search::query::automaton::{RegexpOptions, TermAutomaton};
 use crate::search::query::wrong_kind;
-use regex::Regex;
 use serde_json::Value;
 use std::collections::HashSet;
+use std::sync::Arc;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Error, Result};
 
@@ -27,7 +28,7 @@ pub(super) struct Include {
 #[derive(Clone, Debug)]
 enum Choice {
     /// A regex and the length of its pattern in UTF-16 code units.
-    Pattern(Regex, usize),
+    Pattern(Arc<TermAutomaton>, usize),
     /// The values from the request, not yet converted to the field's type.
     Values(Vec<Value>),
     /// Numbers converted to the field's type, as `f64` bits.
@@ -130,51 +131,7 @@ fn read(params: &Params<'_>, key: &'static str, node: &Node<'_>) -> Result<Choic
         return Ok(Choice::Partition(partition, partitions));
     }
     let text = text_of(node)?;
-    Ok(Choice::Pattern(pattern_of(&text)?, text.encode_utf16().count()))
-}
-
-/// Compiles a regex in Lucene's syntax, anchored to match the whole term.
-///
-/// # Errors
-/// An invalid pattern, or an unsupported operator: complement, intersection or interval.
-fn pattern_of(text: &str) -> Result<Regex> {
-    let mut out = String::from("(?s)^(?:");
-    let mut letters = text.chars().peekable();
-    let mut in_class = false;
-    while let Some(letter) = letters.next() {
-        match letter {
-            '\\' => {
-                let escaped = letters.next().ok_or_else(|| Error::illegal_argument(format!("unexpected end-of-string in [{text}]")))?;
-                out.push_str(&regex::escape(escaped.encode_utf8(&mut [0; 4])));
-            }
-            '[' if !in_class => {
-                in_class = true;
-                out.push('[');
-            }
-            ']' if in_class => {
-                in_class = false;
-                out.push(']');
-            }
-            _ if in_class => match letter {
-                '[' | '&' | '~' => out.extend(['\\', letter]),
-                _ => out.push(letter),
-            },
-            '"' => {
-                let literal: String = letters.by_ref().take_while(|letter| *letter != '"').collect();
-                out.push_str(&regex::escape(&literal));
-            }
-            '@' => out.push_str("(?:.*)"),
-            '#' => out.push_str("(?:[^\\s\\S])"),
-            '~' | '&' | '<' => {
-                let reason = format!("[{letter}] is not supported in patterns of include and exclude: [{text}]");
-                return Err(Error::illegal_argument(reason));
-            }
-            '^' | '$' => out.extend(['\\', letter]),
-            _ => out.push(letter),
-        }
-    }
-    out.push_str(")$");
-    Regex::new(&out).map_err(|_| Error::illegal_argument(format!("failed to parse the pattern [{text}]")))
+    Ok(Choice::Pattern(Arc::new(TermAutomaton::regexp(&text, RegexpOptions::default())?), text.encode_utf16().count()))
 }
 
 impl Choice {
@@ -221,7 +178,7 @@ impl Choice {
 
     fn has(&self, key: &Key) -> bool {
         match (self, key) {
-            (Choice::Pattern(pattern, _), Key::Text(text)) => pattern.is_match(text),
+            (Choice::Pattern(pattern, _), Key::Text(text)) => pattern.matches(text.as_bytes()),
             (Choice::Texts(texts), Key::Text(text)) => texts.contains(text),
             (Choice::Texts(texts), Key::Ip(address)) => texts.contains(&address.to_string()),
             (Choice::Longs(longs), Key::Long(long)) => longs.contains(long),
@@ -243,27 +200,5 @@ impl Choice {
             }
             _ => false,
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn patterns_fit_whole_texts_in_lucenes_syntax() {
-        for (pattern, text, fits) in [
-            ("a.*", "abc", true),
-            ("a", "abc", false),
-            ("a|bc", "bc", true),
-            ("\"a.b\"", "a.b", true),
-            ("\"a.b\"", "acb", false),
-            ("$x", "$x", true),
-            ("[a-c]+@", "abcz", true),
-            ("a\\.b", "a.b", true),
-        ] {
-            assert_eq!(pattern_of(pattern).unwrap().is_match(text), fits, "{pattern} {text}");
-        }
-        assert!(pattern_of("~a").is_err() && pattern_of("(a").is_err());
     }
 }

@@ -94,7 +94,7 @@ impl Aggregation for IpRangeAggregation {
         if self.ranges.is_empty() {
             return Err(Error::illegal_argument(format!("No [ranges] specified for the [{}] aggregation", self.name)));
         }
-        let field = self.values.resolve("ip_range", Accepts::Anything, &building.query)?;
+        let field = self.values.resolve("ip_range", Accepts::Anything, building)?;
         if field.as_ref().is_some_and(|field| field.kind != ValuesKind::Ip) {
             return Err(self.values.unsupported("ip_range", &building.query));
         }
@@ -135,7 +135,7 @@ impl Collector for IpRangeCollector<'_> {
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let Some(keys) = &mut self.keys else { return Ok(()) };
-        keys.read(batch.docs)?;
+        keys.read(batch)?;
         self.buckets.begin();
         for (at, code) in keys.read.at.iter().zip(&keys.read.values) {
             let Key::Ip(address) = keys.key(*code) else { continue };

@@ -35,7 +35,7 @@ impl MultiTermsAggregation {
             let inner = params.inner("field_config", node).map_err(|cause| params.failed("terms", node, cause))?;
             let read = ValuesParams::read(&inner).and_then(|values| inner.check_known().map(|()| values));
             let values = read.map_err(|cause| params.failed("terms", node, cause))?;
-            if values.field.is_none() {
+            if values.check_field().is_err() {
                 let reason = "[field] and [script] cannot both be null.  Please specify one or the other.";
                 return Err(params.failed("terms", node, Error::illegal_argument(reason)));
             }
@@ -60,7 +60,7 @@ impl Aggregation for MultiTermsAggregation {
         self.order.check(subs)?;
         let (mut fields, mut formats) = (Vec::new(), Vec::new());
         for values in &self.terms {
-            let field = values.resolve("multi_terms", Accepts::Anything, &building.query)?;
+            let field = values.resolve("multi_terms", Accepts::Anything, building)?;
             formats.push(field.as_ref().map_or(Format::Unmapped, |field| field.format.clone()));
             let part = match field {
                 Some(field) => Part::Values(Box::new(Keys::new(field, building.query.now_millis, &building.memory)?)),
@@ -123,7 +123,7 @@ impl Collector for MultiTermsCollector<'_> {
         self.combinations.open(place)?;
         if self.asked.thresholds.min_doc_count == 0 {
             each_list(0..place.segment.max_doc(), &mut |docs| {
-                self.combinations.each(docs, &mut |_, number| {
+                self.combinations.each(&Batch::of(docs), &mut |_, number| {
                     self.empty.insert(number);
                     Ok(())
                 })
@@ -135,7 +135,7 @@ impl Collector for MultiTermsCollector<'_> {
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         self.chosen.clear();
         let (table, chosen) = (&mut self.table, &mut self.chosen);
-        self.combinations.each(batch.docs, &mut |at, number| {
+        self.combinations.each(batch, &mut |at, number| {
             let ordinal = table.collect(batch, at, number)?;
             chosen.push(batch, at, ordinal);
             Ok(())

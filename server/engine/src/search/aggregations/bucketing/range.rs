@@ -92,7 +92,7 @@ impl Aggregation for RangeAggregation {
         if self.ranges.is_empty() {
             return Err(Error::illegal_argument(format!("No [ranges] specified for the [{}] aggregation", self.name)));
         }
-        let field = self.values.resolve(self.kind, Accepts::Numbers, &building.query)?;
+        let field = self.values.resolve(self.kind, Accepts::Numbers, building)?;
         let field = match field {
             Some(field) => field,
             None => self.values.absent(self.kind == "date_range")?,
@@ -169,7 +169,7 @@ impl Collector for RangeCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.values.read(batch.docs);
+        self.values.read(batch)?;
         self.chosen.clear();
         self.seen.clear();
         self.seen.resize(self.ranges.len(), 0);

@@ -39,7 +39,7 @@ impl Ranges {
     /// # Errors
     /// `missing` is set, which range fields do not support.
     pub(super) fn find(values: &ValuesParams, context: &QueryContext<'_>) -> Result<Option<Self>> {
-        let name = values.field.as_deref().unwrap_or_default();
+        let name = values.field.as_deref().filter(|_| values.script.is_none()).unwrap_or_default();
         let leaf = context.shard.schema.mapping().field(name).map(|(_, leaf)| leaf);
         let Some((leaf, bound_type)) = leaf.and_then(|leaf| Some((leaf, leaf.field_type.bound_type()?))) else { return Ok(None) };
         if values.missing.is_some() {

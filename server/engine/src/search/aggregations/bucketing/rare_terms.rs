@@ -56,7 +56,7 @@ impl RareTermsAggregation {
 impl Aggregation for RareTermsAggregation {
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let now_millis = building.query.now_millis;
-        let field = self.values.resolve("rare_terms", Accepts::Anything, &building.query)?;
+        let field = self.values.resolve("rare_terms", Accepts::Anything, building)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         if matches!(field.kind, ValuesKind::Double | ValuesKind::Scaled(_)) {
             return Err(Error::illegal_argument("RareTerms aggregation does not support floating point fields."));
@@ -112,7 +112,7 @@ impl Collector for RareTermsCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.keys.read(batch.docs)?;
+        self.keys.read(batch)?;
         self.chosen.clear();
         for (at, code) in self.keys.read.at.iter().zip(&self.keys.read.values) {
             if !self.included.has(&self.keys, *code) {

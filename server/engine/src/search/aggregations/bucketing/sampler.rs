@@ -82,7 +82,7 @@ impl Aggregation for SamplerAggregation {
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let mut keys = None;
         if let Some(Diversity { values, execution_hint, .. }) = &self.diversity {
-            let field = values.resolve("diversified_sampler", Accepts::Anything, &building.query)?;
+            let field = values.resolve("diversified_sampler", Accepts::Anything, building)?;
             let Some(field) = field else { return Ok(Box::new(Unmapped)) };
             if let Some(hint) = execution_hint.as_deref().filter(|_| field.kind == ValuesKind::Text)
                 && !["map", "bytes_hash", "global_ordinals"].contains(&hint)
@@ -233,7 +233,7 @@ impl Collector for SamplerCollector<'_> {
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let (mut places, mut codes): (&[u32], &[u64]) = (&[], &[]);
         if let Some(keys) = &mut self.keys {
-            keys.read(batch.docs)?;
+            keys.read(batch)?;
             (places, codes) = (keys.read.at.as_slice(), keys.read.values.as_slice());
         }
         let mut next = 0;

@@ -17,14 +17,15 @@ use crate::search::aggregations::params::Params;
 use crate::search::aggregations::partial::{Bucket, Buckets, Partial};
 use crate::search::aggregations::ranking::{best_first, map_order};
 use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
-use crate::search::aggregations::values::{Accepts, ValuesKind, ValuesParams, no_scripts};
+use crate::search::aggregations::values::{Accepts, ValuesKind, ValuesParams};
 use crate::search::filter::SegmentContext;
 use crate::search::query::Query;
 use serde_json::Map;
+use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
 
 /// The parameters that `significant_terms` and `significant_text` have in common.
-const COMMON: [&str; 13] = [
+const COMMON: [&str; 14] = [
     "field",
     "size",
     "shard_size",
@@ -38,6 +39,7 @@ const COMMON: [&str; 13] = [
     "mutual_information",
     "chi_square",
     "gnd",
+    "script_heuristic",
 ];
 
 /// The parameters and scoring shared by `significant_terms` and `significant_text`.
@@ -70,9 +72,6 @@ impl Significance {
         let mut heuristic = Heuristic::Jlh;
         for field in params.node.fields() {
             let (key, value) = field?;
-            if key == "script_heuristic" {
-                return Err(no_scripts(params.kind));
-            }
             if !COMMON.contains(&key) && !own.contains(&key) {
                 // OpenSearch treats any other key as the name of a heuristic.
                 let (line, column) = value.place;
@@ -107,10 +106,11 @@ impl Significance {
     ///
     /// # Errors
     /// The background set is not a superset of the bucket.
-    pub(super) fn first(&self, found: Vec<Found>, (subset, superset): (u64, u64)) -> Result<Vec<Found>> {
+    pub(super) fn first(&self, found: Vec<Found>, (subset, superset): (u64, u64), scripts: &StoredScripts) -> Result<Vec<Found>> {
+        let mut scorer = self.heuristic.scorer(scripts);
         let mut scored = Vec::with_capacity(found.len());
         for value in found.into_iter().filter(|value| value.doc_count >= self.shard_min_doc_count) {
-            let score = self.heuristic.score(Frequencies {
+            let score = scorer.score(Frequencies {
                 subset_frequency: value.doc_count,
                 subset_size: subset,
                 superset_frequency: value.background,
@@ -140,12 +140,13 @@ impl Significance {
             fields.insert("doc_count".to_owned(), subset_size.into());
             fields.insert("bg_count".to_owned(), superset_size.into());
         }
+        let mut scorer = self.heuristic.scorer(&reducing.scripts);
         let printer = buckets.format.printer();
         let mut scored = Vec::with_capacity(buckets.list.len());
         for bucket in buckets.list {
             let frequencies =
                 Frequencies { subset_frequency: bucket.doc_count, subset_size, superset_frequency: bucket.known_error, superset_size };
-            scored.push((self.heuristic.score(frequencies)?, (printer.text(&bucket.key), bucket)));
+            scored.push((scorer.score(frequencies)?, (printer.text(&bucket.key), bucket)));
         }
         let count = scored.len();
         let mut scored = best_first(scored, count);
@@ -191,7 +192,7 @@ impl SignificantTermsAggregation {
 impl Aggregation for SignificantTermsAggregation {
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let now_millis = building.query.now_millis;
-        let field = self.values.resolve("significant_terms", Accepts::Anything, &building.query)?;
+        let field = self.values.resolve("significant_terms", Accepts::Anything, building)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         if matches!(field.kind, ValuesKind::Double | ValuesKind::Scaled(_)) {
             return Err(Error::illegal_argument("No support for examining floating point numerics"));
@@ -199,6 +200,7 @@ impl Aggregation for SignificantTermsAggregation {
         let name = self.values.field.as_deref().unwrap_or_default();
         Ok(Box::new(SignificantTermsCollector {
             asked: &self.significance,
+            scripts: building.query.resolved.scripts.clone(),
             background: Background::new(name, self.significance.background.as_ref(), &building.query)?,
             included: Included::new(&self.significance.include, &field, building)?,
             keys: Keys::new(field, now_millis, &building.memory)?,
@@ -216,6 +218,7 @@ impl Aggregation for SignificantTermsAggregation {
 
 struct SignificantTermsCollector<'s> {
     asked: &'s Significance,
+    scripts: StoredScripts,
     background: Background<'s>,
     included: Included,
     keys: Keys,
@@ -237,7 +240,7 @@ impl Collector for SignificantTermsCollector<'_> {
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         (0..batch.docs.len()).for_each(|at| self.counts.add(batch.owning.of(at), batch.weight(at)));
-        self.keys.read(batch.docs)?;
+        self.keys.read(batch)?;
         self.chosen.clear();
         for (at, code) in self.keys.read.at.iter().zip(&self.keys.read.values) {
             if !self.included.has(&self.keys, *code) {
@@ -267,7 +270,7 @@ impl Collector for SignificantTermsCollector<'_> {
         }
         let sizes = (self.counts.of(owning), self.background.size());
         let mut list = Vec::new();
-        for value in self.asked.first(found, sizes)? {
+        for value in self.asked.first(found, sizes, &self.scripts)? {
             let known = self.subs.bucket(self.keys.key(value.code), (value.ordinal, value.doc_count))?;
             list.push(Bucket { known_error: value.background, ..known });
         }

@@ -24,7 +24,6 @@ use foldhash::fast::RandomState;
 use serde_json::Value;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use tandem_common::mapping::field_types::DateFormat;
 use tandem_common::mapping::{FieldType, LeafField};
 use tandem_common::{Error, Result};
 use tantivy::DocAddress;
@@ -61,17 +60,7 @@ impl Aggregation for SignificantTextAggregation {
         let Some((_, leaf)) = context.shard.schema.mapping().field(&self.field) else {
             return Err(Error::illegal_argument(format!("Field [{}] is not mapped, but significant_text needs an analyzer", self.field)));
         };
-        let texts = ValuesField {
-            column: None,
-            kind: ValuesKind::Text,
-            missing: None,
-            format: Format::Text,
-            date_format: DateFormat::default(),
-            constant: None,
-            flat_path: None,
-            words: None,
-            as_text: false,
-        };
+        let texts = ValuesField::of(ValuesKind::Text, Format::Text);
         Ok(Box::new(SignificantTextCollector {
             asked: self,
             leaf,
@@ -232,7 +221,7 @@ impl Collector for SignificantTextCollector<'_> {
         let word = |code: u64| self.words.get(code as usize);
         found.sort_by(|a, b| word(a.code).cmp(&word(b.code)));
         let sizes = (self.counts.of(owning), self.background.size());
-        let list = self.asked.significance.first(found, sizes)?.into_iter().map(|value| Bucket {
+        let list = self.asked.significance.first(found, sizes, &self.context.resolved.scripts)?.into_iter().map(|value| Bucket {
             key: word(value.code).map_or(Key::Null, |word| Key::Text(word.clone())),
             doc_count: value.doc_count,
             known_error: value.background,

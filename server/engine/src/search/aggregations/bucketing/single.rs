@@ -69,7 +69,7 @@ impl Aggregation for SingleAggregation {
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let accepts = match self {
             SingleAggregation::Filter(query) => Accepting::Filter(Filter::new(query, &building.query)?),
-            SingleAggregation::Missing(values) => match values.resolve("missing", Accepts::Anything, &building.query)? {
+            SingleAggregation::Missing(values) => match values.resolve("missing", Accepts::Anything, building)? {
                 Some(field) => Accepting::Missing(Box::new(Presence::new(field, &building.memory))),
                 None => Accepting::All,
             },
@@ -143,11 +143,11 @@ impl Collector for SingleCollector<'_> {
                     }
                 }
             }
-            Accepting::Missing(presence) => presence.each(batch.docs, &mut |at, values| {
+            Accepting::Missing(presence) => presence.each(batch, &mut |at, values| {
                 if values == 0 {
                     take(at);
                 }
-            }),
+            })?,
         }
         self.subs.collect(&self.chosen.batch())?;
         self.chosen.clear();

@@ -121,7 +121,7 @@ impl TermsAggregation {
 impl Aggregation for TermsAggregation {
     fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         self.order.check(subs)?;
-        let field = self.values.resolve("terms", Accepts::Anything, &building.query)?;
+        let field = self.values.resolve("terms", Accepts::Anything, building)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         if let Some(hint) = self.hint.as_deref().filter(|hint| field.kind == ValuesKind::Text && !["map", "global_ordinals"].contains(hint))
         {
@@ -267,7 +267,7 @@ impl TermsCollector<'_> {
     /// Records the included values of all documents in a segment, matching or not.
     fn see_all(&mut self, place: SegmentContext<'_>) -> Result<()> {
         each_list(0..place.segment.max_doc(), &mut |docs| {
-            self.keys.read(docs)?;
+            self.keys.read(&Batch::of(docs))?;
             let codes = std::mem::take(&mut self.keys.read.values);
             for code in &codes {
                 if self.is_included(*code) {
@@ -305,7 +305,7 @@ impl Collector for TermsCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.keys.read(batch.docs)?;
+        self.keys.read(batch)?;
         self.chosen.clear();
         if self.include.is_none() && self.keys.read.at.len() == batch.docs.len() && !has_repeats(&self.keys.read.at) {
             return self.collect_single(batch);

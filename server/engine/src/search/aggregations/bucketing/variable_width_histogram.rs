@@ -172,7 +172,7 @@ impl Aggregation for VariableWidthHistogramAggregation {
             return Err(Error::illegal_argument(reason));
         }
         self.check_sizes(building.memory.buckets_max())?;
-        let field = self.values.resolve("variable_width_histogram", Accepts::Numbers, &building.query)?;
+        let field = self.values.resolve("variable_width_histogram", Accepts::Numbers, building)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         if matches!(field.kind, ValuesKind::Date | ValuesKind::Nanos | ValuesKind::Boolean) {
             return Err(self.values.unsupported("variable_width_histogram", &building.query));
@@ -254,7 +254,7 @@ impl Collector for VariableWidthCollector<'_> {
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let size = |number: i64| usize::try_from(number).unwrap_or(usize::MAX);
         let (limit, buffer) = (size(self.asked.shard_size), size(self.asked.initial_buffer));
-        self.values.read(batch.docs);
+        self.values.read(batch)?;
         self.chosen.clear();
         for (at, value) in self.values.read.at.iter().zip(&self.values.read.values) {
             let at = *at as usize;

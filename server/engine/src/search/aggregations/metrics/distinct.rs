@@ -276,7 +276,7 @@ impl Aggregation for CardinalityAggregation {
         if let Some(hint) = self.hint.as_deref().filter(|hint| !["direct", "ordinals"].contains(hint)) {
             return Err(Error::illegal_argument(format!("Unknown execution_hint: [{hint}], expected any of [direct, ordinals]")));
         }
-        let field = self.values.resolve("cardinality", Accepts::Anything, &building.query)?;
+        let field = self.values.resolve("cardinality", Accepts::Anything, building)?;
         let Some(field) = field else { return Ok(Box::new(super::Unmapped)) };
         let keys = Keys::new(field, building.query.now_millis, &building.memory)?;
         let memory = Arc::clone(&building.memory);
@@ -357,7 +357,7 @@ impl Collector for CardinalityCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.keys.read(batch.docs)?;
+        self.keys.read(batch)?;
         let mut last = None;
         for index in 0..self.keys.read.at.len() {
             let (Some(at), Some(code)) = (self.keys.read.at.get(index).copied(), self.keys.read.values.get(index).copied()) else { break };

@@ -249,7 +249,7 @@ impl Aggregation for MatrixStatsAggregation {
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let (mut names, mut values) = (Vec::new(), Vec::new());
         for params in &self.fields {
-            let Some(field) = params.resolve("matrix_stats", Accepts::Anything, &building.query)? else { continue };
+            let Some(field) = params.resolve("matrix_stats", Accepts::Anything, building)? else { continue };
             let name = params.field.clone().unwrap_or_default();
             if matches!(field.kind, ValuesKind::Text | ValuesKind::Ip | ValuesKind::Point) {
                 let reason = format!("The values of [{name}] are not supported for aggregation {}", self.name);
@@ -306,7 +306,7 @@ impl Collector for MatrixCollector {
         self.read.clear();
         self.read.resize(width * batch.docs.len(), None);
         for (place, values) in self.values.iter_mut().enumerate() {
-            values.read(batch.docs);
+            values.read(batch)?;
             let mut from = 0;
             for documents in values.read.at.chunk_by(|a, b| a == b) {
                 let to = from + documents.len();

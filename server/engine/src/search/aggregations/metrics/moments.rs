@@ -178,7 +178,7 @@ impl Aggregation for MomentsAggregation {
 
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
         let accepts = if self.shown == Shown::ValueCount { Accepts::Anything } else { Accepts::Numbers };
-        let Some(field) = self.values.resolve(self.kind, accepts, &building.query)? else { return Ok(Box::new(Unmapped)) };
+        let Some(field) = self.values.resolve(self.kind, accepts, building)? else { return Ok(Box::new(Unmapped)) };
         let format = field.format.clone();
         if self.shown == Shown::ValueCount {
             return super::value_count::collector(field, building);
@@ -408,7 +408,7 @@ impl Collector for MomentsCollector {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.values.read(batch.docs);
+        self.values.read(batch)?;
         match batch.owning {
             Owning::One(owning) => {
                 self.grow(owning)?;

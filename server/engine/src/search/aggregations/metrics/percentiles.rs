@@ -196,7 +196,7 @@ impl Aggregation for PercentilesAggregation {
     }
 
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let field = self.values.resolve(self.kind, Accepts::Numbers, &building.query)?;
+        let field = self.values.resolve(self.kind, Accepts::Numbers, building)?;
         let Some(field) = field else { return Ok(Box::new(Unmapped)) };
         if self.shown == Shown::MedianDeviation && matches!(field.kind, ValuesKind::Date | ValuesKind::Nanos | ValuesKind::Boolean) {
             return Err(self.values.unsupported(self.kind, &building.query));
@@ -290,7 +290,7 @@ impl Collector for DigestCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.values.read(batch.docs);
+        self.values.read(batch)?;
         for (at, value) in self.values.read.at.iter().zip(&self.values.read.values) {
             let owning = batch.owning.of(*at as usize) as usize;
             if self.found.len() <= owning {

@@ -105,7 +105,7 @@ impl Aggregation for PlacesAggregation {
     }
 
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        match self.values.resolve(self.kind, Accepts::Points, &building.query)? {
+        match self.values.resolve(self.kind, Accepts::Points, building)? {
             Some(field) => {
                 Ok(Box::new(PlacesCollector { points: Points::new(field)?, found: Vec::new(), memory: Arc::clone(&building.memory) }))
             }

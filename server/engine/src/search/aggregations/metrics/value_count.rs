@@ -28,8 +28,7 @@ impl Collector for ValueCount {
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let counts = &mut self.counts;
-        self.presence.each(batch.docs, &mut |at, values| counts.add(batch.owning.of(at), values));
-        Ok(())
+        self.presence.each(batch, &mut |at, values| counts.add(batch.owning.of(at), values))
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {

@@ -68,7 +68,7 @@ impl Aggregation for WeightedAvgAggregation {
     }
 
     fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let resolve = |values: &ValuesParams| values.resolve("weighted_avg", Accepts::Numbers, &building.query);
+        let resolve = |values: &ValuesParams| values.resolve("weighted_avg", Accepts::Numbers, building);
         let (Some(value), Some(weight)) = (resolve(&self.value)?, resolve(&self.weight)?) else { return Ok(Box::new(Unmapped)) };
         let (format, now_millis) = (value.format.clone(), building.query.now_millis);
         let (values, weights) = (Doubles::new(value, now_millis)?, Doubles::new(weight, now_millis)?);
@@ -107,8 +107,8 @@ impl Collector for WeightedCollector {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.values.read(batch.docs);
-        self.weights.read(batch.docs);
+        self.values.read(batch)?;
+        self.weights.read(batch)?;
         let weights = &self.weights.read;
         let mut next = 0;
         for (at, value) in self.values.read.at.iter().zip(&self.values.read.values) {

@@ -3,7 +3,7 @@
 use super::{GapPolicy, Pipeline, lacking};
 use crate::search::aggregations::answer::BucketList;
 use crate::search::aggregations::params::Params;
-use crate::search::aggregations::tree::{Entry, Tree};
+use crate::search::aggregations::tree::{Entry, Reducing, Tree};
 use crate::search::sort::{SortOrder, SortSpec};
 use serde_json::Value;
 use std::cmp::Ordering;
@@ -53,7 +53,7 @@ impl Pipeline for BucketSort {
         self.sort.iter().map(|spec| &*spec.field).filter(|path| !path.starts_with('_')).collect()
     }
 
-    fn within(&self, _name: &str, _meta: Option<&Value>, buckets: &mut BucketList) -> Result<()> {
+    fn within(&self, _name: &str, _meta: Option<&Value>, buckets: &mut BucketList, _reducing: &Reducing) -> Result<()> {
         if !self.sort.is_empty() {
             let mut ranked = Vec::with_capacity(buckets.rows.len());
             for row in buckets.rows.drain(..) {

@@ -1,20 +1,23 @@
 //! Pipeline aggregations, which run on the results of other aggregations in the final reduce.
 
+mod bucket_script;
 mod bucket_sort;
 mod moving_avg;
+mod moving_fn;
 mod parents;
 mod siblings;
-mod smoothing;
 
+pub(super) use bucket_script::BucketScript;
 pub(super) use bucket_sort::BucketSort;
 pub(super) use moving_avg::MovingAverage;
+pub(super) use moving_fn::MovingFunction;
 pub(super) use parents::{CumulativeSum, Derivative, SerialDifference};
 pub(super) use siblings::BucketMetrics;
 
 use super::answer::{AggregationResult, Body, BucketList, Found, Metric, Row};
 use super::decimal_format::DecimalFormat;
 use super::params::{Params, text_of};
-use super::tree::{Entry, PipelineEntry, Tree};
+use super::tree::{Entry, PipelineEntry, Reducing, Tree};
 use crate::search::query::parsing_at;
 use serde_json::Value;
 use std::fmt::Debug;
@@ -41,7 +44,7 @@ pub(in crate::search) trait Pipeline: Debug + Send + Sync {
     ///
     /// # Errors
     /// A path does not resolve to a single number.
-    fn within(&self, _name: &str, _meta: Option<&Value>, _buckets: &mut BucketList) -> Result<()> {
+    fn within(&self, _name: &str, _meta: Option<&Value>, _buckets: &mut BucketList, _reducing: &Reducing) -> Result<()> {
         Ok(())
     }
 }

@@ -1,13 +1,13 @@
 //! `moving_avg`: a moving average over the buckets of a histogram, by one of several models, with predictions.
 
-use super::smoothing::Model;
 use super::{GapPolicy, Pipeline, format, lacking, not_in_histogram, simple};
+use crate::script::smoothing::Model;
 use crate::search::aggregations::answer::{AggregationResult, Body, BucketList, Row};
 use crate::search::aggregations::decimal_format::DecimalFormat;
 use crate::search::aggregations::format::number;
 use crate::search::aggregations::params::{Params, long_of, text_of};
 use crate::search::aggregations::partial::Key;
-use crate::search::aggregations::tree::{Entry, Tree};
+use crate::search::aggregations::tree::{Entry, Reducing, Tree};
 use crate::search::query::parsing_at;
 use serde_json::{Map, Value};
 use tandem_common::json::{Node, NodeValue, java_double};
@@ -168,7 +168,7 @@ impl Pipeline for MovingAverage {
         vec![&self.path]
     }
 
-    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList) -> Result<()> {
+    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList, _reducing: &Reducing) -> Result<()> {
         let add = |row: &mut Row, value: f64| {
             let body = Body::Metric(simple("simple_value", value, self.format.as_ref()));
             row.subs.push(AggregationResult { name: name.to_owned(), meta: meta.cloned(), body });

@@ -6,12 +6,12 @@ use crate::search::aggregations::bucketing::calendar_interval;
 use crate::search::aggregations::decimal_format::DecimalFormat;
 use crate::search::aggregations::format::number;
 use crate::search::aggregations::params::Params;
-use crate::search::aggregations::tree::{Entry, Tree};
+use crate::search::aggregations::tree::{Entry, Reducing, Tree};
 use serde_json::Value;
 use tandem_common::mapping::field_types::DateInterval;
 use tandem_common::{Error, Result, units};
 
-fn add(row: &mut Row, name: &str, meta: Option<&Value>, metric: Metric) {
+pub(super) fn add(row: &mut Row, name: &str, meta: Option<&Value>, metric: Metric) {
     row.subs.push(AggregationResult { name: name.to_owned(), meta: meta.cloned(), body: Body::Metric(metric) });
 }
 
@@ -41,7 +41,7 @@ impl Pipeline for CumulativeSum {
         vec![&self.path]
     }
 
-    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList) -> Result<()> {
+    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList, _reducing: &Reducing) -> Result<()> {
         let mut sum = 0.0;
         for row in &mut buckets.rows {
             sum += GapPolicy::InsertZeros.number(row, &self.path)?.filter(|value| value.is_finite()).unwrap_or(0.0);
@@ -98,7 +98,7 @@ impl Pipeline for Derivative {
         vec![&self.path]
     }
 
-    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList) -> Result<()> {
+    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList, _reducing: &Reducing) -> Result<()> {
         let mut last: Option<(f64, f64)> = None;
         for row in &mut buckets.rows {
             let key = row.key.number().unwrap_or(f64::NAN);
@@ -153,7 +153,7 @@ impl Pipeline for SerialDifference {
         vec![&self.path]
     }
 
-    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList) -> Result<()> {
+    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList, _reducing: &Reducing) -> Result<()> {
         let mut before: Vec<f64> = Vec::with_capacity(buckets.rows.len());
         for row in &mut buckets.rows {
             let value = self.gaps.number(row, &self.path)?.unwrap_or(f64::NAN);
