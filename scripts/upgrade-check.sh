@@ -2,11 +2,16 @@
 # Builds an earlier release from the repository's history and tests this one beside it: a rolling upgrade, a mixed cluster, and
 # replication in both directions.
 #
-#   scripts/upgrade-check.sh [COMMIT]      without a commit: the first one of the previous data format
+#   scripts/upgrade-check.sh [COMMIT]      without a commit: one of each earlier data format
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-commit=$(git rev-parse --verify "${1:-9188c2b}^{commit}")
+if (($# == 0)); then
+    scripts/upgrade-check.sh 9188c2b
+    exec scripts/upgrade-check.sh 50101f2
+fi
+
+commit=$(git rev-parse --verify "$1^{commit}")
 folder=$(realpath -m "${CARGO_TARGET_DIR:-target}/previous/$commit")
 mkdir -p "$folder"
 git archive "$commit" | tar -x -C "$folder"

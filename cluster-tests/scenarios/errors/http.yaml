@@ -19,7 +19,6 @@ scenarios:
     steps:
       - {do: GET /_snapshot, differs: {name: missing-api, opensearch: {status: 200}, tandem: {status: 400, match: {error: 'no handler found for uri [/_snapshot] and method [GET]'}}}}
       - {do: POST /_reindex, differs: {name: missing-api, opensearch: {status: 400}, tandem: {status: 400, match: {error: 'no handler found for uri [/_reindex] and method [POST]'}}}}
-      - {do: POST /_msearch, differs: {name: missing-api, opensearch: {status: 400}, tandem: {status: 400, match: {error: 'no handler found for uri [/_msearch] and method [POST]'}}}}
       - {do: GET /_data_stream/_stats, differs: {name: missing-api, opensearch: {status: 200}, tandem: {status: 400, match: {error: 'no handler found for uri [/_data_stream/_stats] and method [GET]'}}}}
       - {do: POST /_nodes/_local/reload_secure_settings, differs: {name: missing-api, opensearch: {status: 200}, tandem: {status: 400, match: {error: 'no handler found for uri [/_nodes/_local/reload_secure_settings] and method [POST]'}}}}
 

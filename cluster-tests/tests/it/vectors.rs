@@ -19,7 +19,9 @@ fn write(node: &TestNode, ids: Range<u32>) {
 /// Compares plain, filtered and radial searches with the exact result.
 fn assert_recall(node: &TestNode, live: Range<u32>) {
     node.must(200, "POST", "/v/_refresh", None);
-    for (options, step) in [(json!({"k": 10}), 1), (json!({"k": 10, "filter": {"term": {"third": 0}}}), 3), (json!({"max_distance": 9000}), 1)] {
+    for (options, step) in
+        [(json!({"k": 10}), 1), (json!({"k": 10, "filter": {"term": {"third": 0}}}), 3), (json!({"max_distance": 9000}), 1)]
+    {
         let (mut right, mut wrong) = (0, 0);
         for query in (0..20).map(vector) {
             let distance = |id: &u32| vector(*id).iter().zip(query).map(|(a, b)| a.abs_diff(b).pow(2)).sum::<u32>();

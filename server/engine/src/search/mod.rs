@@ -60,9 +60,9 @@ pub use aggregations::{
     AggregationMemory, AggregationResult as AggregationAnswer, Aggregations, Held as HeldMemory, Limits as AggregationLimits,
     Partial as AggregationPartial, Rendered as RenderedAggregations, from_wire, to_wire,
 };
+pub use explain::{describe_query, explain_document};
 pub use fetch::{Hit, HitFormat, HitOrigin, InnerHits, RenderedHit, fetch_phase};
 pub use fusion::Fusion;
-pub use explain::{describe_query, explain_document};
 pub use highlight::Highlight;
 pub use index_sort::check_index_sort;
 pub use patience::Wanted;
@@ -70,12 +70,12 @@ pub use query::Query;
 pub use query_phase::{QueryResult, TopDoc, TotalRelation, count, query_phase, query_phase_cancellable};
 pub use reduce::{Reduced, reduce};
 pub use resolved::{Lookup, Resolved};
-pub use statistics::{Statistics, dfs_phase};
 pub use script_trial::ScriptTrial;
 pub use scripts::ScriptFields;
 pub use sort::{SortOrder, SortSpec, SortValue, check_sort_types};
 pub use source::{Awaited, Collapse, PointInTime, Rescorer, ScrollCursor, SearchSource, Slice, TRACK_TOTAL_HITS_DEFAULT, TrackTotalHits};
 pub use source_filter::SourceFilter;
+pub use statistics::{Statistics, dfs_phase};
 pub use stored_fields::{StoredFields, StoredValues};
 pub use suggest::{Correction, CorrectionEntry, SuggestRequest, Suggested, Suggestion, reduce_suggestions, suggest};
 pub use term_vectors::{TermFilter, TermVectorOptions, term_vectors};

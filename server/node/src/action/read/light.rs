@@ -18,8 +18,19 @@ const KINDS: usize = 4_096;
 
 /// The queries and options whose cost depends on their values, and which may do all their work before they check the time.
 const UNBOUNDED: &[&str] = &[
-    "fuzzy", "geo_shape", "has_child", "has_parent", "hybrid", "intervals", "knn", "more_like_this", "percolate", "regexp", "span_multi",
-    "wrapper", "xy_shape",
+    "fuzzy",
+    "geo_shape",
+    "has_child",
+    "has_parent",
+    "hybrid",
+    "intervals",
+    "knn",
+    "more_like_this",
+    "percolate",
+    "regexp",
+    "span_multi",
+    "wrapper",
+    "xy_shape",
 ];
 
 /// Whether a search has no part that could keep a network thread for long, such as a script.
@@ -34,7 +45,9 @@ pub(super) fn is_bounded(source: &SearchSource) -> bool {
 
 fn has_unbounded(json: &Value) -> bool {
     match json {
-        Value::Object(fields) => fields.iter().any(|(key, value)| key.ends_with("script") || UNBOUNDED.contains(&key.as_str()) || has_unbounded(value)),
+        Value::Object(fields) => {
+            fields.iter().any(|(key, value)| key.ends_with("script") || UNBOUNDED.contains(&key.as_str()) || has_unbounded(value))
+        }
         Value::Array(items) => items.iter().any(has_unbounded),
         _ => false,
     }

@@ -1,0 +1,104 @@
+//! The tantivy query of `percolate`. It runs the candidates of a segment once, when that is first searched.
+
+use super::Documents;
+use super::condition::Contents;
+use super::stored::StoredQueries;
+use crate::search::failure::Failure;
+use crate::search::query::{Built, QueryContext};
+use crate::shard::ShardSearcher;
+use std::collections::HashMap;
+use std::sync::{Arc, OnceLock};
+use tandem_common::Result;
+use tantivy::index::SegmentId;
+use tantivy::query::{EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
+use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError};
+
+type Matches = Arc<[(DocId, Score)]>;
+
+#[derive(Clone)]
+pub(super) struct MatchingQueries(Arc<Percolation>);
+
+struct Percolation {
+    shard: ShardSearcher,
+    path: Arc<str>,
+    documents: Documents,
+    contents: Contents,
+    found: HashMap<SegmentId, OnceLock<Matches>>,
+    failure: Failure,
+}
+
+impl std::fmt::Debug for MatchingQueries {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "PercolateQuery{{field={}}}", self.0.path)
+    }
+}
+
+impl MatchingQueries {
+    pub(super) fn of(context: &QueryContext<'_>, path: Arc<str>, documents: Documents) -> Result<Built> {
+        let (shard, contents) = (context.shard.clone(), Contents::of(&documents.index)?);
+        let found = shard.searcher.segment_readers().iter().map(|segment| (segment.segment_id(), OnceLock::new())).collect();
+        Ok(Box::new(MatchingQueries(Arc::new(Percolation { shard, path, documents, contents, found, failure: context.failure.clone() }))))
+    }
+}
+
+impl Percolation {
+    fn matches(&self, segment: &SegmentReader) -> Matches {
+        let run = || self.run(segment).map_err(|error| self.failure.record(error)).unwrap_or_default();
+        self.found.get(&segment.segment_id()).map_or_else(run, |found| Arc::clone(found.get_or_init(run)))
+    }
+
+    fn run(&self, segment: &SegmentReader) -> Result<Matches> {
+        let stored = StoredQueries::of(&self.shard, segment, &self.path, &self.documents)?;
+        let mut matches = Vec::new();
+        for candidate in stored.candidates(&self.contents).filter(|candidate| !segment.is_deleted(candidate.doc)) {
+            let best = self.documents.search(&candidate.query)?.into_iter().map(|(_, score)| score).reduce(Score::max);
+            matches.extend(best.map(|score| (candidate.doc, score)));
+        }
+        Ok(matches.into())
+    }
+}
+
+impl IndexQuery for MatchingQueries {
+    fn weight(&self, _: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        Ok(Box::new(self.clone()))
+    }
+}
+
+impl Weight for MatchingQueries {
+    fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
+        Ok(Box::new(MatchScorer { matches: self.0.matches(segment), at: 0, boost }))
+    }
+
+    fn explain(&self, segment: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
+        let found =
+            self.0.matches(segment).iter().find(|(known, _)| *known == doc).map(|(_, score)| Explanation::new("PercolateQuery", *score));
+        found.ok_or_else(|| TantivyError::InvalidArgument(format!("Document #({doc}) does not match")))
+    }
+}
+
+struct MatchScorer {
+    matches: Matches,
+    at: usize,
+    boost: Score,
+}
+
+impl DocSet for MatchScorer {
+    fn advance(&mut self) -> DocId {
+        self.at += 1;
+        self.doc()
+    }
+
+    fn doc(&self) -> DocId {
+        self.matches.get(self.at).map_or(TERMINATED, |(doc, _)| *doc)
+    }
+
+    fn size_hint(&self) -> u32 {
+        self.matches.len() as u32
+    }
+}
+
+impl Scorer for MatchScorer {
+    fn score(&mut self) -> Score {
+        self.matches.get(self.at).map_or(0.0, |(_, score)| score * self.boost)
+    }
+}
