@@ -2,12 +2,15 @@
 
 FIELDS = {"n": "long", "f": "double", "many": "integer", "k": "keyword", "d": "date"}
 INDEX = {
-    "settings": {"number_of_shards": 2, "number_of_replicas": 0},
+    # With concurrent segment search, OpenSearch reports `terminated_early` for searches that were not.
+    "settings": {"number_of_shards": 2, "number_of_replicas": 0, "search.concurrent_segment_search.mode": "none"},
     "mappings": {"properties": {name: {"type": kind} for name, kind in FIELDS.items()}},
 }
 LEAVES = {
-    "painless": ["params.p", "doc['many'].size()", "doc['d'].value.dayOfMonth", "doc['k'].value.length()", "1.5f", "7L"],
-    "expression": ["p", "doc['many']", "doc['many'].median()", "doc['many'].empty", "doc['d'].date.monthOfYear", "(doc['n'] & 3)"],
+    "painless": ["params.p", "doc['many'].size()", "doc['d'].value.dayOfMonth", "doc['k'].value.length()", "1.5f", "7L",
+                 "_score.doubleValue()"],
+    "expression": ["p", "doc['many']", "doc['many'].median()", "doc['many'].empty", "doc['d'].date.monthOfYear", "(doc['n'] & 3)",
+                   "_score"],
 }
 
 
@@ -33,23 +36,25 @@ def formula(rng, leaves, depth=2):
 
 def request(rng):
     lang = rng.choice(["painless", "painless", "expression"])
-    source = formula(rng, LEAVES[lang] + ["doc['n'].value", "doc['f'].value", "_score"])
+    source = formula(rng, LEAVES[lang] + ["doc['n'].value", "doc['f'].value"])
     script = {"source": source, "lang": lang, "params": {"p": rng.choice([3, 0.5])}}
+    # In an expression, OpenSearch has the same `_value` for all values of a document.
+    field = "many" if lang == "painless" else "n"
     of_value = {"source": formula(rng, ["_value"]), "lang": lang}
     on_bucket = formula(rng, ["params.s", "params.c"])
     paths = {"s": "s", "c": "_count"}
     function = rng.choice(["min(values)", "linearWeightedAvg(values)", "ewma(values, 0.3)", "holt(values, 0.3, 0.1)"])
     scripted_metric = {
         "init_script": "state.counts = [:]",
-        "map_script": "for (x in doc['many']) { state.counts[x] = (state.counts[x] ?: 0) + 1 }",
+        "map_script": "for (x in doc['many']) { state.counts['k' + x] = (state.counts['k' + x] ?: 0) + 1 }",
         "combine_script": "state.counts",
-        "reduce_script": "states.sum(s -> s?.get(2L) ?: 0)",
+        "reduce_script": "states.sum(s -> s?.get('k2') ?: 0)",
     }
     inner = [
         {rng.choice(["stats", "value_count"]): {"script": script}},
         {"terms": {"script": script, "size": 50, "value_type": rng.choice(["long", "string"])}},
         {"range": {"script": script, "ranges": [{"to": 3}, {"from": 3}]}},
-        {"stats": {"field": "many", "script": of_value, "missing": 1}},
+        {"stats": {"field": field, "script": of_value, "missing": 1}},
         {"scripted_metric": scripted_metric},
         {"bucket_script": {"buckets_path": paths, "script": on_bucket}},
         {"bucket_selector": {"buckets_path": paths, "script": f"{on_bucket} > 3"}},

@@ -26,7 +26,8 @@ def stored_query(rng, depth):
         {"terms": {"tag": words(rng, len(WORDS)).split()}},
         {"range": {rng.choice(["n", "price"]): {rng.choice(["gt", "gte", "lt", "lte"]): number}}},
         {"prefix": {"text": word[:2]}},
-        {"match_phrase_prefix": {"text": rng.choice([word[:2], f"{word} {other[:1]}"])}},
+        # Never a single word: OpenSearch preselects by it as if it were a whole term, and misses matches.
+        {"match_phrase_prefix": {"text": f"{word} {other[:1]}"}},
         {"multi_match": {"query": f"{word} {other}", "fields": ["text", "title"], "type": rng.choice(["phrase", "most_fields"])}},
         {"simple_query_string": {"query": f"{word} {rng.choice('+-')}{other}", "fields": ["text"]}},
         {"exists": {"field": "title"}},

@@ -1,7 +1,7 @@
 about: Which numbers and times settings take.
 
 indices: [ranges, ranges-new]
-settings: [cluster.info.update.interval]
+settings: [cluster.info.update.interval, search_backpressure.search_task.cancellation_ratio]
 
 before:
   - {do: PUT /ranges, body: {settings: {number_of_replicas: 0}, mappings: {properties: {n: {type: long}}}}, status: 200}
@@ -46,3 +46,27 @@ scenarios:
         body: {transient: {cluster.info.update.interval: '1s'}}
         status: 400
         error: {type: illegal_argument_exception, reason: 'failed to parse value [1s] for setting [cluster.info.update.interval], must be >= [10s]'}
+
+  - name: search backpressure has bounds
+    steps:
+      - do: PUT /_cluster/settings
+        body: {transient: {search_backpressure.mode: 'on'}}
+        status: 400
+        error: {type: illegal_argument_exception, reason: 'Invalid SearchBackpressureMode: on'}
+      - do: PUT /_cluster/settings
+        body: {transient: {search_backpressure.search_shard_task.cancellation_rate: 0}}
+        status: 400
+        error: {type: illegal_argument_exception, reason: search_backpressure.search_shard_task.cancellation_rate must be > 0}
+      - do: PUT /_cluster/settings
+        body: {transient: {search_backpressure.search_task.cancellation_ratio: 1.5}}
+        status: 400
+        error: {type: illegal_argument_exception, reason: search_backpressure.search_task.cancellation_ratio must be <= 1.0}
+      - do: PUT /_cluster/settings
+        body: {transient: {search_backpressure.cancellation_burst: 0.5}}
+        status: 400
+        error: {type: illegal_argument_exception, reason: 'Failed to parse value [0.5] for setting [search_backpressure.cancellation_burst] must be >= 1.0'}
+      - do: PUT /_cluster/settings
+        body: {transient: {search_backpressure.node_duress.cpu_threshold: 2}}
+        status: 400
+        error: {type: illegal_argument_exception, reason: 'Failed to parse value [2] for setting [search_backpressure.node_duress.cpu_threshold] must be <= 1.0'}
+      - {do: PUT /_cluster/settings, body: {transient: {search_backpressure.search_task.cancellation_ratio: 1}}, status: 200}

@@ -1,7 +1,9 @@
 //! Validates the settings of a request against the catalogue.
 
+mod backpressure;
 mod time_bounds;
 
+pub use backpressure::check_backpressure;
 pub use time_bounds::check_time_bounds;
 
 use tandem_common::settings::catalogue::{CUSTOM_DATA_PATH, find, of_index, scope_of};

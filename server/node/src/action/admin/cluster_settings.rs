@@ -4,7 +4,7 @@ use crate::action::{Services, resolve};
 use serde_json::Value;
 use tandem_cluster::Command;
 use tandem_cluster::command::UpdateClusterSettings;
-use tandem_cluster::settings::check_cluster;
+use tandem_cluster::settings::{check_backpressure, check_cluster};
 use tandem_cluster::transport::check_remotes;
 use tandem_common::settings::catalogue::{
     CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, DEFAULT_KEEP_ALIVE, MAX_KEEP_ALIVE, all, scope_of, warnings,
@@ -62,6 +62,7 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
     }
     for (settings, name) in [(&persistent, "persistent"), (&transient, "transient")] {
         refuse_static(settings, name)?;
+        check_backpressure(settings)?;
         check_cluster(settings, name)?;
         context.warnings.extend(warnings(settings));
     }
