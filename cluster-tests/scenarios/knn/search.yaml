@@ -266,3 +266,18 @@ scenarios:
       body: {query: {hybrid: {queries: []}}}
       status: 400
       regex: {error.root_cause.0.reason: "at least one"}
+
+  - name: the values in the filter of a nested knn are not taken for field names
+    steps:
+    - do: POST /knn-a/_search
+      body: {query: {nested: {path: "parts", query: {knn: {parts.v: {vector: [1, 0], k: 2, filter: {terms: {name: ["b", "parts.pdf"]}}}}}}}}
+      status: 200
+      match: {hits.total.value: 1, hits.hits.0._id: "B"}
+    - do: POST /knn-a/_search
+      body: {query: {nested: {path: "parts", query: {knn: {parts.v: {vector: [1, 0], k: 2, filter: {match: {name: {query: "parts.pdf b"}}}}}}}}}
+      status: 200
+      match: {hits.total.value: 1, hits.hits.0._id: "B"}
+    - do: POST /knn-a/_search
+      body: {query: {nested: {path: "parts", query: {knn: {parts.v: {vector: [1, 0], k: 2, filter: {query_string: {query: "(parts.tag:x)"}}}}}}}}
+      status: 200
+      match: {hits.total.value: 1, hits.hits.0._id: "A"}

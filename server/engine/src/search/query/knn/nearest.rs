@@ -159,13 +159,18 @@ fn cut_after_ties(found: &mut Vec<Neighbor>, limit: usize) {
 
 /// Whether a filter names a field with this prefix outside of `nested` queries. If so it selects nested documents, otherwise roots.
 fn names_field_below(filter: &Value, prefix: &str) -> bool {
+    let is_below = |name: &Value| name.as_str().is_some_and(|name| name.starts_with(prefix));
+    let is_qualified = |word: &str| word.contains(':') && word.trim_start_matches(['(', '+', '-', '!']).starts_with(prefix);
     match filter {
-        Value::Object(fields) => fields.iter().any(|(key, value)| match value.as_str() {
-            _ if key.starts_with(prefix) => true,
-            Some(name) => matches!(key.as_str(), "field" | "default_field" | "query") && name.starts_with(prefix),
-            None => key != "nested" && names_field_below(value, prefix),
+        Value::Object(fields) => fields.iter().any(|(key, value)| match key.as_str() {
+            name if name.starts_with(prefix) => true,
+            "nested" => false,
+            "field" | "default_field" | "fields" if is_below(value) => true,
+            "fields" if value.as_array().is_some_and(|names| names.iter().any(is_below)) => true,
+            "query_string" if value["query"].as_str().is_some_and(|text| text.split_whitespace().any(is_qualified)) => true,
+            _ => names_field_below(value, prefix),
         }),
         Value::Array(items) => items.iter().any(|item| names_field_below(item, prefix)),
-        other => other.as_str().is_some_and(|name| name.starts_with(prefix)),
+        _ => false,
     }
 }
