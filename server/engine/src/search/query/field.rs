@@ -12,7 +12,7 @@ use tandem_common::mapping::field_types::{
     Moment, Rounding, number_of_query, parse_cidr, parse_date_math, parse_ip, query_number, query_unsigned, scaled,
 };
 use tandem_common::mapping::{FieldType, FieldValue, LeafField};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, pattern};
 use tantivy::Term;
 use tantivy::query::TermQuery;
 use tantivy::schema::{Field, IndexRecordOption};
@@ -142,7 +142,7 @@ pub(super) fn term_query(context: &QueryContext<'_>, name: &str, value: &Value) 
         FieldTarget::Flat(flat) => flat.value(&text_of(value)),
         FieldTarget::Unmapped => nothing(),
         FieldTarget::IndexName => {
-            if text_of(value) == context.shard.shard.index {
+            if pattern::matches(&text_of(value), &context.shard.shard.index) {
                 everything()
             } else {
                 nothing()
@@ -165,7 +165,7 @@ fn leaf_query(context: &QueryContext<'_>, number: u32, leaf: &LeafField, value: 
     let refuse = |reason: String| Err(context.query_shard(reason, None));
     match leaf.field_type {
         FieldType::ConstantKeyword => {
-            let fits = leaf.options().constant.as_deref() == Some(text_of(value).as_str());
+            let fits = leaf.options().constant.as_deref().is_some_and(|own| pattern::matches(&text_of(value), own));
             return Ok(if fits { everything() } else { nothing() });
         }
         FieldType::Binary => return refuse("Binary fields do not support searching".to_owned()),

@@ -1,0 +1,50 @@
+about: Queries on metadata fields and less common field types, and the values that their parameters refuse.
+
+indices: [query-on-types]
+
+before:
+  - do: PUT /query-on-types
+    body:
+      settings: {number_of_shards: 1, number_of_replicas: 0}
+      mappings:
+        properties:
+          title: {type: text}
+          body: {type: text}
+          number: {type: integer}
+          constant: {type: constant_keyword, value: apple}
+          flat: {type: flat_object}
+          relation: {type: join, relations: {question: answer}}
+          period: {type: date_range}
+          area: {type: geo_shape}
+    status: 200
+  - do: PUT /query-on-types/_doc/1?refresh=true&routing=north
+    body: {title: fox, body: fox, number: 1, constant: apple, flat: {a: Pear}, relation: question, period: {gte: '2020-01-01'}, area: POINT (-160 1)}
+    status: 201
+
+scenarios:
+  - name: a term of _index or of a constant keyword is a pattern
+    steps:
+      - do: POST /query-on-types/_search
+        body: {query: {term: {_index: query-on-*}}}
+        status: 200
+        match: {hits.total.value: 1}
+      - do: POST /query-on-types/_search
+        body: {query: {terms: {_index: [other, query-on-*]}}}
+        status: 200
+        match: {hits.total.value: 1}
+      - do: POST /query-on-types/_search
+        body: {query: {match: {_index: query-on-*}}}
+        status: 200
+        match: {hits.total.value: 1}
+      - do: POST /query-on-types/_search
+        body: {query: {term: {_index: other-*}}}
+        status: 200
+        match: {hits.total.value: 0}
+      - do: POST /query-on-types/_search
+        body: {query: {term: {constant: app*}}}
+        status: 200
+        match: {hits.total.value: 1}
+      - do: POST /query-on-types/_search
+        body: {query: {term: {constant: app}}}
+        status: 200
+        match: {hits.total.value: 0}
