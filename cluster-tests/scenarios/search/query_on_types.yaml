@@ -48,3 +48,41 @@ scenarios:
         body: {query: {term: {constant: app}}}
         status: 200
         match: {hits.total.value: 0}
+
+  - name: a join field takes patterns and fuzzy terms
+    steps:
+      - do: POST /query-on-types/_search
+        body: {query: {prefix: {relation: que}}}
+        status: 200
+        match: {hits.total.value: 1}
+      - do: POST /query-on-types/_search
+        body: {query: {wildcard: {relation: '*tion'}}}
+        status: 200
+        match: {hits.total.value: 1}
+      - do: POST /query-on-types/_search
+        body: {query: {regexp: {relation: q.*}}}
+        status: 200
+        match: {hits.total.value: 1}
+      - do: POST /query-on-types/_search
+        body: {query: {fuzzy: {relation: questoin}}}
+        status: 200
+        match: {hits.total.value: 1}
+      - do: POST /query-on-types/_search
+        body: {query: {match_bool_prefix: {relation: question}}}
+        status: 200
+        match: {hits.total.value: 1}
+
+  - name: match_bool_prefix finds a whole value of a flat path or a metadata field
+    steps:
+      - do: POST /query-on-types/_search
+        body: {query: {match_bool_prefix: {flat.a: Pear}}}
+        status: 200
+        match: {hits.total.value: 1}
+      - do: POST /query-on-types/_search
+        body: {query: {match_bool_prefix: {flat.a: Pe}}}
+        status: 200
+        match: {hits.total.value: 0}
+      - do: POST /query-on-types/_search
+        body: {query: {multi_match: {query: '1', fields: [_id, title], type: bool_prefix}}}
+        status: 200
+        match: {hits.total.value: 1}

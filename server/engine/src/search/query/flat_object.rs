@@ -55,7 +55,10 @@ pub(super) fn takes_patterns(target: &FieldTarget<'_>) -> bool {
     match target {
         FieldTarget::Leaf(_, leaf) => {
             leaf.field_type.is_text()
-                || matches!(leaf.field_type, FieldType::Keyword | FieldType::Wildcard | FieldType::FlatObject | FieldType::ConstantKeyword)
+                || matches!(
+                    leaf.field_type,
+                    FieldType::Keyword | FieldType::Wildcard | FieldType::FlatObject | FieldType::ConstantKeyword | FieldType::Join
+                )
         }
         FieldTarget::Flat(_) => true,
         FieldTarget::Raw(_) | FieldTarget::Column(_) | FieldTarget::IndexName | FieldTarget::Unmapped => false,

@@ -54,7 +54,7 @@ impl FuzzyQuery {
                 schema.mapping().flat_field(name).map(|(_, leaf, _)| (leaf, flat.entries, flat_entry(flat.path, &self.value)))
             }
             FieldTarget::Leaf(number, leaf)
-                if leaf.field_type.is_text() || matches!(leaf.field_type, FieldType::Keyword | FieldType::FlatObject) =>
+                if leaf.field_type.is_text() || matches!(leaf.field_type, FieldType::Keyword | FieldType::FlatObject | FieldType::Join) =>
             {
                 Some((leaf, schema.leaf_field(number).ok_or_else(|| not_searchable(leaf))?, normalized(context, leaf, &self.value)))
             }

@@ -1,6 +1,6 @@
 //! `match_bool_prefix`: the words of a text, the last of which may be the beginning of one.
 
-use super::field::{FieldTarget, word_query};
+use super::field::{FieldTarget, term_query, word_query};
 use super::fuzzy::fuzzy_query;
 use super::match_::{Analyzed, MatchOptions, analyzed, parse_text_query};
 use super::pattern::{PatternKind, PatternQuery};
@@ -64,11 +64,13 @@ pub(super) fn build_bool_prefix(context: &QueryContext<'_>, field: &str, text: &
     let whole_prefix = |value: String| PatternQuery::new(field, value, PatternKind::Prefix).build(context);
     let leaf = match FieldTarget::find(context, field) {
         // A keyword is one word, which may be the beginning of one.
-        FieldTarget::Leaf(_, leaf) if leaf.field_type.is_keyword() && !leaf.options().splits_queries => {
+        FieldTarget::Leaf(_, leaf)
+            if leaf.field_type.is_keyword() && leaf.field_type != FieldType::Join && !leaf.options().splits_queries =>
+        {
             return whole_prefix(text_of(text)).map(Some);
         }
         FieldTarget::Leaf(_, leaf) => leaf,
-        _ => return Ok(Some(nothing())),
+        _ => return term_query(context, field, text).map(Some),
     };
     let mut terms = match analyzed(context, "match_bool_prefix", field, text, options)? {
         Analyzed::Done(built) => return Ok(Some(built)),
