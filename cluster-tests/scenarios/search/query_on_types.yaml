@@ -86,3 +86,26 @@ scenarios:
         body: {query: {multi_match: {query: '1', fields: [_id, title], type: bool_prefix}}}
         status: 200
         match: {hits.total.value: 1}
+
+  - name: case_insensitive applies to every field of texts, and numbers refuse it
+    steps:
+      - do: POST /query-on-types/_search
+        body: {query: {term: {_index: {value: QUERY-ON-TYPES, case_insensitive: true}}}}
+        status: 200
+        match: {hits.total.value: 1}
+      - do: POST /query-on-types/_search
+        body: {query: {term: {_routing: {value: NORTH, case_insensitive: true}}}}
+        status: 200
+        match: {hits.total.value: 1}
+      - do: POST /query-on-types/_search
+        body: {query: {term: {relation: {value: QUESTION, case_insensitive: true}}}}
+        status: 200
+        match: {hits.total.value: 1}
+      - do: POST /query-on-types/_search
+        body: {query: {term: {unmapped: {value: x, case_insensitive: true}}}}
+        status: 200
+        match: {hits.total.value: 0}
+      - do: POST /query-on-types/_search
+        body: {query: {term: {number: {value: 1, case_insensitive: true}}}}
+        status: 400
+        regex: {error.root_cause.0.reason: 'of type .integer., does not support case insensitive term queries'}

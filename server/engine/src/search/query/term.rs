@@ -3,9 +3,10 @@
 use super::field::{FieldTarget, term_query};
 use super::flat_object::takes_patterns;
 use super::pattern::{PatternKind, PatternQuery};
-use super::{Built, Common, Kind, Query, QueryContext, flag, parsing_at, single_field, text_of, unsupported};
+use super::{Built, Common, Kind, Query, QueryContext, constant, flag, parsing_at, single_field, text_of, unsupported};
 use serde_json::Value;
 use tandem_common::json::{Node, NodeValue};
+use tandem_common::mapping::FieldType;
 use tandem_common::{Error, Result};
 
 #[derive(Clone, Debug)]
@@ -51,12 +52,22 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
 
 impl TermQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let target = FieldTarget::find(context, &self.field);
-        if self.case_insensitive && takes_patterns(&target) {
-            let pattern =
-                PatternQuery { case_insensitive: true, ..PatternQuery::new(&self.field, text_of(&self.value), PatternKind::Exact) };
-            return pattern.build(context);
+        if !self.case_insensitive {
+            return term_query(context, &self.field, &self.value);
         }
-        term_query(context, &self.field, &self.value)
+        let refuse = |name: &str, type_name: &str| -> Result<Built> {
+            let reason = format!("[{name}] field which is of type [{type_name}], does not support case insensitive term queries");
+            Err(context.query_shard(reason, None))
+        };
+        let target = FieldTarget::find(context, &self.field);
+        match target {
+            FieldTarget::Leaf(_, leaf) if matches!(leaf.field_type, FieldType::Boolean | FieldType::Completion) => {
+                term_query(context, &self.field, &self.value).map(constant)
+            }
+            FieldTarget::Leaf(_, leaf) if !takes_patterns(&target) => refuse(&leaf.path, leaf.field_type.name()),
+            FieldTarget::Column(_) => refuse(&self.field, &self.field),
+            _ => PatternQuery { case_insensitive: true, ..PatternQuery::new(&self.field, text_of(&self.value), PatternKind::Exact) }
+                .build(context),
+        }
     }
 }
