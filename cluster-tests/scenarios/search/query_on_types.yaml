@@ -109,3 +109,38 @@ scenarios:
         body: {query: {term: {number: {value: 1, case_insensitive: true}}}}
         status: 400
         regex: {error.root_cause.0.reason: 'of type .integer., does not support case insensitive term queries'}
+
+  - name: boosts and tie breakers that would spoil scores are refused
+    steps:
+      - do: POST /query-on-types/_search
+        body: {query: {multi_match: {query: fox, fields: ['title^-1']}}}
+        status: 400
+        regex: {error.root_cause.0.reason: '^negative .boost. are not allowed'}
+      - do: POST /query-on-types/_search
+        body: {query: {query_string: {query: fox, fields: ['title^-1']}}}
+        status: 400
+        regex: {error.root_cause.0.reason: '^negative .boost. are not allowed'}
+      - do: POST /query-on-types/_search
+        body: {query: {multi_match: {query: fox, fields: ['title^NaN']}}}
+        status: 400
+        regex: {error.root_cause.0.reason: 'boost must be a positive float, got NaN'}
+      - do: POST /query-on-types/_search
+        body: {query: {match: {title: {query: fox, boost: 1.0e+39}}}}
+        status: 400
+        regex: {error.root_cause.0.reason: 'boost must be a positive float, got Infinity'}
+      - do: POST /query-on-types/_search
+        body: {query: {dis_max: {queries: [{match: {title: fox}}], tie_breaker: -1}}}
+        status: 400
+        regex: {error.root_cause.0.reason: 'tieBreakerMultiplier must be in'}
+      - do: POST /query-on-types/_search
+        body: {query: {multi_match: {query: fox, fields: [title, body], tie_breaker: 2}}}
+        status: 400
+        regex: {error.root_cause.0.reason: 'tieBreakerMultiplier must be in'}
+      - do: POST /query-on-types/_search
+        body: {query: {query_string: {query: fox, fields: [title, body], tie_breaker: 2}}}
+        status: 400
+        regex: {error.root_cause.0.reason: 'tieBreakerMultiplier must be in'}
+      - do: POST /query-on-types/_search
+        body: {query: {multi_match: {query: fox, fields: [title, unmapped], tie_breaker: 2}}}
+        status: 200
+        match: {hits.total.value: 1}

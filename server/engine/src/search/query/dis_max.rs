@@ -2,8 +2,8 @@
 
 use super::transparent::DisMax;
 use super::{Built, Common, Kind, Query, QueryContext, number, parsing_at, unsupported};
-use tandem_common::Result;
 use tandem_common::json::{Node, NodeValue};
+use tandem_common::{Error, Result};
 
 #[derive(Clone, Debug)]
 pub(super) struct DisMaxQuery {
@@ -40,6 +40,11 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
 impl DisMaxQuery {
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let built = self.queries.iter().map(|query| query.build(context)).collect::<Result<Vec<_>>>()?;
+        check_tie_breaker(self.tie_breaker)?;
         Ok(DisMax::of(built, self.tie_breaker))
     }
+}
+
+pub(super) fn check_tie_breaker(tie_breaker: f32) -> Result<()> {
+    if (0.0..=1.0).contains(&tie_breaker) { Ok(()) } else { Err(Error::illegal_argument("tieBreakerMultiplier must be in [0, 1]")) }
 }

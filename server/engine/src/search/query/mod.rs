@@ -369,6 +369,9 @@ impl Query {
 
     /// Builds the tantivy query for one shard.
     pub(super) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
+        if self.boost.is_infinite() {
+            return Err(Error::illegal_argument("boost must be a positive float, got Infinity"));
+        }
         let built: Built = match &self.kind {
             Kind::MatchAll => Box::new(AllQuery),
             Kind::MatchNone => Box::new(EmptyQuery),

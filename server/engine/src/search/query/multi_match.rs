@@ -1,6 +1,7 @@
 //! `multi_match`: a full-text query on several fields.
 
 use super::cross_fields::build_cross_fields;
+use super::dis_max::check_tie_breaker;
 use super::field::FieldTarget;
 use super::match_::{MatchOptions, build_match};
 use super::match_bool_prefix::build_bool_prefix;
@@ -10,7 +11,7 @@ use super::text::fields_matching;
 use super::transparent::DisMax;
 use super::{Built, Common, Kind, Query, QueryContext, boosted, nothing, number, parsing_at, text, texts, unsupported};
 use serde_json::Value;
-use tandem_common::json::Node;
+use tandem_common::json::{Node, java_double};
 use tandem_common::mapping::FieldType;
 use tandem_common::settings::catalogue::QUERY_DEFAULT_FIELD;
 use tandem_common::{Error, Result};
@@ -114,7 +115,15 @@ pub(super) fn field_and_boost(text: &str) -> Result<(String, f32)> {
     match text.split_once('^') {
         None => Ok((text.to_owned(), 1.0)),
         Some((field, boost)) => {
-            let parsed = boost.parse().map_err(|_| Error::NumberFormat { input: boost.to_owned() })?;
+            let parsed: f32 = boost.parse().map_err(|_| Error::NumberFormat { input: boost.to_owned() })?;
+            if parsed < 0.0 {
+                return Err(Error::illegal_argument(format!(
+                    "negative [boost] are not allowed in [{text}], use a value between 0 and 1 to deboost"
+                )));
+            }
+            if !parsed.is_finite() {
+                return Err(Error::illegal_argument(format!("boost must be a positive float, got {}", java_double(f64::from(parsed)))));
+            }
             Ok((field.to_owned(), parsed))
         }
     }
@@ -168,6 +177,9 @@ impl MultiMatchQuery {
         // A pattern may match fields of unexpected types, which must not fail the query.
         options.lenient |= has_patterns;
         let tie_breaker = self.tie_breaker.unwrap_or(self.kind.default_tie_breaker());
+        if self.tie_breaker.is_some() && fields.iter().filter(|(field, _)| is_mapped(context, field)).count() > 1 {
+            check_tie_breaker(tie_breaker)?;
+        }
         if self.kind == MultiMatchKind::CrossFields {
             return Ok(build_cross_fields(context, &fields, &self.text, &options, tie_breaker)?.unwrap_or_else(nothing));
         }
@@ -199,6 +211,9 @@ pub(super) fn over_fields(
     let mut built = Vec::new();
     for (field, boost) in mapped {
         built.extend(build(field)?.map(|query| boosted(query, *boost)));
+    }
+    if built.len() > 1 {
+        check_tie_breaker(tie_breaker)?;
     }
     Ok(best_of(built, tie_breaker))
 }
