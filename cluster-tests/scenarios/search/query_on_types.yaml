@@ -144,3 +144,47 @@ scenarios:
         body: {query: {multi_match: {query: fox, fields: [title, unmapped], tie_breaker: 2}}}
         status: 200
         match: {hits.total.value: 1}
+
+  - name: field_value_factor refuses a metadata field without numbers
+    steps:
+      - do: POST /query-on-types/_search
+        body: {query: {function_score: {field_value_factor: {field: _routing, missing: 1}}}}
+        status: 400
+        regex: {error.root_cause.0.reason: 'Fielddata is not supported on field ._routing.'}
+
+  - name: a reversed range on a date_range field is refused
+    steps:
+      - do: POST /query-on-types/_search
+        body: {query: {range: {period: {gte: '2021-01-01', lt: '2020-01-01'}}}}
+        status: 400
+        regex: {error.root_cause.0.reason: 'value .1609459200000. is greater than'}
+      - do: POST /query-on-types/_search
+        body: {query: {range: {period: {gte: '2020-01-01', lt: '2020-01-01'}}}}
+        status: 200
+        match: {hits.total.value: 0}
+      - do: POST /query-on-types/_search
+        body: {query: {range: {period: {gte: '2020-01-01', lte: '2020-01-01'}}}}
+        status: 200
+        match: {hits.total.value: 1}
+
+  - name: the lengths of AUTO must ascend
+    steps:
+      - do: POST /query-on-types/_search
+        body: {query: {fuzzy: {title: {value: fox, fuzziness: 'AUTO:5,2'}}}}
+        status: 400
+        regex: {error.root_cause.0.reason: '^fuzziness wrongly configured'}
+
+  - name: the point of a shape query must lie on earth
+    steps:
+      - do: POST /query-on-types/_search
+        body: {query: {geo_shape: {area: {shape: {type: point, coordinates: [200, 1]}}}}}
+        status: 400
+        regex: {error.root_cause.0.reason: 'invalid longitude 200.0; must be between -180.0 and 180.0'}
+      - do: POST /query-on-types/_search
+        body: {query: {geo_shape: {area: {shape: {type: multipoint, coordinates: [[1, 1], [1, 100]]}}}}}
+        status: 400
+        regex: {error.root_cause.0.reason: 'invalid latitude 100.0'}
+      - do: POST /query-on-types/_search
+        body: {query: {geo_shape: {area: {shape: {type: point, coordinates: [-160, 1]}}}}}
+        status: 200
+        match: {hits.total.value: 1}

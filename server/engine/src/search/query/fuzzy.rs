@@ -57,7 +57,13 @@ impl Fuzziness {
         if let Some(ends) = text.strip_prefix("AUTO:") {
             let (low, high) = ends.split_once(',').ok_or_else(refused)?;
             let read = |text: &str| text.trim().parse::<usize>().map_err(|_| refused());
-            return Ok(Fuzziness::Auto { low: read(low)?, high: read(high)? });
+            let (low, high) = (read(low)?, read(high)?);
+            if low > high {
+                return Err(Error::illegal_argument(
+                    "fuzziness wrongly configured, must be: lowDistance > 0, highDistance > 0 and lowDistance <= highDistance ",
+                ));
+            }
+            return Ok(Fuzziness::Auto { low, high });
         }
         match text.parse::<f64>() {
             // The edit distance is capped at 2.

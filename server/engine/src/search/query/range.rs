@@ -137,7 +137,7 @@ impl RangeQuery {
             FieldType::ScaledFloat => Ok(column_range(field, self.scaled_bounds(leaf.options().scaling_factor)?)),
             FieldType::UnsignedLong => self.unsigned_range(field),
             FieldType::Boolean => self.bool_range(context, field, leaf),
-            FieldType::Date | FieldType::DateNanos => Ok(column_range(field, self.date_bounds(context, leaf)?)),
+            FieldType::Date | FieldType::DateNanos => Ok(column_range(field, self.moments_inside(self.date_ends(context, leaf)?))),
             FieldType::Ip => self.ip_range(field),
             field_type if field_type.is_whole_number() => Ok(column_range(field, self.whole_bounds(field_type)?)),
             field_type if field_type.is_range() => self.range_field(context, leaf),
@@ -246,8 +246,13 @@ impl RangeQuery {
             Some(FieldType::Ip) => self.address_bounds()?.map(|(low, high)| RangeBounds::Ip(low, high)),
             Some(FieldType::Date) => {
                 // Unlike in a search for dates, the bounds are read while the query is made.
-                let bounds = self.date_bounds(context, leaf).map_err(|cause| context.failed_to_create(cause))?;
-                bounds.map(|(low, high)| RangeBounds::Number(low, high))
+                let ends = self.date_ends(context, leaf).map_err(|cause| context.failed_to_create(cause))?;
+                if let (Some(from), Some(to)) = ends
+                    && from > to
+                {
+                    return Err(Error::illegal_argument(format!("Range query `from` value ({from}) is greater than `to` value ({to})")));
+                }
+                self.moments_inside(ends).map(|(low, high)| RangeBounds::Number(low, high))
             }
             Some(bound) => self.number_bounds(bound)?.map(|(low, high)| RangeBounds::Number(low, high)),
             None => None,
@@ -351,32 +356,26 @@ impl RangeQuery {
         })
     }
 
-    fn date_bounds(&self, context: &QueryContext<'_>, leaf: &LeafField) -> Result<Option<(i64, i64)>> {
+    /// The moments that the bounds stand for.
+    fn date_ends(&self, context: &QueryContext<'_>, leaf: &LeafField) -> Result<(Option<i64>, Option<i64>)> {
         let own = self.format.as_deref().map(DateFormat::new).transpose()?;
         let format = own.as_ref().unwrap_or(&leaf.options().date_format);
         let zone = self.time_zone.as_deref().map(parse_zone).transpose()?;
-        let read = |value: &Value, rounding| {
+        let read = |value: &Value, rounding: Rounding| -> Result<i64> {
             let moment = Moment::parse_math(&text_of(value), format, context.now_millis, rounding, zone.as_ref())?;
             if leaf.field_type == FieldType::DateNanos { moment.to_nanos() } else { Ok(moment.millis) }
         };
         // What lies beyond `2024-01` begins after its last moment; what lies before it ends before its first.
-        let mut low = i64::MIN;
-        let mut high = i64::MAX;
-        if let Some(value) = &self.lower {
-            let rounding = if self.include_lower { Rounding::Down } else { Rounding::Up };
-            match read(value, rounding)?.checked_add(i64::from(!self.include_lower)) {
-                Some(bound) => low = bound,
-                None => return Ok(None),
-            }
-        }
-        if let Some(value) = &self.upper {
-            let rounding = if self.include_upper { Rounding::Up } else { Rounding::Down };
-            match read(value, rounding)?.checked_sub(i64::from(!self.include_upper)) {
-                Some(bound) => high = bound,
-                None => return Ok(None),
-            }
-        }
-        Ok((low <= high).then_some((low, high)))
+        let lower = self.lower.as_ref().map(|value| read(value, if self.include_lower { Rounding::Down } else { Rounding::Up }));
+        let upper = self.upper.as_ref().map(|value| read(value, if self.include_upper { Rounding::Up } else { Rounding::Down }));
+        Ok((lower.transpose()?, upper.transpose()?))
+    }
+
+    /// The first and last moment inside; `None` when there is none.
+    fn moments_inside(&self, (lower, upper): (Option<i64>, Option<i64>)) -> Option<(i64, i64)> {
+        let low = lower.map_or(Some(i64::MIN), |end| end.checked_add(i64::from(!self.include_lower)))?;
+        let high = upper.map_or(Some(i64::MAX), |end| end.checked_sub(i64::from(!self.include_upper)))?;
+        (low <= high).then_some((low, high))
     }
 }
 

@@ -59,6 +59,9 @@ impl FieldValueFactor {
         let field = self.field.as_str();
         match shard.schema.mapping().field(field) {
             Some((_, leaf)) => Ok((&leaf.path, Numeric::of(leaf)?)),
+            None if matches!(field, "_id" | "_index" | "_routing" | "_ignored" | "_source" | "_field_names") => {
+                Err(Error::illegal_argument(format!("Fielddata is not supported on field [{field}] of type [{field}]")))
+            }
             None if self.missing.is_some() || field == "_seq_no" => Ok((field, Numeric::Scaled(1.0))),
             None => Err(Error::named(
                 "exception",

@@ -20,6 +20,7 @@ use super::{Built, Constant, QueryBuilder, QueryContext, nothing};
 use crate::search::Lookup;
 use region::Region;
 use related::Related;
+use tandem_common::json::java_double;
 use tandem_common::mapping::geometry::{Geometry, GeometryOptions, Surface};
 use tandem_common::mapping::{FieldType, LeafField};
 use tandem_common::{Error, Result};
@@ -56,6 +57,24 @@ pub(super) fn intersecting(context: &QueryContext<'_>, leaf: &LeafField, geometr
 
 fn holds_points(leaf: &LeafField) -> bool {
     matches!(leaf.field_type, FieldType::GeoPoint | FieldType::XyPoint)
+}
+
+/// Lines and polygons wrap around the earth. The points of a query do not.
+fn check_points(geometry: &Geometry) -> Result<()> {
+    let positions = match geometry {
+        Geometry::Point(position) => position.as_slice(),
+        Geometry::MultiPoint(positions) => positions.as_slice(),
+        _ => return Ok(()),
+    };
+    for position in positions {
+        for (name, value, limit) in [("latitude", position.point.y, 90.0_f64), ("longitude", position.point.x, 180.0)] {
+            if value.abs() > limit {
+                let value = java_double(value);
+                return Err(Error::illegal_argument(format!("invalid {name} {value}; must be between -{limit:.1} and {limit:.1}")));
+            }
+        }
+    }
+    Ok(())
 }
 
 impl QueryBuilder for ShapeQuery {
@@ -111,6 +130,9 @@ impl ShapeQuery {
             if let Some(without_area) = point.or(line) {
                 return refuse(format!("Field [{field}] does not support {} queries", without_area.name().to_lowercase()));
             }
+        }
+        if self.surface == Surface::Earth {
+            members.iter().copied().try_for_each(check_points)?;
         }
         if line.is_some() && self.relation == Relation::Within && self.surface == Surface::Earth {
             return Err(Error::illegal_argument("LatLonShapeQuery does not support WITHIN queries with line geometries"));
