@@ -48,7 +48,7 @@ def request(rng):
         "init_script": "state.counts = [:]",
         "map_script": "for (x in doc['many']) { state.counts['k' + x] = (state.counts['k' + x] ?: 0) + 1 }",
         "combine_script": "state.counts",
-        "reduce_script": "states.sum(s -> s?.get('k2') ?: 0)",
+        "reduce_script": "states.sum(s -> s == null ? 0 : s.getOrDefault('k2', 0))",
     }
     inner = [
         {rng.choice(["stats", "value_count"]): {"script": script}},
