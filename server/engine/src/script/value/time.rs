@@ -1,15 +1,16 @@
 //! The values of `java.time`. They are `Copy`, so that reading a date field allocates nothing.
 
 use crate::script::fault::{Fault, Flow, fault, throw};
-use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
+use jiff::{SignedDuration, Timestamp};
 use std::sync::{LazyLock, OnceLock};
 
 /// The nanoseconds of a second.
 pub(crate) const NANOS: i64 = 1_000_000_000;
 const DAY_SECONDS: i64 = 86_400;
 const OFFSET_MINUTES_MAX: i16 = 18 * 60;
+const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
 
 /// The regions by name, with their rules once they are used.
 static REGIONS: LazyLock<Vec<(String, OnceLock<TimeZone>)>> = LazyLock::new(|| {
@@ -117,7 +118,12 @@ impl Time {
 
     /// A local time in a gap moves forward, and one in an overlap takes the earlier offset.
     pub(crate) fn of_local(kind: TimeKind, local: DateTime, zone: Zone) -> Flow<Time> {
-        Ok(Time { zone, ..Time::of_nanos(kind, zone.rules().to_timestamp(local)?.as_nanosecond())? })
+        let offset = match zone.rules().to_ambiguous_timestamp(local).offset() {
+            AmbiguousOffset::Unambiguous { offset } => offset,
+            AmbiguousOffset::Gap { before, .. } | AmbiguousOffset::Fold { before, .. } => before,
+        };
+        let nanos = local.duration_since(EPOCH).as_nanos() - i128::from(offset.seconds()) * i128::from(NANOS);
+        Ok(Time { zone, ..Time::of_nanos(kind, nanos)? })
     }
 
     /// Moves to another local time, keeping the offset in an overlap.
@@ -155,7 +161,8 @@ impl Time {
     }
 
     fn offset(self) -> Flow<Offset> {
-        Ok(if self.zone == Zone::UTC { Offset::UTC } else { self.zone.rules().to_offset(Timestamp::from_second(self.seconds)?) })
+        let seconds = self.seconds.min(Timestamp::MAX.as_second());
+        Ok(if self.zone == Zone::UTC { Offset::UTC } else { self.zone.rules().to_offset(Timestamp::from_second(seconds)?) })
     }
 
     pub(crate) fn offset_zone(self) -> Flow<Zone> {
@@ -163,7 +170,12 @@ impl Time {
     }
 
     pub(crate) fn local(self) -> Flow<DateTime> {
-        Ok(self.offset()?.to_datetime(Timestamp::new(self.seconds, self.nanos)?))
+        let offset = self.offset()?;
+        Ok(match Timestamp::new(self.seconds, self.nanos) {
+            Ok(timestamp) => offset.to_datetime(timestamp),
+            // A `Timestamp` ends before 9999-12-31, which documents use for "never".
+            Err(_) => EPOCH.checked_add(SignedDuration::new(self.seconds.saturating_add(i64::from(offset.seconds())), self.nanos))?,
+        })
     }
 
     /// Java's `toString`.
