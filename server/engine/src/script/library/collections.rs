@@ -40,11 +40,16 @@ pub(super) const MEMBERS: Members = &[
         let items = reversed(call.this)?;
         Ok(call.args[0].position_in(&items)?.map_or(Value::Int(-1), |position| Value::size(items.len() - 1 - position)))
     }),
-    (ANY_LIST, "subList/2", |call| match (call.int(0)?, call.int(1)?, call.this.row()?.read()) {
-        (from, ..) if from < 0 => throw!(IndexOutOfBounds, "fromIndex = {from}"),
-        (from, to, _) if from > to => throw!(IllegalArgument, "fromIndex({from}) > toIndex({to})"),
-        (_, to, items) if to as usize > items.len() => throw!(IndexOutOfBounds, "toIndex = {to}"),
-        (from, to, items) => ListKind::List.of(items[from as usize..to as usize].to_vec()),
+    (ANY_LIST, "subList/2", |call| {
+        let positions = range(call)?;
+        let items = call.this.row()?.read()[positions].to_vec();
+        ListKind::List.of(items)
+    }),
+    // The compiler makes one call of the two, as `subList` alone gives a copy.
+    (ANY_LIST, "subList().clear/2", |call| {
+        let mut items = call.this.elements()?;
+        items.drain(range(call)?);
+        void(call.this.row()?.replace(items))
     }),
     (ANY_LIST, "clone/0", |call| ListKind::List.of(call.this.elements()?)),
     (ANY_LIST, "sort/1", |call| void(call.this.row()?.replace(sort(call.machine, call.this, &call.args[0])?))),
@@ -92,6 +97,16 @@ pub(super) const STATICS: Statics = &[
 /// The first argument, which is about to be changed.
 fn list<'c>(call: &Call<'c, '_>) -> Flow<&'c Value> {
     Some(&call.args[0]).filter(|list| list.is(ANY_LIST)).ok_or_else(|| call.args[0].is_no("java.util.List"))
+}
+
+/// The positions that the arguments of `subList` stand for.
+fn range(call: &Call<'_, '_>) -> Flow<std::ops::Range<usize>> {
+    match (call.int(0)?, call.int(1)?) {
+        (from, _) if from < 0 => throw!(IndexOutOfBounds, "fromIndex = {from}"),
+        (from, to) if from > to => throw!(IllegalArgument, "fromIndex({from}) > toIndex({to})"),
+        (_, to) if to as usize > call.this.length() => throw!(IndexOutOfBounds, "toIndex = {to}"),
+        (from, to) => Ok(from as usize..to as usize),
+    }
 }
 
 fn initial(call: &Call<'_, '_>) -> Flow<Vec<Value>> {
