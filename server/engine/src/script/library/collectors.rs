@@ -34,7 +34,7 @@ pub(super) fn collect(machine: &mut Machine<'_>, collector: &Value, items: Vec<V
             Value::new_text(&[prefix?, &strings::join(&items, separator?)?, suffix?].concat())
         }
         "counting" => Ok(Value::Long(items.len() as i64)),
-        "maxBy" | "minBy" => optional(extreme(machine, name, items, &parts[0])?),
+        "maxBy" | "minBy" => optional(None, extreme(machine, name, items, &parts[0])?),
         "groupingBy" | "partitioningBy" => group(machine, name, &parts, items),
         "mapping" => each(machine, &parts[0], &items).and_then(|results| collect(machine, &parts[1], results)),
         "collectingAndThen" => collect(machine, &parts[0], items).and_then(|result| machine.apply(&parts[1], &[result])),

@@ -30,32 +30,37 @@ pub(super) const MEMBERS: Members = &[
         stream(element(call.this), if call.name == "limit" { head } else { tail }.to_vec())
     }),
     (STREAM, "count/0", |call| Ok(Value::Long(call.this.length() as i64))),
-    (STREAM, "findFirst/0 findAny/0", |call| optional(content(call))),
+    (STREAM, "findFirst/0 findAny/0", |call| optional(element(call.this), content(call))),
     (STREAM, "toArray/0 toArray/1", |call| ListKind::Array(element(call.this)).of(call.this.elements()?)),
     (STREAM, "collect/1", |call| collectors::collect(call.machine, &call.args[0], call.this.held_elements()?)),
     (STREAM, "reduce/1 reduce/2", |call| {
         let mut items = call.args.iter().rev().skip(1).cloned().chain(call.this.held_elements()?);
         let result = items.next().map(|first| items.try_fold(first, |result, item| call.apply(&[result, item]))).transpose()?;
-        if call.args.len() == 1 { optional(result) } else { Ok(result.into()) }
+        if call.args.len() == 1 { optional(element(call.this), result) } else { Ok(result.into()) }
     }),
     (STREAM, "max/0 max/1 min/0 min/1", |call| {
-        optional(extreme(call.machine, call.name, call.this.held_elements()?, call.args.first().unwrap_or(&Value::Null))?)
+        let found = extreme(call.machine, call.name, call.this.held_elements()?, call.args.first().unwrap_or(&Value::Null))?;
+        optional(element(call.this), found)
     }),
     (STREAM, "sum/0", |call| sum(element(call.this), &call.this.elements()?)),
-    (STREAM, "average/0", |call| optional(average(&call.this.elements()?)?.map(Value::Double))),
+    (STREAM, "average/0", |call| optional(Some(Primitive::Double), average(&call.this.elements()?)?.map(Value::Double))),
     (OPTIONAL, "isPresent/0", |call| Ok(content(call).is_some().into())),
     (OPTIONAL, "get/0 getAsInt/0 getAsLong/0 getAsDouble/0", |call| content(call).ok_or_else(|| fault!(NoSuchElement, "No value present"))),
-    (OPTIONAL, "orElse/1", |call| Ok(content(call).unwrap_or_else(|| call.arg(0)))),
+    (OPTIONAL, "orElse/1", |call| match (content(call), element(call.this)) {
+        (Some(value), _) => Ok(value),
+        (None, Some(kind)) => call.args[0].to_primitive(kind, Cast::Implicit),
+        (None, None) => Ok(call.arg(0)),
+    }),
     (OPTIONAL, "orElseGet/1", |call| content(call).map_or_else(|| call.apply(&[]), Ok)),
     (OPTIONAL, "ifPresent/1", |call| void(mapped(call))),
-    (OPTIONAL, "map/1", |call| optional(mapped(call)?.pop())),
+    (OPTIONAL, "map/1", |call| optional(None, mapped(call)?.pop())),
     (OPTIONAL, "flatMap/1", |call| Ok(mapped(call)?.pop().unwrap_or_else(|| call.this.clone()))),
 ];
 
 pub(super) const STATICS: Statics = &[
     ("Optional", "empty/0 of/1 ofNullable/1", |call| match (call.name, call.arg(0)) {
         ("of", Value::Null) => throw!(NullPointer, ""),
-        (_, value) => optional(Some(value)),
+        (_, value) => optional(None, Some(value)),
     }),
     ("Stream IntStream LongStream DoubleStream", "empty/0 of/1 concat/2", |call| {
         stream(named_element(call.class), call.args.iter().map(Value::elements).collect::<Flow<Vec<_>>>()?.concat())
@@ -68,7 +73,7 @@ pub(super) const STATICS: Statics = &[
 ];
 
 fn element(stream: &Value) -> Option<Primitive> {
-    if let ListKind::Stream(element) = stream.row().ok()?.kind { element } else { None }
+    if let ListKind::Stream(element) | ListKind::Optional(element) = stream.row().ok()?.kind { element } else { None }
 }
 
 /// The type in a name such as `mapToInt`.
@@ -84,8 +89,8 @@ fn stream(element: Option<Primitive>, mut items: Vec<Value>) -> Flow<Value> {
     ListKind::Stream(element).of(items)
 }
 
-pub(super) fn optional(value: Option<Value>) -> Flow<Value> {
-    ListKind::Optional.of(value.into_iter().filter(|value| !value.is_null()).collect())
+pub(super) fn optional(element: Option<Primitive>, value: Option<Value>) -> Flow<Value> {
+    ListKind::Optional(element).of(value.into_iter().filter(|value| !value.is_null()).collect())
 }
 
 fn content(call: &Call<'_, '_>) -> Option<Value> {

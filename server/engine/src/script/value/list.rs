@@ -26,7 +26,7 @@ pub(crate) enum ListKind {
     /// Streams are evaluated eagerly.
     Stream(Option<Primitive>),
     /// No value or one.
-    Optional,
+    Optional(Option<Primitive>),
     /// The collection, the next position, and whether `remove` is allowed.
     Iterator,
     /// A function of the program, with its captured values.

@@ -1,6 +1,6 @@
 //! Java's `toString`.
 
-use super::{ListKind, Object, Value, family};
+use super::{ListKind, Object, Primitive, Value, family};
 use crate::script::budget::{self, Budget};
 use crate::script::fault::Flow;
 use tandem_common::Result;
@@ -45,8 +45,16 @@ impl Value {
                 push(out, "}")
             }
             Value::List(list) if list.kind == ListKind::Entry => print_all(&list.read(), ["", "=", ""], out),
-            Value::List(list) if list.kind == ListKind::Optional && list.len() == 0 => push(out, "Optional.empty"),
-            Value::List(list) if list.kind == ListKind::Optional => print_all(&list.read(), ["Optional[", "", "]"], out),
+            Value::List(list) if self.is(family::OPTIONAL) => {
+                let class = match list.kind {
+                    ListKind::Optional(Some(Primitive::Int)) => "OptionalInt",
+                    ListKind::Optional(Some(Primitive::Long)) => "OptionalLong",
+                    ListKind::Optional(Some(Primitive::Double)) => "OptionalDouble",
+                    _ => "Optional",
+                };
+                push(out, class)?;
+                if list.len() == 0 { push(out, ".empty") } else { print_all(&list.read(), ["[", "", "]"], out) }
+            }
             _ if self.is(family::COLLECTION) => print_all(&self.elements()?, ["[", ", ", "]"], out),
             _ => push(out, &self.scalar_text()?),
         }

@@ -357,7 +357,7 @@ fn list_family(kind: ListKind) -> Families {
         ListKind::Entry => ENTRY,
         ListKind::Token => TOKEN,
         ListKind::Stream(_) => STREAM,
-        ListKind::Optional => OPTIONAL,
+        ListKind::Optional(_) => OPTIONAL,
         ListKind::Iterator => ITERATOR,
         ListKind::Lambda(_) | ListKind::Reference(_) | ListKind::Function(_) => FUNCTION,
         ListKind::Collector(_) => COLLECTOR,
