@@ -160,6 +160,11 @@ impl Value {
         matches!(self, Value::Map(_))
     }
 
+    /// Whether this is an array, as opposed to a collection.
+    pub fn is_array(&self) -> bool {
+        self.is(family::ARRAY)
+    }
+
     /// Whether this is `null`.
     pub fn is_null(&self) -> bool {
         matches!(self, Value::Null)

@@ -97,9 +97,10 @@ impl FieldScripts {
         for FieldScript { name, ignore_failure, script, segments } in &mut self.0 {
             let script = segments.entry(segment).or_insert_with(|| script.open(script.shard.searcher.segment_reader(segment)));
             script.document.source.clone_from(&source);
-            let values = match script.run(doc, 0.0).and_then(|value| value.to_json()) {
-                Ok(Value::Array(values)) => values,
-                Ok(value) => vec![value],
+            let values = match script.run(doc, 0.0).and_then(|value| value.to_json().map(|json| (json, value.is_array()))) {
+                // A collection is the values of the field, but an array is one value.
+                Ok((Value::Array(values), false)) => values,
+                Ok((value, _)) => vec![value],
                 Err(_) if *ignore_failure => continue,
                 Err(error) => return Err(error),
             };
