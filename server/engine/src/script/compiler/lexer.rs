@@ -65,6 +65,7 @@ fn next(rest: &str, previous: Option<&Token<'_>>) -> Flow<(TokenKind, usize)> {
     Ok(match rest.chars().next().unwrap_or_default() {
         _ if word > 0 && follows_dot => (TokenKind::Name, word),
         '0'..='9' => (TokenKind::Number, if rest.starts_with("0x") || rest.starts_with("0X") { word } else { decimal_length(rest) }),
+        '.' if !follows_operand && span(&rest[1..], u8::is_ascii_digit) > 0 => (TokenKind::Number, decimal_length(rest)),
         _ if word > 0 => {
             (if KEYWORDS.split(' ').any(|keyword| keyword == &rest[..word]) { TokenKind::Symbol } else { TokenKind::Name }, word)
         }
@@ -82,12 +83,15 @@ fn next(rest: &str, previous: Option<&Token<'_>>) -> Flow<(TokenKind, usize)> {
 
 fn decimal_length(rest: &str) -> usize {
     let mut length = span(rest, u8::is_ascii_digit);
-    for lead in [".", "e", "E", "e-", "E-", "e+", "E+"] {
+    for lead in [".", "e", "E", "e-", "E-", "e+", "E+", ".e", ".E"] {
         let digits = rest[length..].strip_prefix(lead).map_or(0, |after| span(after, u8::is_ascii_digit));
         if digits > 0 {
             length += lead.len() + digits;
         }
     }
+    // Expressions allow `1.`, and the token filters of existing indices may have it.
+    let after_dot = rest[length..].strip_prefix('.').map(|after| &after[..span(after, u8::is_ascii_alphanumeric)]);
+    length += usize::from(matches!(after_dot, Some("" | "d" | "D")));
     length + usize::from(rest[length..].starts_with(['l', 'L', 'f', 'F', 'd', 'D']))
 }
 
