@@ -193,6 +193,15 @@ mod tests {
     }
 
     #[test]
+    fn the_scripts_of_indices_from_earlier_releases_still_compile() {
+        for script in ["token.position > 4.", "token.position > 4.d", "token.position > 4.e0", "token.position == 5 || false && 1 / 0 == 1"]
+        {
+            assert_eq!(wanted(script).as_deref(), Ok("Foo"), "{script}");
+        }
+        assert_eq!(wanted(&["token.type =~ /<NUM/"; 101].join(" || ")).as_deref(), Ok("12"));
+    }
+
+    #[test]
     fn what_opensearch_refuses_is_refused() {
         for (script, reason) in [
             ("token.term.length()", "Cannot cast from [int] to [boolean]."),

@@ -97,6 +97,11 @@ impl<'s> Compiler<'s> {
         self.tokens[(self.next + ahead).min(self.tokens.len() - 1)]
     }
 
+    /// An index opens only if its token filters compile, so they are not refused for what an earlier release accepted.
+    fn is_token_filter(&self) -> bool {
+        self.context.name == "analysis"
+    }
+
     fn advance(&mut self) -> Token<'s> {
         let token = self.peek(0);
         self.next += 1;

@@ -10,17 +10,19 @@ use crate::script::value::{ListKind, Object, Type, Value};
 
 /// The regular expressions of one script. Each may take megabytes.
 const PATTERNS_MAX: usize = 100;
+const TOKEN_FILTER_PATTERNS_MAX: usize = 500;
 const DIMENSIONS_MAX: usize = 255;
 
 impl<'s> Compiler<'s> {
     pub(super) fn operand(&mut self) -> Flow<Expression> {
         let token = self.peek(0);
+        let patterns_max = if self.is_token_filter() { TOKEN_FILTER_PATTERNS_MAX } else { PATTERNS_MAX };
         let literal = match (token.kind, token.text) {
             (TokenKind::Name, _) => return self.named(),
             (TokenKind::Number, text) => lexer::number("", text),
             (TokenKind::Text, text) => Ok(lexer::unquoted(text).into()),
-            (TokenKind::Regex, _) if allot(&mut self.program.counts.patterns) >= PATTERNS_MAX => {
-                refuse!(token.at, "The script has more than [{PATTERNS_MAX}] regular expressions.")
+            (TokenKind::Regex, _) if allot(&mut self.program.counts.patterns) >= patterns_max => {
+                refuse!(token.at, "The script has more than [{patterns_max}] regular expressions.")
             }
             (TokenKind::Regex, text) => Pattern::of_literal(text).and_then(|pattern| Object::Pattern(pattern.into()).value()),
             (_, "true" | "false") => Ok(Value::Bool(token.text == "true")),
@@ -70,7 +72,7 @@ impl<'s> Compiler<'s> {
         let access = self.context.access;
         Some(match name {
             _ if !self.sees_context => return None,
-            "params" if self.context.name != "analysis" => (Node::Params, Type::Def),
+            "params" if !self.is_token_filter() => (Node::Params, Type::Def),
             "doc" if access >= Access::Fields => (Node::Constant(Value::Doc), Type::Def),
             "explanation" if access >= Access::Scoring => (Node::Explanation, Type::Def),
             "_score" if access >= Access::Score => {

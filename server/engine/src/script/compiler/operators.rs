@@ -142,7 +142,9 @@ impl Compiler<'_> {
             ("+", ..) if left.kind == Type::STRING || right.kind == Type::STRING => (Node::Join(left.into(), right.into()), Type::STRING),
             (_, Some(operator), _) => {
                 let kind = result_type(operator, &left, &right)?;
-                if let (Node::Constant(a), Node::Constant(b), Type::Primitive(_)) = (&left.node, &right.node, kind) {
+                if let (Node::Constant(a), Node::Constant(b), Type::Primitive(_)) = (&left.node, &right.node, kind)
+                    && !self.is_token_filter()
+                {
                     return Ok(self.constant(operator.apply(a, b).map_err(|fault| fault.at(start))?, start));
                 }
                 (Node::Binary(operator, left.into(), right.into()), kind)
