@@ -56,6 +56,8 @@ fn a_run_is_limited_in_memory_steps_and_nesting() {
         ("def s = 'a'; while (true) { s += s }", "bytes of memory"),
         ("new long[2000000000]", "bytes of memory"),
         ("def s = 'a'; for (int i = 0; i < 20; i++) { s += s } while (true) { 'b'.endsWith(s) }", "steps"),
+        ("def s = 'a'; for (int i = 0; i < 20; i++) { s += s } while (true) { 'b'.compareTo(s) }", "steps"),
+        ("def s = 'a'; for (int i = 0; i < 24; i++) { s += s } while (true) { boolean found = s =~ /a/ }", "steps"),
         ("def l = []; while (true) { l = [l] }", "levels deep"),
         ("def l = []; def m = ['l': [l]]; l.add(m)", "self-referencing"),
         ("def l = []; l.add(Optional.of(l))", "self-referencing"),
@@ -64,6 +66,12 @@ fn a_run_is_limited_in_memory_steps_and_nesting() {
         let found = execute(source);
         assert!(found.contains(reason), "{source}: {found}");
     }
+}
+
+#[test]
+fn a_long_source_cannot_multiply_the_work() {
+    assert!(execute(&format!("def m = [:]; while (true) {{ m = m.{} ?: m }}", "a".repeat(50_000))).contains("steps"));
+    assert!(execute(&format!("1{}", " /* a".repeat(1_000))).ends_with("unterminated comment."));
 }
 
 #[test]

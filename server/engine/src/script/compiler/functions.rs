@@ -157,7 +157,7 @@ impl<'s> Compiler<'s> {
             frame_size: self.frame.size,
             body,
             fallback: self.frame.returns.zero(),
-            cost: self.next - first_token + self.frame.size,
+            cost: self.cost_since(first_token) + self.frame.size,
         })
     }
 

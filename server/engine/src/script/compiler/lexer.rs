@@ -70,6 +70,7 @@ fn next(rest: &str, previous: Option<&Token<'_>>) -> Flow<(TokenKind, usize)> {
             (if KEYWORDS.split(' ').any(|keyword| keyword == &rest[..word]) { TokenKind::Symbol } else { TokenKind::Name }, word)
         }
         quote @ ('\'' | '"') => (TokenKind::Text, quoted_length(rest, quote)?),
+        '/' if rest.starts_with("/*") => throw!(IllegalArgument, "unterminated comment."),
         '/' if !follows_operand => {
             let length = quoted_length(rest, '/')?;
             (TokenKind::Regex, length + span(&rest[length..], |flag| b"cilmsUux".contains(flag)))

@@ -102,6 +102,12 @@ impl<'s> Compiler<'s> {
         self.context.name == "analysis"
     }
 
+    /// The steps for running the source from a token up to here. The length counts too, because names are hashed and compared.
+    fn cost_since(&self, first_token: usize) -> usize {
+        let characters = self.tokens.get(first_token).map_or(0, |first| self.peek(0).at - first.at);
+        self.next - first_token + characters / 64
+    }
+
     fn advance(&mut self) -> Token<'s> {
         let token = self.peek(0);
         self.next += 1;

@@ -134,7 +134,7 @@ impl Compiler<'_> {
             None => self.expect("while").and_then(|()| self.condition()).map(LoopKind::DoWhile)?,
         };
         self.frame.locals.truncate(scope);
-        statements.push(Statement::Loop(Box::new(Loop { kind, body, at, cost: self.next - first_token })));
+        statements.push(Statement::Loop(Box::new(Loop { kind, body, at, cost: self.cost_since(first_token) })));
         Ok(Statement::Block(statements))
     }
 

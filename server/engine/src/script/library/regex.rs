@@ -108,6 +108,8 @@ impl Matcher {
         let found = groups.as_ref().and_then(|groups| groups.get(0));
         let scanned = found.map_or(self.text.len(), |(_, end)| end).saturating_sub(from);
         budget::steps(scanned * (1 + self.pattern.source.len() / 32) + if matches!(regex, JavaRegex::Linear(_)) { 32 } else { 10_000 })?;
+        // A search may read far beyond its match, as `a.*b|a` does. It rarely does, so the rest of the text is charged lightly.
+        budget::steps(self.text.len().saturating_sub(from) / 512)?;
         (self.groups, self.next) = (groups, found.map_or(self.next, |found| JavaRegex::after(&self.text, found)));
         Ok(found)
     }

@@ -104,7 +104,7 @@ impl Value {
     /// The natural order, which exists only within one class.
     pub(crate) fn compare_to(&self, other: &Value) -> Flow<i32> {
         Ok(match (self, other) {
-            (Value::Text(a), Value::Text(b)) => budget::steps(a.len().min(b.len()) / 2).map(|()| compare_text(a, b))?,
+            (Value::Text(a), Value::Text(b)) => budget::steps((a.len() + b.len()) / 4).map(|()| compare_text(a, b))?,
             (Value::Bool(a), Value::Bool(b)) => a.cmp(b) as i32,
             (Value::Int(a), Value::Int(b)) => a.cmp(b) as i32,
             (Value::Long(a), Value::Long(b)) => a.cmp(b) as i32,
