@@ -8,7 +8,7 @@ INDEX = {
 }
 LEAVES = {
     "painless": ["params.p", "doc['many'].size()", "doc['d'].value.dayOfMonth", "doc['k'].value.length()", "1.5f", "7L",
-                 "_score.doubleValue()"],
+                 "((double) _score.doubleValue())"],
     "expression": ["p", "doc['many']", "doc['many'].median()", "doc['many'].empty", "doc['d'].date.monthOfYear", "(doc['n'] & 3)",
                    "_score"],
 }

@@ -131,13 +131,8 @@ scenarios:
         match: {error.root_cause.0.reason: 'For input string: "x"'}
       - do: POST /include-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag, include: '[a'}}}}
-        differs:
-          name: wording
-          tandem: {status: 400, match: {error.root_cause.0.reason: 'failed to parse the pattern [[a]'}}
-          opensearch:
-            status: 400
-            error: {type: search_phase_execution_exception, reason: all shards failed, root: illegal_argument_exception, cause: illegal_argument_exception}
-            match: {error.root_cause.0.reason: "expected ']' at position 2"}
+        status: 400
+        match: {error.root_cause.0.reason: "expected ']' at position 2"}
       - do: POST /include-a/_search
         body: {size: 0, aggs: {t: {terms: {field: tag, include: {partition: 3, num_partitions: 3}}}}}
         differs:

@@ -201,9 +201,9 @@ pub struct Suggestion {
     pub input: String,
     /// The weight that ranks the suggestion.
     pub weight: u32,
-    /// The indexed term; empty until the input has been analyzed.
-    pub entry: String,
-    /// Its encoded context values. The term is indexed once behind each of them.
+    /// The indexed terms, one for each combination of synonyms; empty until the input has been analyzed.
+    pub entries: Vec<String>,
+    /// Its encoded context values. Each term is indexed once behind each of them.
     pub contexts: Vec<String>,
 }
 

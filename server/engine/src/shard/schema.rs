@@ -299,11 +299,13 @@ impl ShardSchema {
                     IndexValue::Words(Box::new(PreTokenizedString { text: String::new(), tokens }))
                 }
                 FieldValue::Suggestion(suggestion) => {
-                    let Suggestion { input, entry, contexts, .. } = *suggestion;
-                    match self.second_field(number).filter(|_| !entry.is_empty()) {
-                        Some(entries) if contexts.is_empty() => document.push((entries, IndexValue::Text(entry))),
-                        Some(entries) => document.extend(contexts.into_iter().map(|context| (entries, IndexValue::Text(context + &entry)))),
-                        None => {}
+                    let Suggestion { input, mut entries, contexts, .. } = *suggestion;
+                    if !contexts.is_empty() {
+                        entries =
+                            contexts.iter().flat_map(|context| entries.iter().map(move |entry| format!("{context}{entry}"))).collect();
+                    }
+                    if let Some(second) = self.second_field(number) {
+                        document.extend(entries.into_iter().map(|entry| (second, IndexValue::Text(entry))));
                     }
                     IndexValue::Text(input)
                 }

@@ -64,15 +64,15 @@ impl<'n> Params<'n> {
     /// # Errors
     /// An unknown parameter.
     pub(super) fn check_known(&self) -> Result<()> {
+        let Some((key, value)) = self.first_unknown()? else { return Ok(()) };
+        self.reached.set(Some(value.place));
+        Err(unknown_field(self.kind, key, value, &self.known.borrow()))
+    }
+
+    /// Returns the first parameter that was never read.
+    pub(super) fn first_unknown(&self) -> Result<Option<(&'n str, &'n Node<'n>)>> {
         let known = self.known.borrow();
-        for field in self.node.fields() {
-            let (key, value) = field?;
-            if !known.contains(&key) {
-                self.reached.set(Some(value.place));
-                return Err(unknown_field(self.kind, key, value, &known));
-            }
-        }
-        Ok(())
+        self.node.fields().find(|field| !field.as_ref().is_ok_and(|(key, _)| known.contains(key))).transpose()
     }
 
     /// `[1:30] [terms] failed to parse field [size]`

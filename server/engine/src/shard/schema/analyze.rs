@@ -4,7 +4,7 @@ use super::ShardSchema;
 use crate::analysis::AnalyzerRegistry;
 use smallvec::SmallVec;
 use std::collections::{HashMap, HashSet};
-use tandem_common::mapping::field_types::{completion_entry, completion_key};
+use tandem_common::mapping::field_types::completion_entry;
 use tandem_common::mapping::{FieldType, FieldValue, IndexOptions, LeafField, LeafOptions, ParsedDocument, PlacedWord};
 use tantivy::tokenizer::TokenizerManager;
 
@@ -27,7 +27,7 @@ impl ShardSchema {
 
     fn analyze_value(&self, number: u32, value: &mut FieldValue, tokenizers: &TokenizerManager) {
         if let FieldValue::Suggestion(suggestion) = value {
-            suggestion.entry = self.suggestion_entry(number, &suggestion.input, suggestion.weight, tokenizers);
+            suggestion.entries = self.suggestion_entries(number, &suggestion.input, suggestion.weight, tokenizers);
             return;
         }
         let FieldValue::Text(text) = value else { return };
@@ -102,19 +102,17 @@ impl ShardSchema {
         words
     }
 
-    /// The term that a suggestion is found by; empty where it has no word.
-    fn suggestion_entry(&self, number: u32, input: &str, weight: u32, tokenizers: &TokenizerManager) -> String {
-        let Some(options) = self.mapping.leaf(number).map(LeafField::options) else { return String::new() };
-        let mut units = 0;
+    /// Returns the terms that a suggestion is found by; none if it has no tokens.
+    fn suggestion_entries(&self, number: u32, input: &str, weight: u32, tokenizers: &TokenizerManager) -> Vec<String> {
+        let Some(leaf) = self.mapping.leaf(number) else { return Vec::new() };
+        let (options, mut units) = (leaf.options(), 0);
         let within = |letter: &char| {
             units += letter.len_utf16();
             units <= options.max_input_length
         };
         let input: String = input.chars().take_while(within).collect();
-        let words: Vec<(usize, String)> =
-            words_of(tokenizers, &options.analyzer, &input).into_iter().map(|word| (word.position, word.text)).collect();
-        let key = completion_key(&words, options.preserve_separators);
-        if key.is_empty() { key } else { completion_entry(&key, weight, &input) }
+        let keys = leaf.completion_keys(&words_of(tokenizers, &options.analyzer, &input));
+        keys.iter().map(|key| completion_entry(key, weight, &input)).collect()
     }
 }
 

@@ -31,6 +31,13 @@ impl BucketScript {
     pub(in crate::search::aggregations) fn read(name: &str, kind: &str, params: Params<'_>) -> Result<Self> {
         let (paths, script, gaps) = (params.get("buckets_path")?, params.script("script")?, GapPolicy::read(&params)?);
         let format = if kind == SELECTOR { None } else { format(&params)? };
+        if let (SELECTOR, Some((key, value))) = (kind, params.first_unknown()?) {
+            let reason = match value.kind_name() {
+                token @ ("VALUE_STRING" | "START_ARRAY" | "START_OBJECT") => format!("Unknown key for a {token} in [{name}]: [{key}]."),
+                token => format!("Unexpected token {token} in [{name}]."),
+            };
+            return Err(parsing_at(value.place, reason));
+        }
         params.check_known()?;
         match (paths, script) {
             (Some(paths), Some(script)) => Ok(BucketScript { kind: kind.to_owned(), variables: variables(paths)?, script, gaps, format }),
