@@ -27,7 +27,7 @@ impl<'s> Explanations<'s> {
             return subsearches.iter().map(|part| build(part.query.as_ref(), part.index_boost)).collect::<Result<_>>().map(Self::Hybrid);
         }
         let rescorers = search.rescore.iter().map(|rescorer| Ok((rescorer, build(Some(&rescorer.query), None)?))).collect::<Result<_>>()?;
-        Ok(Self::Query { query: build(selector.query, search.index_boost)?, rescorers })
+        Ok(Self::Query { query: build(search.query.as_ref(), search.index_boost)?, rescorers })
     }
 
     /// Returns the `_explanation` of a hit.

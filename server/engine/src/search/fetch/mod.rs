@@ -77,7 +77,9 @@ pub(super) struct Selector<'s> {
 
 impl<'s> Selector<'s> {
     pub(super) fn of(search: &'s SearchSource) -> Self {
-        Selector { query: search.query.as_ref(), search: Some(search) }
+        // An alias filter wraps the query in a `bool`, as its first clause. The filter must not show in highlights, names or inner hits.
+        let own = |query: &'s Query| if search.alias_filter.is_some() { query.children().into_iter().next() } else { Some(query) };
+        Selector { query: search.query.as_ref().and_then(own), search: Some(search) }
     }
 
     fn queries(self) -> impl Iterator<Item = &'s Query> {
