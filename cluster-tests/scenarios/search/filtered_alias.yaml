@@ -23,3 +23,10 @@ scenarios:
         status: 200
         length: {aggregations.top.hits.hits: 1}
         absent: [aggregations.top.hits.hits.0.highlight]
+
+  - name: a search with only suggestions has no hits
+    steps:
+      - do: POST /veiled-red/_search
+        body: {suggest: {s: {text: quik, term: {field: t}}}}
+        status: 200
+        match: {hits.total.value: 0, hits.hits: [], suggest.s.0.options.0.text: quick}

@@ -115,6 +115,10 @@ fn alias_routing(names: &IndexNames, index: &IndexMetadata, given: Option<&str>)
 
 /// Restricts a search by an alias filter.
 pub(super) fn filtered(source: &SearchSource, filter: &Value) -> Result<SearchSource> {
+    // Such a search returns no hits, and a query would make it return some. As in OpenSearch, suggestions are not filtered.
+    if source.is_only_suggest() {
+        return Ok(source.clone());
+    }
     let query = source.query.as_ref().map_or_else(|| json!({"match_all": {}}), Query::to_json);
     let both = json!({"bool": {"must": [query], "filter": [filter]}});
     Ok(SearchSource { query: Some(Query::parse(&both)?), alias_filter: Some(Query::parse(filter)?), ..source.clone() })
