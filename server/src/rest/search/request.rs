@@ -57,6 +57,7 @@ pub(super) fn parse(call: &Call) -> Result<SearchRequest> {
     let source = source(call)?;
     at_least(params, "max_concurrent_shard_requests", 1, "maxConcurrentShardRequests must be >= 1")?;
     flag(params, "ccs_minimize_roundtrips")?;
+    params.time("cancel_after_time_interval")?;
     Ok(SearchRequest {
         indices: call.indices(IndicesOptions::default())?,
         source,
@@ -76,7 +77,11 @@ fn source(call: &Call) -> Result<SearchSource> {
     let mut source = SearchSource::parse_text(&call.body)?;
     let mut fields = parameters(params)?;
     fields.extend(call.source_parameters().map(|source| ("_source".to_owned(), source)));
+    // These two parameters add to the lists of the body.
+    let (sort, docvalue_fields) = (std::mem::take(&mut source.sort), std::mem::take(&mut source.docvalue_fields));
     source.merge(&fields)?;
+    source.sort.splice(..0, sort);
+    source.docvalue_fields.splice(..0, docvalue_fields);
     // A plain number cannot express a lower bound.
     if params.bool("rest_total_hits_as_int", false)?
         && let TrackTotalHits::UpTo(limit) = *source.track_total_hits.get_or_insert(TrackTotalHits::Exact)
@@ -150,7 +155,7 @@ fn search_type(name: Option<&str>) -> Result<SearchType> {
 
 /// Converts `q` and its related parameters to a `query_string` query.
 pub(in crate::rest) fn add_query(body: &mut Map<String, Value>, params: &Params) -> Result<()> {
-    let Some(text) = params.text("q") else { return Ok(()) };
+    let Some(text) = params.get("q") else { return Ok(()) };
     let mut query = json!({"query": text});
     for (parameter, field) in [("df", "default_field"), ("analyzer", "analyzer"), ("default_operator", "default_operator")] {
         if let Some(value) = params.text(parameter) {
@@ -166,9 +171,9 @@ pub(in crate::rest) fn add_query(body: &mut Map<String, Value>, params: &Params)
     Ok(())
 }
 
-/// `terminate_after`, which must not be negative here, unlike in a body.
+/// `terminate_after`, which must not be negative here, unlike in a body. 0 leaves that of the body.
 pub(super) fn add_terminate_after(body: &mut Map<String, Value>, params: &Params) -> Result<()> {
-    if let Some(number) = params.int("terminate_after")? {
+    if let Some(number) = params.int("terminate_after")?.filter(|number| *number != 0) {
         if number < 0 {
             return Err(Error::illegal_argument("terminateAfter must be > 0"));
         }
@@ -198,7 +203,7 @@ fn parameters(params: &Params) -> Result<Map<String, Value>> {
         body.insert("timeout".into(), timeout.into());
     }
     for name in ["stored_fields", "docvalue_fields", "stats"] {
-        if params.text(name).is_some() {
+        if params.get(name).is_some() {
             body.insert(name.into(), params.list(name).into());
         }
     }
