@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_cluster::IndexMetadata;
+use tandem_cluster::state::IndexState;
 use tandem_common::env::clock;
 use tandem_common::mapping::FieldCapability;
 use tandem_common::{Context, Error, Result, Settings, blocking};
@@ -84,7 +85,9 @@ pub async fn execute(services: &Services, context: &Context, request: FieldCapsR
 
 /// Describes the mapped fields of this cluster's indices.
 pub(super) async fn in_cluster(services: &Services, context: &Context, request: FieldCapsRequest) -> Result<FieldCapsResponse> {
-    let mut indices = resolve::indices(&services.cluster.state(), &request.indices, Purpose::Open)?;
+    let mut indices = resolve::indices(&services.cluster.state(), &request.indices, Purpose::Metadata)?;
+    // As in OpenSearch, a closed index is left out even if it is named.
+    indices.retain(|index| index.state == IndexState::Open);
     indices.sort_by(|a, b| a.name.cmp(&b.name));
     if let Some(query) = request.index_filter {
         let filter = IndexFilter { query, now_millis: clock::wall_millis() };
