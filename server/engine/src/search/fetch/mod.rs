@@ -174,7 +174,7 @@ impl<'s> Fetcher<'s> {
             sort: top_doc.sort.iter().map(SortValue::to_json).collect(),
             source: shows_source.then(|| self.loader.shown_source(&document, [&self.visible, &source.source])).transpose()?,
             version: if source.version { number("_version")?.map(tantivy::u64_to_i64) } else { None },
-            seq_no: source.seq_no_primary_term.then_some(top_doc.seq_no),
+            seq_no: if source.seq_no_primary_term { number("_seq_no")?.map(tantivy::u64_to_i64) } else { None },
             primary_term: if source.seq_no_primary_term { number("_primary_term")? } else { None },
             fields: Some(fields).filter(|fields| !fields.is_empty()),
             explanation: explanation.transpose()?,

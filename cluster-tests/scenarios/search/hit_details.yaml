@@ -1,0 +1,18 @@
+about: The less common parts of a hit.
+
+indices: [detail-a, detail-b]
+
+before:
+  - do: PUT /detail-a
+    body: {mappings: {properties: {c: {type: completion}, words: {type: text, fielddata: true}}}}
+    status: 200
+  - {do: PUT /detail-a/_doc/1, body: {c: apple}, status: 201}
+  - {do: 'PUT /detail-a/_doc/2?refresh', body: {c: banana, words: [The fox, a fox]}, status: 201}
+
+scenarios:
+  - name: a completion has the sequence number of its document
+    steps:
+      - do: POST /detail-a/_search
+        body: {seq_no_primary_term: true, suggest: {s: {prefix: ban, completion: {field: c}}}}
+        status: 200
+        match: {suggest.s.0.options.0._seq_no: 1, suggest.s.0.options.0._primary_term: 1}
