@@ -16,3 +16,14 @@ scenarios:
         body: {seq_no_primary_term: true, suggest: {s: {prefix: ban, completion: {field: c}}}}
         status: 200
         match: {suggest.s.0.options.0._seq_no: 1, suggest.s.0.options.0._primary_term: 1}
+
+  - name: docvalue_fields show the words of a text with fielddata, and the index
+    steps:
+      - do: POST /detail-a/_search
+        body: {query: {ids: {values: ['2']}}, docvalue_fields: [words, _index]}
+        status: 200
+        match: {hits.hits.0.fields: {words: [a, fox, the], _index: [detail-a]}}
+      - do: POST /detail-a/_search
+        body: {docvalue_fields: [_ignored]}
+        status: 400
+        match: {error.root_cause.0.reason: 'Fielddata is not supported on field [_ignored] of type [_ignored]'}

@@ -5,13 +5,14 @@ use crate::search::SearchSource;
 use crate::search::aggregations::DecimalFormat;
 use crate::search::filter::SegmentContext;
 use crate::search::query::{ColumnType, QueryContext, column_type};
-use crate::search::sort_keys::no_columns;
+use crate::search::sort_keys::{has_words, no_columns};
+use crate::search::term_vectors::DocumentTerms;
 use crate::shard::schema::entries_name;
 use crate::shard::searcher::ShardSearcher;
 use serde_json::Value;
 use std::net::Ipv6Addr;
 use tandem_common::mapping::field_types::{DateFormat, GeoPoint, Moment, print_ip, split_flat_entry};
-use tandem_common::mapping::{FieldType, LeafField};
+use tandem_common::mapping::{FieldType, LeafField, Mapping};
 use tandem_common::settings::catalogue::MAX_DOCVALUE_FIELDS;
 use tandem_common::{Error, Result, pattern};
 use tantivy::{DocId, u64_to_f64, u64_to_i64};
@@ -24,8 +25,9 @@ pub(super) fn docvalue_fields<'s>(context: &QueryContext<'s>, source: &'s Search
     let mut fields = Vec::new();
     for (name, format) in &source.docvalue_fields {
         if name.contains('*') {
-            let matching = context.shard.schema.mapping().leaves().iter().filter(|leaf| pattern::matches(name, &leaf.path));
-            let shown = matching.filter(|leaf| !leaf.field_type.is_range() && no_columns(&leaf.path, leaf).is_none());
+            let mapping = context.shard.schema.mapping();
+            let matching = mapping.leaves().iter().filter(|leaf| pattern::matches(name, &leaf.path));
+            let shown = matching.filter(|leaf| !leaf.field_type.is_range() && refusal(mapping, &leaf.path, leaf).is_none());
             fields.extend(shown.map(|leaf| (&*leaf.path, format.as_deref())));
         } else {
             fields.push((name.as_str(), format.as_deref()));
@@ -58,13 +60,13 @@ pub(in crate::search) struct DocValueField<'s> {
 
 impl<'s> DocValueField<'s> {
     pub(in crate::search) fn resolve(shard: &'s ShardSearcher, name: &'s str, format: Option<&str>) -> Result<Self> {
-        if matches!(name, "_version" | "_source" | "_routing") {
+        if matches!(name, "_version" | "_source" | "_routing" | "_ignored" | "_field_names") {
             return Err(Error::illegal_argument(format!("Fielddata is not supported on field [{name}] of type [{name}]")));
         }
         let mapping = shard.schema.mapping();
         let leaf = mapping.field(name).map(|(_, leaf)| leaf);
-        if let Some(refusal) = leaf.and_then(|leaf| no_columns(name, leaf)) {
-            return Err(refusal);
+        if let Some(error) = leaf.and_then(|leaf| refusal(mapping, name, leaf)) {
+            return Err(error);
         }
         let below = mapping.flat_field(name).filter(|_| leaf.is_none()).map(|(_, flat, path)| (entries_name(&flat.path), path));
         let mut field = DocValueField { name, leaf, date_format: None, decimal_format: None, below };
@@ -91,6 +93,7 @@ impl<'s> DocValueField<'s> {
             (Some(leaf), _) => self.leaf_values(leaf, place, doc),
             (None, "_seq_no") => Ok(numbers(place, self.name, doc)?.into_iter().map(|raw| u64_to_i64(raw).into()).collect()),
             (None, "_id") => Ok(vec![Document::load_root(place, doc)?.id.into()]),
+            (None, "_index") => Ok(vec![place.shard.shard.index.as_str().into()]),
             (None, _) => Ok(Vec::new()),
         }
     }
@@ -108,6 +111,7 @@ impl<'s> DocValueField<'s> {
                 let address = |code| Some(Ipv6Addr::from_bits(column.as_ref()?.addresses()?.compact_to_u128(u32::try_from(code).ok()?)));
                 numbers(place, path, doc)?.into_iter().filter_map(address).map(|address| print_ip(address).into()).collect()
             }
+            _ if has_words(leaf) => words(place, leaf, doc)?,
             _ if matches!(column_type(leaf), ColumnType::Text) => texts(place, path, doc)?.into_iter().map(Value::from).collect(),
             _ => numbers(place, path, doc)?.into_iter().map(|raw| self.number(leaf, raw)).collect(),
         })
@@ -128,6 +132,20 @@ impl<'s> DocValueField<'s> {
         };
         self.decimal_format.as_ref().zip(value.as_f64()).map_or(value, |(format, number)| format.print(number).into())
     }
+}
+
+/// Returns why a field cannot be shown, if it cannot. Only root documents have a source to take words from.
+fn refusal(mapping: &Mapping, name: &str, leaf: &LeafField) -> Option<Error> {
+    let is_nested = || leaf.path.match_indices('.').any(|(dot, _)| mapping.is_nested(leaf.path.split_at(dot).0));
+    if has_words(leaf) && !is_nested() { None } else { no_columns(name, leaf) }
+}
+
+/// Returns the distinct words of a text with `fielddata`, in term order. Analyzing one document costs less than uninverting its segment.
+fn words(place: SegmentContext<'_>, leaf: &LeafField, doc: DocId) -> Result<Vec<Value>> {
+    let Some((number, _)) = place.shard.schema.mapping().field(&leaf.path) else { return Ok(Vec::new()) };
+    let document = Document::load_root(place, doc)?;
+    let terms = DocumentTerms::new(place.shard, &document.source).terms(number, leaf, None);
+    Ok(terms.into_keys().map(Value::from).collect())
 }
 
 /// Returns a document's raw doc values in ascending order.
