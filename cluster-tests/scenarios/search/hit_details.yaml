@@ -27,3 +27,13 @@ scenarios:
         body: {docvalue_fields: [_ignored]}
         status: 400
         match: {error.root_cause.0.reason: 'Fielddata is not supported on field [_ignored] of type [_ignored]'}
+
+  - name: a source that the mapping disables cannot be filtered
+    steps:
+      - {do: PUT /detail-b, body: {mappings: {_source: {enabled: false}}}, status: 200}
+      - {do: 'PUT /detail-b/_doc/1?refresh', body: {n: 1}, status: 201}
+      - {do: POST /detail-b/_search, body: {_source: true}, status: 200, absent: [hits.hits.0._source]}
+      - do: POST /detail-b/_search
+        body: {_source: [n]}
+        status: 400
+        match: {error.root_cause.0.reason: 'unable to fetch fields from _source field: _source is disabled in the mappings for index [detail-b]'}

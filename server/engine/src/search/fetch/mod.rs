@@ -163,6 +163,12 @@ impl<'s> Fetcher<'s> {
         let is_loaded = is_identified || self.highlighter.is_some();
         let document = if is_loaded { self.loader.load(place, top_doc.doc)? } else { Document::unloaded(top_doc.doc) };
         let number = |column| Ok::<_, Error>(place.view.numbers(place.segment, column)?.and_then(|column| column.first(document.root)));
+        if self.visible.is_off() && source.shows_source() && !source.source.shows_all() {
+            return Err(Error::illegal_argument(format!(
+                "unable to fetch fields from _source field: _source is disabled in the mappings for index [{}]",
+                place.shard.shard.index
+            )));
+        }
         let shows_source = source.shows_source() && !self.visible.is_off();
         let explanation = self.explanations.as_ref().map(|explanations| explanations.of(&self.context, top_doc, &self.rescore_windows));
         let highlight = self.highlighter.as_ref().map(|highlighter| highlighter.highlight(&document.id, top_doc.doc, &document.source));
