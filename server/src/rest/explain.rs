@@ -33,10 +33,7 @@ pub(super) fn routes() -> Vec<Route> {
 
 /// Parses the query in the body, or else in `q`.
 fn query_source(call: &Call) -> Result<SearchSource> {
-    let mut source = count_source(&call.body).map_err(|error| match error {
-        Error::Parsing { .. } => error,
-        cause => Error::Parsing { reason: "Failed to parse".into(), position: Some((1, 1)), cause: Some(Box::new(cause)) },
-    })?;
+    let mut source = count_source(&call.body)?;
     if source.query.is_none() {
         let mut fields = Map::new();
         add_query(&mut fields, &call.params)?;

@@ -21,7 +21,10 @@ pub(super) async fn count(app: App, call: Call) -> Result<Answer> {
     add_query(&mut fields, &call.params)?;
     add_terminate_after(&mut fields, &call.params)?;
     if let Some(text) = call.params.text("min_score") {
-        let score: f64 = text.parse().map_err(|_| Error::NumberFormat { input: text.to_owned() })?;
+        let score: f64 = text.parse().map_err(|_| Error::IllegalArgument {
+            reason: format!("Failed to parse float parameter [min_score] with value [{text}]"),
+            cause: Some(Box::new(Error::NumberFormat { input: text.to_owned() })),
+        })?;
         fields.insert("min_score".into(), score.into());
     }
     source.merge(&fields)?;
@@ -44,11 +47,9 @@ pub(in crate::rest) fn count_source(body: &[u8]) -> Result<SearchSource> {
     }
     let at = |node: &Node<'_>, reason| Error::Parsing { reason, position: Some(node.place), cause: None };
     let failed = |cause: Error| match cause {
-        // JSON syntax errors are reported as a failure to parse the whole body.
-        Error::JsonParse { .. } | Error::JsonEof { .. } | Error::StreamConstraints { .. } => {
-            Error::Parsing { reason: "Failed to parse".into(), position: Some((1, 1)), cause: Some(Box::new(cause)) }
-        }
-        cause => cause,
+        Error::Parsing { .. } => cause,
+        // Any other error is reported as a failure to parse the whole body.
+        cause => Error::Parsing { reason: "Failed to parse".into(), position: Some((1, 1)), cause: Some(Box::new(cause)) },
     };
     let (root, _) = json::parse_partial(body);
     if let NodeValue::Broken(error) = root.value {

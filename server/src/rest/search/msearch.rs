@@ -83,7 +83,9 @@ fn parse(app: &App, call: &mut Call, prepare: Option<Prepare<'_>>) -> Result<Vec
         let request = match prepare {
             None => {
                 item.body = whole.slice_ref(body);
-                Ok(request::parse(&item)?)
+                let request = request::parse(&item)?;
+                request.validate()?;
+                Ok(request)
             }
             Some(prepare) => prepare(json::parse(body)?).and_then(|prepared| {
                 item.body = json::to_bytes(&prepared)?;

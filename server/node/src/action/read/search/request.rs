@@ -49,7 +49,11 @@ impl SearchRequest {
         Self { indices, source, ..Self::default() }
     }
 
-    pub(super) fn validate(&self) -> Result<()> {
+    /// Checks that the options fit together.
+    ///
+    /// # Errors
+    /// Options that exclude each other.
+    pub fn validate(&self) -> Result<()> {
         let source = &self.source;
         let (scroll, pit) = (self.scroll.is_some(), source.pit.is_some());
         let is_inexact = source.track_total_hits.is_some_and(|track| track != TrackTotalHits::Exact);
