@@ -33,3 +33,9 @@ scenarios:
   - name: cancel_after_time_interval must be a time
     steps:
       - {do: 'GET /inurl-a/_search?cancel_after_time_interval=x', status: 400, error: {type: illegal_argument_exception, like: failed to parse setting}}
+
+  - name: every page of a scroll with terminate_after says whether it was reached
+    steps:
+      - {do: 'GET /inurl-a/_search?scroll=10s&size=1&terminate_after=2', status: 200, capture: {id: _scroll_id}}
+      - {do: POST /_search/scroll, body: {scroll_id: '${id}', scroll: 10s}, status: 200, match: {terminated_early: true}}
+      - {do: DELETE /_search/scroll, body: {scroll_id: '${id}'}, status: 200}

@@ -26,8 +26,8 @@ pub(super) struct Cursor {
 
 impl Cursor {
     pub(super) fn new(source: Arc<SearchSource>, now_millis: i64, first: &QueryResult) -> Self {
-        let totals =
-            QueryResult { total: first.total, max_score: first.max_score, best_value: first.best_value.clone(), ..QueryResult::nothing() };
+        let QueryResult { total, max_score, terminated_early, .. } = *first;
+        let totals = QueryResult { total, max_score, terminated_early, best_value: first.best_value.clone(), ..QueryResult::nothing() };
         let mut cursor =
             Self { source: Arc::clone(&source), now_millis, totals, after: None, ahead: Vec::new(), is_exhausted: false, batch: 0 };
         cursor.fill(&source, first);

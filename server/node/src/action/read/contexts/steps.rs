@@ -121,8 +121,8 @@ async fn next_page(services: &Services, reader: &ReaderContext, settings: Arc<Se
     }
     let cursor = reader.cursor.lock();
     let cursor = cursor.as_ref().ok_or_else(|| Error::illegal_argument("the first page of the scroll failed on this shard"))?;
-    let SearchSource { size, ref sort, track_total_hits, named_queries_score, .. } = *cursor.source;
-    let page = SearchSource { size, sort: sort.clone(), track_total_hits, named_queries_score, ..SearchSource::default() };
+    let SearchSource { size, ref sort, track_total_hits, named_queries_score, terminate_after, .. } = *cursor.source;
+    let page = SearchSource { size, sort: sort.clone(), track_total_hits, named_queries_score, terminate_after, ..SearchSource::default() };
     Ok(Queried { answer: (cursor.page(), Vec::new(), None, 0), aggregations: None, skipped: false, page: Some(page) })
 }
 
