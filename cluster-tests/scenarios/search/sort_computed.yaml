@@ -285,3 +285,18 @@ scenarios:
         length: {hits.hits: 3}
         match: {hits.hits.0._id: '2', hits.hits.1._id: '1', hits.hits.2._id: '3', hits.hits.2.sort.0: Infinity}
         close: {hits.hits.0.sort.0: 314475.2324967229, hits.hits.1.sort.0: 471652.9360993537}
+
+  - name: the filter of a nested sort can look up its terms
+    steps:
+      - {do: PUT /computed, body: {mappings: {properties: {parts: {type: nested, properties: {n: {type: long}}}}}}, status: 200}
+      - do: POST /computed/_bulk?refresh=true
+        lines:
+          - {index: {_id: '1'}}
+          - {parts: [{n: 1}, {n: 9}], wanted: [5, 9]}
+          - {index: {_id: '2'}}
+          - {parts: [{n: 2}, {n: 5}]}
+        status: 200
+      - do: POST /computed/_search
+        body: {sort: {parts.n: {nested: {path: parts, filter: {terms: {parts.n: {index: computed, id: '1', path: wanted}}}}}}}
+        status: 200
+        match: {hits.hits.0.sort: [5], hits.hits.1.sort: [9]}

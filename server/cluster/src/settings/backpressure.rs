@@ -11,7 +11,7 @@ use tandem_common::{Error, Result, Settings};
 /// An unknown mode, or a number out of bounds.
 pub fn check_backpressure(changes: &Settings) -> Result<()> {
     for (key, value) in changes.iter().filter(|(key, _)| key.starts_with("search_backpressure.")) {
-        let (Some(setting), Some(text)) = (find(key), value.text()) else { continue };
+        let (Some(setting), Some(text)) = (find(key), changes.text(key)) else { continue };
         let reason = match text.trim().parse() {
             _ if key.ends_with(".mode") => setting.check(key, value).err().map(|_| format!("Invalid SearchBackpressureMode: {text}")),
             Ok(number) => out_of_bounds(key, text, number),

@@ -30,6 +30,10 @@ impl NestedSort {
         NestedSort { levels: vec![(path.to_owned(), None)], children_max: usize::MAX, json }
     }
 
+    pub(super) fn filters(&self) -> impl Iterator<Item = &Value> {
+        self.levels.iter().filter_map(|(_, filter)| filter.as_ref())
+    }
+
     /// Parses the value of `nested`. Returns `None` if it has no path. For an unknown key, sets `failed_at` to the location of its value.
     pub(super) fn read(node: &Node<'_>, failed_at: &mut Location) -> Result<Option<Self>> {
         let mut sort = NestedSort { levels: Vec::new(), children_max: usize::MAX, json: node.to_value()? };

@@ -236,6 +236,11 @@ impl SearchSource {
         }
     }
 
+    /// Returns the filters of nested sorts, which are parsed on the shard.
+    pub fn sort_filters(&self) -> impl Iterator<Item = &Value> {
+        self.sort.iter().filter_map(|spec| spec.nested.as_ref()).flat_map(|nested| nested.filters())
+    }
+
     fn has_inner_hits(&self) -> bool {
         let mut found = false;
         self.visit_queries(&mut |query| query.visit(&mut |inner| found |= inner.inner_hits().is_some()));

@@ -40,7 +40,7 @@ pub(super) async fn resolve_in(
 ) -> Result<()> {
     let mut lookups = Vec::new();
     source.visit_queries(&mut |query: &Query| lookups.extend(query.lookups()));
-    filters.iter().for_each(|filter| of_query(filter, &mut lookups));
+    filters.iter().chain(source.sort_filters()).for_each(|filter| of_query(filter, &mut lookups));
     if let Some(aggregations) = &source.aggregations {
         of_aggregations(&aggregations.to_json(), &mut lookups);
     }

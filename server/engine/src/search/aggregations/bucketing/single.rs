@@ -19,7 +19,7 @@ use tantivy::DocId;
 #[derive(Debug)]
 pub(in crate::search::aggregations) enum SingleAggregation {
     Filter(Box<Query>),
-    Missing(ValuesParams),
+    Missing(Box<ValuesParams>),
     Global,
 }
 
@@ -35,7 +35,7 @@ impl SingleAggregation {
                 let values = ValuesParams::read(&params)?;
                 params.finish()?;
                 values.check_field()?;
-                Ok(SingleAggregation::Missing(values))
+                Ok(SingleAggregation::Missing(Box::new(values)))
             }
             _ => {
                 params.finish()?;
