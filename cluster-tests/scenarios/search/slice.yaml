@@ -91,3 +91,17 @@ scenarios:
             total: {value: 2, relation: eq}
             max_score: 1.0
             hits: [{_index: slicehash-a, _id: '3', _score: 1.0}, {_index: slicehash-a, _id: '4', _score: 1.0}]
+
+  - name: documents without a value are in the first slice
+    steps:
+      - {do: PUT /slicehash-a, body: {mappings: {properties: {n: {type: long}}}}, status: 200}
+      - {do: 'PUT /slicehash-a/_doc/alone?refresh', body: {}, status: 201}
+      - {do: 'POST /slicehash-a/_bulk?refresh', lines: [{index: {_id: with}}, {n: 1}, {index: {_id: without}}, {}], status: 200}
+      - do: POST /slicehash-a/_search?scroll=1s
+        body: {slice: {id: 0, max: 2, field: n}, query: {ids: {values: [alone, without]}}}
+        status: 200
+        match: {hits.total.value: 2}
+      - do: POST /slicehash-a/_search?scroll=1s
+        body: {slice: {id: 1, max: 2, field: n}, query: {ids: {values: [alone, without]}}}
+        status: 200
+        match: {hits.total.value: 0}

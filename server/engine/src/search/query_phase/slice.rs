@@ -75,10 +75,14 @@ fn column_name<'s>(shard: &'s ShardSearcher, field: &'s str) -> Result<Option<&'
     }
 }
 
+/// A document without a value has the hash 0.
 fn by_number(shard: &ShardSearcher, segment: &SegmentReader, column: &str, is_own: impl Fn(u32) -> bool) -> Result<Bits> {
-    let Some(column) = shard.view(segment).numbers(segment, column)? else { return Ok(Bits::new(0, false)) };
+    let Some(column) = shard.view(segment).numbers(segment, column)? else { return Ok(Bits::new(segment.max_doc(), is_own(0))) };
     let mut bits = Bits::new(segment.max_doc(), true);
-    bits.keep(|doc| column.values(doc).any(|value| is_own(mix64(tantivy::u64_to_i64(value).cast_unsigned()) as u32)));
+    bits.keep(|doc| match column.first(doc) {
+        Some(_) => column.values(doc).any(|value| is_own(mix64(tantivy::u64_to_i64(value).cast_unsigned()) as u32)),
+        None => is_own(0),
+    });
     Ok(bits)
 }
 
