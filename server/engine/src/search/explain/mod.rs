@@ -59,6 +59,7 @@ const TYPES: &[Downcast] = &[
     downcast::<query::FieldScored>,
     downcast::<query::Fitting>,
     downcast::<query::Rescored>,
+    downcast::<query::SynonymQuery>,
     downcast::<query::scoring::FeatureQuery>,
     downcast::<query::scoring::FormulaQuery>,
     downcast::<query::automaton::AutomatonQuery>,

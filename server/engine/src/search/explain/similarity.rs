@@ -34,6 +34,19 @@ impl Explainer<'_> {
         frequency: f32,
         score: Score,
     ) -> Result<Explanation> {
+        let description = if terms.len() == 1 { TERM_FREQUENCY.to_owned() } else { format!("phraseFreq={}", java_float(frequency)) };
+        self.similarity_with(text, terms, model, Explanation::new(frequency, description), score)
+    }
+
+    /// As [`Explainer::similarity`], with the frequency already explained.
+    pub(in crate::search) fn similarity_with(
+        self,
+        text: &str,
+        terms: &[Term],
+        model: Model,
+        freq: Explanation,
+        score: Score,
+    ) -> Result<Explanation> {
         let weight = Explanation::new(score, format!("weight({text} in {}) [PerFieldSimilarity], result of:", self.doc));
         let Some(field) = terms.first().map(Term::field) else { return Ok(weight) };
         let documents = self.statistics.total_num_docs().map_err(index_error)?;
@@ -41,8 +54,7 @@ impl Explainer<'_> {
         let containing = terms.iter().map(|term| self.statistics.doc_freq(term).map_err(index_error)).collect::<Result<Vec<_>>>()?;
         let length = self.segment.fieldnorms_readers().get_field(field).map_err(index_error)?.map_or(1, |norms| norms.fieldnorm(self.doc));
 
-        let shown = java_float(frequency);
-        let freq = Explanation::new(frequency, if terms.len() == 1 { TERM_FREQUENCY.to_owned() } else { format!("phraseFreq={shown}") });
+        let shown = java_float(freq.value());
         let dl = Explanation::new(
             length as f32,
             if length < APPROXIMATE_LENGTH { "dl, length of field" } else { "dl, length of field (approximate)" },

@@ -121,13 +121,19 @@ fn combined(mut parts: impl Iterator<Item = Result<(Counts, f32)>>) -> Result<Co
 #[derive(Clone, Debug)]
 pub(in crate::search) struct CombinedTerm {
     /// The word and its synonyms, field by field, with the weight of the field.
-    terms: Vec<(Term, f32)>,
-    model: Model,
-    statistics: WordStatistics,
-    description: String,
+    pub(super) terms: Vec<(Term, f32)>,
+    pub(super) model: Model,
+    pub(super) statistics: WordStatistics,
+    pub(super) description: String,
 }
 
 impl CombinedTerm {
+    /// Returns `None` if the document does not match.
+    pub(super) fn frequency_and_score(&self, reader: &SegmentReader, boost: Score, doc: DocId) -> tantivy::Result<Option<(f32, Score)>> {
+        let mut scorer = self.open(reader, boost)?;
+        Ok((scorer.seek(doc) == doc).then(|| (scorer.frequency(), scorer.score())))
+    }
+
     fn open(&self, reader: &SegmentReader, boost: Score) -> tantivy::Result<CombinedScorer> {
         let (mut postings, mut lengths) = (Vec::new(), Vec::new());
         for terms in self.terms.chunk_by(|one, next| one.0.field() == next.0.field()) {

@@ -1,10 +1,13 @@
 //! The type `cross_fields` of `multi_match` and `query_string`: each word may be in any of the fields that share an analyzer.
 
 use super::field::{term_query, word_query};
+use super::graph_clauses::FieldClauses;
 use super::match_::{MatchOptions, build_match, leaf_of};
 use super::multi_match::{best_of, is_mapped};
+use super::positional::has_positions;
 use super::similarity::is_constant;
 use super::text::{field_counts, with_frequency, words};
+use super::token_graph::{Clauses, TokenGraph};
 use super::{Built, QueryContext, boosted, nothing, text_of};
 use crate::search::index_error;
 use serde_json::Value;
@@ -45,11 +48,16 @@ pub(super) fn build_cross_fields(
     for (analysis, fields) in groups {
         let mut clauses = Vec::new();
         let query = if let (Analysis::Analyzer(analyzer), 2..) = (analysis, fields.len()) {
-            for stacked in words(context, "multi_match", analyzer, &text_of(text))?.chunk_by(|one, next| one.position == next.position) {
-                let pairs = fields.iter().flat_map(|(field, boost)| stacked.iter().map(move |word| (*field, *boost, word.text.as_str())));
-                clauses.push(blended(context, pairs, options, tie_breaker)?);
+            let (group, text) = (Group { context, fields: &fields, options, tie_breaker }, text_of(text));
+            let found = words(context, "multi_match", analyzer, &text)?;
+            if let Some(graph) = TokenGraph::of(context, analyzer, &text, &found) {
+                Some(graph.build(context, &group, options)?)
+            } else {
+                for word in &found {
+                    clauses.push(group.word(&[word.text.as_str()])?);
+                }
+                options.combine(clauses)?
             }
-            options.combine(clauses)?
         } else {
             for (field, boost) in fields {
                 clauses.extend(build_match(context, field, text, options)?.map(|query| boosted(query, boost)));
@@ -59,6 +67,39 @@ pub(super) fn build_cross_fields(
         built.extend(query.or_else(|| options.zero_terms_all.then(|| options.zero_terms_query())));
     }
     Ok(best_of(built, tie_breaker))
+}
+
+/// Boosted fields that share an analyzer.
+struct Group<'g> {
+    context: &'g QueryContext<'g>,
+    fields: &'g [(&'g str, f32)],
+    options: &'g MatchOptions,
+    tie_breaker: f32,
+}
+
+impl Clauses for Group<'_> {
+    fn word(&self, stacked: &[&str]) -> Result<Built> {
+        let pairs = self.fields.iter().flat_map(|(field, boost)| stacked.iter().map(move |word| (*field, *boost, *word)));
+        blended(self.context, pairs, self.options, self.tie_breaker)
+    }
+
+    fn wants_phrases(&self) -> bool {
+        let mut leaves = self.fields.iter().filter_map(|(name, _)| leaf_of(self.context, name));
+        !self.options.splits_synonym_phrases && leaves.all(has_positions)
+    }
+
+    /// A phrase must be in one field, and is not blended.
+    fn phrase(&self, path: &[(usize, &str)]) -> Result<Built> {
+        let Group { context, fields, options, tie_breaker } = *self;
+        let schema = &context.shard.schema;
+        let mut phrases = Vec::new();
+        for (name, boost) in fields {
+            let Some((number, leaf)) = schema.mapping().field(name) else { continue };
+            let Some(field) = schema.leaf_field(number) else { continue };
+            phrases.push(boosted(FieldClauses { context, leaf, field, options }.phrase(path)?, *boost));
+        }
+        Ok(best_of(phrases, tie_breaker).unwrap_or_else(nothing))
+    }
 }
 
 /// Builds the `dis_max` of words in boosted fields. All are scored with about the highest document frequency, so that a word does not

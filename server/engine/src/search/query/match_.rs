@@ -4,8 +4,10 @@ use super::common_terms::Cutoff;
 use super::field::{FieldTarget, normalized, not_searchable, term_query, word_query};
 use super::fuzzy::{FuzzyOptions, fuzzy_query};
 use super::fuzzy_query::FuzzyQuery;
+use super::graph_clauses::FieldClauses;
 use super::minimum_should_match::MinimumShouldMatch;
 use super::text::{Word, scored, words};
+use super::token_graph::TokenGraph;
 use super::{
     Built, Common, Kind, Query, QueryBuilder, QueryContext, everything, flag, nothing, parsing_at, single_field, text, text_of, unsupported,
 };
@@ -15,6 +17,7 @@ use tandem_common::mapping::{FieldType, LeafField};
 use tandem_common::{Error, Result};
 use tantivy::Term;
 use tantivy::query::{BooleanQuery, EmptyQuery, Occur};
+use tantivy::schema::Field;
 
 #[derive(Clone, Debug)]
 pub(super) struct MatchQuery {
@@ -34,6 +37,8 @@ pub(super) struct MatchOptions {
     pub(super) slop: u32,
     /// Whether a phrase closes the gaps that stop words leave.
     pub(super) ignores_position_increments: bool,
+    /// Whether a synonym of several words is a conjunction instead of a phrase.
+    pub(super) splits_synonym_phrases: bool,
     pub(super) fuzzy: FuzzyOptions,
     pub(super) cutoff_frequency: Option<f32>,
 }
@@ -55,17 +60,19 @@ impl MatchOptions {
 
     /// Joins the queries of the words by `operator` and `minimum_should_match`. Returns `None` if there are none.
     pub(super) fn combine(&self, mut clauses: Vec<Built>) -> Result<Option<Built>> {
-        if clauses.len() < 2 {
-            return Ok(clauses.pop());
-        }
+        if clauses.len() < 2 { Ok(clauses.pop()) } else { self.join(clauses).map(Some) }
+    }
+
+    /// As [`MatchOptions::combine`], but even a single clause becomes a boolean query.
+    pub(super) fn join(&self, clauses: Vec<Built>) -> Result<Built> {
         // With `AND` there are no optional clauses, so a positive minimum cannot be met.
         let (occur, optional) = if self.all_words { (Occur::Must, 0) } else { (Occur::Should, clauses.len()) };
         let wanted = self.minimum_should_match.as_ref().map_or(Ok(0), |minimum| minimum.of(optional))?;
-        if wanted > optional {
-            return Ok(Some(nothing()));
+        if wanted > optional || clauses.is_empty() {
+            return Ok(nothing());
         }
         let clauses = clauses.into_iter().map(|clause| (occur, clause)).collect();
-        Ok(Some(Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted.max(1).min(optional)))))
+        Ok(Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted.max(1).min(optional))))
     }
 
     /// Parses a match option. Returns false if `key` is not one.
@@ -86,8 +93,7 @@ impl MatchOptions {
                 self.slop = u32::try_from(super::whole(value)?).map_err(|_| Error::illegal_argument("No negative slop allowed."))?;
             }
             "cutoff_frequency" => self.cutoff_frequency = Some(super::number(value)? as f32),
-            // Without effect: synonyms generate no phrase queries.
-            "auto_generate_synonyms_phrase_query" => {}
+            "auto_generate_synonyms_phrase_query" => self.splits_synonym_phrases = !flag(value)?,
             _ => return self.fuzzy.take(key, value),
         }
         Ok(true)
@@ -144,7 +150,9 @@ pub(super) fn parse_text_query(query: &str, body: &Node<'_>, common: &mut Common
 
 /// The terms of a query text for one field, or a finished query if the field is not analyzed.
 pub(super) enum Analyzed {
+    /// Terms with their positions. Only those of a phrase can share one.
     Words(Vec<(usize, Term)>),
+    Graph(Field, TokenGraph),
     Done(Built),
     /// The analyzer left no token.
     NoTerms,
@@ -171,8 +179,14 @@ pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, tex
     let found = match &options.analyzer {
         None if splits => split_at_blanks(context, leaf, &text_of(text)),
         analyzer => {
-            let for_phrases = leaf.options().search_quote_analyzer.as_ref().filter(|_| query.starts_with("match_phrase"));
-            words(context, query, analyzer.as_ref().or(for_phrases).unwrap_or(&leaf.options().search_analyzer), &text_of(text))?
+            let (is_phrase, text) = (query.starts_with("match_phrase"), text_of(text));
+            let for_phrases = leaf.options().search_quote_analyzer.as_ref().filter(|_| is_phrase);
+            let analyzer = analyzer.as_ref().or(for_phrases).unwrap_or(&leaf.options().search_analyzer);
+            let found = words(context, query, analyzer, &text)?;
+            if let Some(graph) = TokenGraph::of(context, analyzer, &text, &found).filter(|graph| graph.is_branched || !is_phrase) {
+                return Ok(Analyzed::Graph(index_field, graph));
+            }
+            found
         }
     };
     if found.is_empty() {
@@ -184,7 +198,7 @@ pub(super) fn analyzed(context: &QueryContext<'_>, query: &str, field: &str, tex
 /// Splits a query text on whitespace and normalizes the parts, for a keyword field.
 fn split_at_blanks(context: &QueryContext<'_>, leaf: &LeafField, text: &str) -> Vec<Word> {
     let parts = text.split_whitespace().enumerate();
-    parts.map(|(position, part)| Word { text: normalized(context, leaf, part), position }).collect()
+    parts.map(|(position, part)| Word { text: normalized(context, leaf, part), position, length: 1 }).collect()
 }
 
 impl MatchQuery {
@@ -207,6 +221,10 @@ pub(super) fn build_match(context: &QueryContext<'_>, field: &str, text: &Value,
             return Ok(Some(built));
         }
         Analyzed::NoTerms => return Ok(None),
+        Analyzed::Graph(index_field, graph) => {
+            let Some(leaf) = leaf_of(context, field) else { return Ok(Some(nothing())) };
+            return graph.build(context, &FieldClauses { context, leaf, field: index_field, options }, options).map(Some);
+        }
         Analyzed::Words(terms) => terms,
     };
     context.count_words(terms.iter().map(|(_, term)| term))?;

@@ -2,7 +2,8 @@
 
 use super::field::{FieldTarget, term_query, word_query};
 use super::fuzzy::fuzzy_query;
-use super::match_::{Analyzed, MatchOptions, analyzed, parse_text_query};
+use super::graph_clauses::FieldClauses;
+use super::match_::{Analyzed, MatchOptions, analyzed, leaf_of, parse_text_query};
 use super::pattern::{PatternKind, PatternQuery};
 use super::text::scored;
 use super::{Built, Common, Kind, Query, QueryContext, constant, nothing, text_of, unsupported};
@@ -75,6 +76,7 @@ pub(super) fn build_bool_prefix(context: &QueryContext<'_>, field: &str, text: &
     let mut terms = match analyzed(context, "match_bool_prefix", field, text, options)? {
         Analyzed::Done(built) => return Ok(Some(built)),
         Analyzed::NoTerms => return Ok(None),
+        Analyzed::Graph(field, graph) => return FieldClauses { context, leaf, field, options }.bool_prefix(&graph).map(Some),
         Analyzed::Words(terms) => terms,
     };
     context.count_words(terms.iter().map(|(_, term)| term))?;
@@ -103,6 +105,14 @@ pub(super) fn build_bool_prefix(context: &QueryContext<'_>, field: &str, text: &
     let wanted = if options.all_words { 0 } else { wanted.max(1) };
     let clauses = clauses.into_iter().map(|clause| (occur, clause)).collect();
     Ok(Some(Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted))))
+}
+
+/// Builds a prefix of a query string under `analyze_wildcard`. It differs from [`build_bool_prefix`] only for stacked tokens.
+pub(super) fn build_analyzed_prefix(context: &QueryContext<'_>, name: &str, text: &Value, options: &MatchOptions) -> Result<Option<Built>> {
+    match (analyzed(context, "match_bool_prefix", name, text, options)?, leaf_of(context, name)) {
+        (Analyzed::Graph(field, graph), Some(leaf)) => FieldClauses { context, leaf, field, options }.analyzed_prefix(&graph).map(Some),
+        _ => build_bool_prefix(context, name, text, options),
+    }
 }
 
 fn word_of(term: &Term) -> String {

@@ -1,10 +1,12 @@
 //! `match_phrase`: the words of a text next to each other.
 
 use super::field::word_query;
+use super::graph_clauses::{Ending, FieldClauses};
 use super::match_::{Analyzed, MatchOptions, analyzed, leaf_of, parse_text_query};
 use super::multi_match::best_of;
 use super::positional::PositionalQuery;
 use super::similarity::by_similarity;
+use super::synonym::synonym_query;
 use super::text::scored;
 use super::{Built, Common, Kind, Query, QueryContext, nothing, unsupported};
 use serde_json::Value;
@@ -48,6 +50,10 @@ pub(super) fn build_phrase(context: &QueryContext<'_>, field: &str, text: &Value
     let mut terms = match analyzed(context, "match_phrase", field, text, options)? {
         Analyzed::Done(built) => return Ok(Some(built)),
         Analyzed::NoTerms => return Ok(None),
+        Analyzed::Graph(index_field, graph) => {
+            let Some(leaf) = leaf_of(context, field) else { return Ok(Some(nothing())) };
+            return FieldClauses { context, leaf, field: index_field, options }.whole_phrase(&graph, Ending::Word).map(Some);
+        }
         Analyzed::Words(terms) => terms,
     };
     let Some(leaf) = leaf_of(context, field) else { return Ok(Some(nothing())) };
@@ -59,19 +65,34 @@ pub(super) fn build_phrase(context: &QueryContext<'_>, field: &str, text: &Value
     if let Some(shingles) = shingle_field(context, leaf, &terms, options) {
         return build_phrase(context, &shingles, text, options);
     }
+    phrase_of_terms(context, field, leaf, terms, options).map(Some)
+}
+
+/// Builds the phrase of one or more terms at their offsets. `field` is the name by which `leaf` was asked for.
+pub(super) fn phrase_of_terms(
+    context: &QueryContext<'_>,
+    field: &str,
+    leaf: &LeafField,
+    terms: Vec<(usize, Term)>,
+    options: &MatchOptions,
+) -> Result<Built> {
     context.count_leaves(1)?;
     let all: Vec<Term> = terms.iter().map(|(_, term)| term.clone()).collect();
     let positions = terms.chunk_by(|one, next| one.0 == next.0).count();
+    if positions == 1 && terms.len() > 1 && terms[0].0 == 0 {
+        return synonym_query(context, leaf, terms[0].1.field(), all);
+    }
     let inner = if positions == 1 {
-        best_of(all.iter().map(|term| word_query(context, leaf, term)).collect(), 0.0).unwrap_or_else(nothing)
+        // After a stop word Lucene sums the scores of stacked terms.
+        best_of(all.iter().map(|term| word_query(context, leaf, term)).collect(), 1.0).unwrap_or_else(nothing)
     } else if leaf.options().index_options != IndexOptions::Positions {
-        return without_positions(field, options).map(Some);
+        return without_positions(field, options);
     } else if options.slop == 0 && terms.windows(2).all(|pair| pair[0].0 + 1 == pair[1].0) {
         by_similarity(context, leaf, &all, Box::new(PhraseQuery::new_with_offset(terms)))
     } else {
-        return Ok(Some(Box::new(PositionalQuery::of_phrase(context, (leaf, all[0].field()), terms, options.slop)?)));
+        return Ok(Box::new(PositionalQuery::of_phrase(context, (leaf, all[0].field()), terms, options.slop)?));
     };
-    Ok(Some(scored(context, leaf, &all, inner)))
+    Ok(scored(context, leaf, &all, inner))
 }
 
 /// Returns the subfield of a `search_as_you_type` field with the longest shingles that fit an exact phrase. Those are the rarest.

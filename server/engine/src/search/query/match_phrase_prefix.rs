@@ -2,6 +2,7 @@
 
 use super::automaton::AutomatonQuery;
 use super::field::{FieldTarget, not_searchable};
+use super::graph_clauses::{Ending, FieldClauses};
 use super::match_::{Analyzed, MatchOptions, analyzed, leaf_of};
 use super::match_phrase::{shingle_field, without_positions};
 use super::pattern::{PatternKind, PatternQuery, read_value, terms_with_prefix};
@@ -59,18 +60,33 @@ pub(super) fn build_phrase_prefix(context: &QueryContext<'_>, name: &str, text: 
             return Err(Error::illegal_argument(reason));
         }
     };
-    let Analyzed::Words(mut terms) = analyzed(context, NAME, name, text, options)? else { return Ok(None) };
+    let terms = match analyzed(context, NAME, name, text, options)? {
+        Analyzed::Words(terms) => terms,
+        Analyzed::Graph(_, graph) => return FieldClauses { context, leaf, field, options }.whole_phrase(&graph, Ending::Prefix).map(Some),
+        Analyzed::Done(_) | Analyzed::NoTerms => return Ok(None),
+    };
     if let Some(shingles) = shingle_field(context, leaf, &terms, options) {
         return build_phrase_prefix(context, &shingles, text, options);
     }
+    phrase_prefix_of_terms(context, name, (leaf, field), terms, options).map(Some)
+}
+
+/// Builds the phrase of terms at their offsets, of which the last are prefixes. `name` is the name by which `leaf` was asked for.
+pub(super) fn phrase_prefix_of_terms(
+    context: &QueryContext<'_>,
+    name: &str,
+    (leaf, field): (&LeafField, Field),
+    mut terms: Vec<(usize, Term)>,
+    options: &MatchOptions,
+) -> Result<Built> {
     context.count_leaves(1)?;
     let last_offset = terms.last().map_or(0, |(offset, _)| *offset);
     let last = terms.split_off(terms.partition_point(|(offset, _)| *offset < last_offset));
     if !terms.is_empty() && leaf.options().index_options != IndexOptions::Positions {
-        return without_positions(name, options).map(Some);
+        return without_positions(name, options);
     }
     let prefixes = last.iter().map(|(_, term)| term.value().as_str().unwrap_or_default().to_owned()).collect();
-    PhrasePrefix { leaf, field, terms, last_offset, prefixes }.build(context, options).map(Some)
+    PhrasePrefix { leaf, field, terms, last_offset, prefixes }.build(context, options)
 }
 
 struct PhrasePrefix<'l> {

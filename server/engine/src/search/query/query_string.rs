@@ -8,7 +8,7 @@ use super::flat_object::takes_patterns;
 use super::fuzzy::{Fuzziness, FuzzyOptions};
 use super::fuzzy_query::FuzzyQuery;
 use super::match_::{MatchOptions, is_and_operator, is_text, leaf_of};
-use super::match_bool_prefix::build_bool_prefix;
+use super::match_bool_prefix::build_analyzed_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
 use super::multi_match::{MultiMatchKind, expanded, field_and_boost, is_mapped, or_default_fields, over_fields};
@@ -44,6 +44,7 @@ pub(super) struct QueryStringQuery {
     pub(super) minimum_should_match: Option<MinimumShouldMatch>,
     pub(super) escape: bool,
     pub(super) enable_position_increments: bool,
+    pub(super) splits_synonym_phrases: bool,
     pub(super) fuzzy: FuzzyOptions,
     allow_leading_wildcard: bool,
     analyze_wildcard: bool,
@@ -94,8 +95,7 @@ pub(super) fn parse(body: &json::Node<'_>) -> Result<Query> {
             "fuzzy_prefix_length" => drop(query.fuzzy.take("prefix_length", value)?),
             "fuzzy_max_expansions" => drop(query.fuzzy.take("max_expansions", value)?),
             "fuzziness" | "fuzzy_transpositions" | "fuzzy_rewrite" => drop(query.fuzzy.take(key, value)?),
-            // Without effect: synonyms are searched term by term.
-            "auto_generate_synonyms_phrase_query" => {}
+            "auto_generate_synonyms_phrase_query" => query.splits_synonym_phrases = !flag(value)?,
             _ if common.take(key, value)? => {}
             _ => return Err(unsupported("query_string", key, value)),
         }
@@ -250,7 +250,7 @@ impl Builder<'_> {
         let prefix = prefix_of(pattern);
         self.over_fields(fields, |field| match prefix.as_deref() {
             Some(prefix) if self.query.analyze_wildcard && is_text(self.context, field) => {
-                build_bool_prefix(self.context, field, &prefix.into(), &self.options())
+                build_analyzed_prefix(self.context, field, &prefix.into(), &self.options())
             }
             Some(prefix) => self.multi_term(field, prefix, PatternKind::Prefix),
             None => self.multi_term(field, pattern, PatternKind::Wildcard),
@@ -287,6 +287,7 @@ impl Builder<'_> {
             analyzer: self.query.analyzer.clone(),
             lenient: self.lenient,
             ignores_position_increments: !self.query.enable_position_increments,
+            splits_synonym_phrases: self.query.splits_synonym_phrases,
             ..MatchOptions::default()
         }
     }

@@ -4,7 +4,7 @@ use super::excluded::excluded;
 use super::fuzzy::{Fuzziness, FuzzyOptions};
 use super::fuzzy_query::FuzzyQuery;
 use super::match_::{MatchOptions, build_match, is_and_operator, is_text};
-use super::match_bool_prefix::build_bool_prefix;
+use super::match_bool_prefix::build_analyzed_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
 use super::multi_match::{expanded, field_and_boost, or_default_fields, over_fields};
@@ -31,6 +31,7 @@ pub(super) struct SimpleQueryStringQuery {
     /// The suffix appended to field names for quoted phrases.
     pub(super) quote_field_suffix: Option<String>,
     pub(super) minimum_should_match: Option<MinimumShouldMatch>,
+    pub(super) splits_synonym_phrases: bool,
     pub(super) fuzzy: FuzzyOptions,
     analyze_wildcard: bool,
 }
@@ -48,6 +49,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         analyzer: None,
         quote_field_suffix: None,
         minimum_should_match: None,
+        splits_synonym_phrases: false,
         fuzzy: FuzzyOptions::default(),
         analyze_wildcard: false,
     };
@@ -69,8 +71,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             "fuzzy_max_expansions" => drop(query.fuzzy.take("max_expansions", value)?),
             "fuzzy_transpositions" => drop(query.fuzzy.take(key, value)?),
             "analyze_wildcard" => query.analyze_wildcard = flag(value)?,
-            // Without effect: synonyms are searched term by term.
-            "auto_generate_synonyms_phrase_query" => {}
+            "auto_generate_synonyms_phrase_query" => query.splits_synonym_phrases = !flag(value)?,
             _ if common.take(key, value)? => {}
             _ => return Err(parsing_at(value.place, format!("[{name}] unsupported field [{key}]"))),
         }
@@ -149,7 +150,7 @@ impl Builder<'_> {
             Token::Prefix(text) => self.over_fields(1.0, |field| {
                 if self.query.analyze_wildcard && is_text(self.context, field) {
                     let options = MatchOptions { all_words: false, ..self.options() };
-                    return Ok(Some(build_bool_prefix(self.context, field, &text.as_str().into(), &options)?.unwrap_or_else(nothing)));
+                    return Ok(Some(build_analyzed_prefix(self.context, field, &text.as_str().into(), &options)?.unwrap_or_else(nothing)));
                 }
                 let value = self.normalized(field, text);
                 PatternQuery::new(field, value, PatternKind::Prefix).build(self.context).map(Some)
@@ -163,6 +164,7 @@ impl Builder<'_> {
             all_words: self.query.all_words,
             analyzer: self.query.analyzer.clone(),
             lenient: self.lenient || self.has_patterns,
+            splits_synonym_phrases: self.query.splits_synonym_phrases,
             ..MatchOptions::default()
         }
     }

@@ -152,9 +152,12 @@ pub(super) fn field_counts(context: &QueryContext<'_>, leaf: &LeafField, field: 
 }
 
 /// One token of an analyzed query text.
+#[derive(Clone)]
 pub(super) struct Word {
     pub(super) text: String,
     pub(super) position: usize,
+    /// How many positions it spans.
+    pub(super) length: usize,
 }
 
 /// Analyzes `text` with the named analyzer.
@@ -170,7 +173,7 @@ pub(super) fn words(context: &QueryContext<'_>, query: &str, analyzer: &str, tex
     let mut words = Vec::new();
     while stream.advance() {
         let token = stream.token();
-        words.push(Word { text: token.text.clone(), position: token.position });
+        words.push(Word { text: token.text.clone(), position: token.position, length: token.position_length });
         // A phrase is one clause, so the clause limit applies only to very long phrases, to bound their size.
         if query != "match_phrase" || words.len() > EXPANSIONS_MAX {
             context.check_clauses(words.len())?;

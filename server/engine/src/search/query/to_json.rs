@@ -84,7 +84,7 @@ fn json_of(kind: &Kind, boost: f32) -> Value {
                 ("fuzzy_transpositions", Some(options.fuzzy.transpositions.into())),
                 ("lenient", Some(options.lenient.into())),
                 ("zero_terms_query", zero_terms(options)),
-                ("auto_generate_synonyms_phrase_query", Some(true.into())),
+                ("auto_generate_synonyms_phrase_query", Some((!options.splits_synonym_phrases).into())),
             ];
             ("match", of_field(&query.field, object(fields, boost)))
         }
@@ -127,7 +127,7 @@ fn json_of(kind: &Kind, boost: f32) -> Value {
                 ("tie_breaker", query.tie_breaker.map(float)),
                 ("lenient", options.lenient.then(|| true.into())),
                 ("zero_terms_query", zero_terms(options)),
-                ("auto_generate_synonyms_phrase_query", Some(true.into())),
+                ("auto_generate_synonyms_phrase_query", Some((!options.splits_synonym_phrases).into())),
                 ("fuzzy_transpositions", Some(options.fuzzy.transpositions.into())),
             ];
             ("multi_match", object(fields, boost))
@@ -154,7 +154,7 @@ fn json_of(kind: &Kind, boost: f32) -> Value {
                 ("analyze_wildcard", Some(false.into())),
                 ("quote_field_suffix", query.quote_field_suffix.clone().map(Value::from)),
                 ("minimum_should_match", query.minimum_should_match.as_ref().map(|minimum| minimum.0.clone().into())),
-                ("auto_generate_synonyms_phrase_query", Some(true.into())),
+                ("auto_generate_synonyms_phrase_query", Some((!query.splits_synonym_phrases).into())),
                 ("fuzzy_prefix_length", Some(query.fuzzy.prefix_length.into())),
                 ("fuzzy_max_expansions", Some(query.fuzzy.expansions_max.into())),
                 ("fuzzy_transpositions", Some(query.fuzzy.transpositions.into())),
@@ -183,7 +183,7 @@ fn json_of(kind: &Kind, boost: f32) -> Value {
                 ("minimum_should_match", query.minimum_should_match.as_ref().map(|minimum| minimum.0.clone().into())),
                 ("lenient", query.lenient.map(Value::from)),
                 ("escape", Some(query.escape.into())),
-                ("auto_generate_synonyms_phrase_query", Some(true.into())),
+                ("auto_generate_synonyms_phrase_query", Some((!query.splits_synonym_phrases).into())),
                 ("fuzzy_transpositions", Some(query.fuzzy.transpositions.into())),
             ];
             ("query_string", object(fields, boost))

@@ -3,7 +3,7 @@
 use crate::search::index_error;
 use crate::search::query::positional::PositionalQuery;
 use crate::search::query::transparent::DisMax;
-use crate::search::query::{Between, Kind, Query, QueryContext, matching};
+use crate::search::query::{Between, Kind, Query, QueryContext, SynonymQuery, matching};
 use crate::shard::ShardSearcher;
 use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher as _;
@@ -100,7 +100,7 @@ impl Condition {
         };
         if query.is::<TermQuery>() || query.is::<PhraseQuery>() {
             Condition::All(terms())
-        } else if query.is::<TermSetQuery>() || query.is::<PositionalQuery>() {
+        } else if query.is::<TermSetQuery>() || query.is::<PositionalQuery>() || query.is::<SynonymQuery>() {
             Condition::Any(terms())
         } else if let Some(dis_max) = query.downcast_ref::<DisMax>() {
             Condition::Any(dis_max.clauses.iter().map(|clause| Condition::of_built(&**clause, index)).collect())

@@ -49,7 +49,7 @@ impl PositionalQuery {
         }
     }
 
-    /// Creates a phrase of terms at offsets. Terms at the same offset are alternatives.
+    /// Creates a phrase of terms at offsets. Terms at the same offset are alternatives; as in Lucene, one that is given twice counts twice.
     pub(in crate::search::query) fn of_phrase(
         context: &QueryContext<'_>,
         (leaf, field): (&LeafField, Field),
@@ -58,7 +58,6 @@ impl PositionalQuery {
     ) -> Result<Self> {
         let weights = TermWeights::of(context, leaf, field, terms.iter().map(|(_, term)| term))?;
         terms.sort();
-        terms.dedup();
         let slot =
             |stacked: &[(usize, Term)]| (stacked[0].0, Source::terms(stacked.iter().map(|(_, term)| term.clone()).collect::<Vec<_>>()));
         let (offsets, slots): (Vec<_>, Vec<_>) = terms.chunk_by(|one, next| one.0 == next.0).map(slot).unzip();

@@ -101,7 +101,7 @@ pub(in crate::search::query) fn all_prefix_terms(context: &QueryContext<'_>, fie
 }
 
 /// Returns the spans of a prefix that `search_as_you_type` or `index_prefixes` covers.
-fn indexed_prefix(context: &QueryContext<'_>, (leaf, field): (&LeafField, Field), prefix: &str) -> Result<Option<Spans>> {
+pub(super) fn indexed_prefix(context: &QueryContext<'_>, (leaf, field): (&LeafField, Field), prefix: &str) -> Result<Option<Spans>> {
     if let Some((prefixes, term)) = typed_prefix_term(context, leaf, prefix) {
         return Ok(Some(Spans::of_terms(context, &prefixes.path, vec![term])?.masked(context, &leaf.path)));
     }

@@ -205,7 +205,7 @@ fn path_of(context: &QueryContext<'_>, field: &str) -> String {
 }
 
 /// Whether OpenSearch has positions for the field.
-pub(super) fn has_positions(leaf: &LeafField) -> bool {
+pub(in crate::search::query) fn has_positions(leaf: &LeafField) -> bool {
     leaf.field_type.is_text() && leaf.field_type != FieldType::MatchOnlyText && leaf.options().index_options == IndexOptions::Positions
 }
 
