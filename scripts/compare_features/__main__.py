@@ -1,7 +1,8 @@
 """Sends the generated searches of each module to two servers and reports every difference."""
 import argparse
 import collections
-import importlib.util
+import functools
+import importlib
 import json
 import math
 import pathlib
@@ -12,7 +13,7 @@ import urllib.error
 import urllib.request
 
 sys.dont_write_bytecode = True
-MODULES = {path.stem: path for path in sorted(pathlib.Path(__file__).parent.glob("[a-z]*.py"))}
+MODULES = [path.stem for path in sorted(pathlib.Path(__file__).parent.glob("[a-z]*.py"))]
 UNSTEADY = {"took", "_node"}
 TOLERANCE = 1e-4
 
@@ -25,6 +26,10 @@ def call(url, method, path, body=None):
             return json.load(answer)
     except urllib.error.HTTPError as answer:
         return {**json.load(answer), "status": answer.code}
+
+
+def search(call, index, body):
+    return call("POST", f"{index}/_search?{body.pop('?', '')}", body)
 
 
 def load(url, index, definition, documents):
@@ -88,9 +93,8 @@ def answer_differences(a, b):
 
 def compare(name, options):
     """Returns the number of requests whose answers differ."""
-    spec = importlib.util.spec_from_file_location(f"feature_{name}", MODULES[name])
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
+    module = importlib.import_module(name)
+    send = getattr(module, "send", search)
     rng, index = random.Random(options.seed), f"/searches-{name}"
     documents = list(module.documents(rng))
     for url in options.urls:
@@ -98,8 +102,8 @@ def compare(name, options):
     refused, differing, allowed = 0, [], collections.Counter()
     for _ in range(options.count):
         body = module.request(rng)
-        text, parameters = json.dumps(body), body.pop("?", "")
-        a, b = (call(url, "POST", f"{index}/_search?{parameters}", body) for url in options.urls)
+        text = json.dumps(body)
+        a, b = (send(functools.partial(call, url), index, json.loads(text)) for url in options.urls)
         refused += "error" in a
         excuses = [(where, reason) for where, what, reason in getattr(module, "ALLOWED", []) if re.search(what, text)]
         found = answer_differences(a, b)
@@ -108,7 +112,7 @@ def compare(name, options):
             differing.append((text, found[reasons.index(None)]))
         else:
             allowed.update(reasons[:1])
-    print(f"{name:13} {options.count:6} requests, A refuses {refused}, {len(differing)} differ")
+    print(f"{name:19} {options.count:6} requests, A refuses {refused}, {len(differing)} differ")
     for reason, count in allowed.items():
         print(f"{count:5} allowed: {reason}")
     for text, (path, a, b) in sorted(differing, key=lambda entry: len(entry[0]))[:options.show]:
