@@ -6,7 +6,7 @@ use crate::mapping::field_types::{GeoPoint, number_of_query};
 /// The mean radius of the earth, in meters.
 pub const EARTH_RADIUS: f64 = 6_371_008.771_4;
 
-/// The units of length, with what they are in meters; those that end like others come first.
+/// The distance units and their lengths in meters. A name comes before any name that is its suffix.
 pub const UNITS: [(&str, f64); 19] = [
     ("inch", 0.0254),
     ("in", 0.0254),
@@ -29,14 +29,14 @@ pub const UNITS: [(&str, f64); 19] = [
     ("m", 1.0),
 ];
 
-/// A length with its unit, in meters.
+/// Parses a distance with its unit into meters.
 pub fn meters(text: &str, unit: f64) -> Result<f64> {
     let found = UNITS.iter().find_map(|(name, size)| text.strip_suffix(name).map(|digits| (digits.trim(), *size)));
     let (digits, unit) = found.unwrap_or((text.trim(), unit));
     Ok(number_of_query(digits)? * unit)
 }
 
-/// The distance of two places over the earth, in meters.
+/// The great-circle distance between two points, in meters.
 pub fn distance(a: GeoPoint, b: GeoPoint) -> f64 {
     let half = |from: f64, to: f64| ((to - from).to_radians() / 2.0).sin().powi(2);
     let latitudes = a.latitude.to_radians().cos() * b.latitude.to_radians().cos();
@@ -44,7 +44,7 @@ pub fn distance(a: GeoPoint, b: GeoPoint) -> f64 {
     2.0 * EARTH_RADIUS * h.sqrt().min(1.0).asin()
 }
 
-/// A quicker estimate of [`distance`], which is good for places near each other.
+/// A quicker estimate of [`distance`], which is good for points near each other.
 pub fn plane_distance(a: GeoPoint, b: GeoPoint) -> f64 {
     let x = (b.longitude - a.longitude).to_radians() * ((a.latitude + b.latitude) / 2.0).to_radians().cos();
     let y = (b.latitude - a.latitude).to_radians();

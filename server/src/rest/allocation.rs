@@ -1,4 +1,4 @@
-//! Where copies are and go: `_cluster/allocation/explain`, `_cluster/reroute`.
+//! Shard allocation: `_cluster/allocation/explain`, `_cluster/reroute`.
 
 use super::call::CLUSTER_MANAGER;
 use super::cluster_state::view_json;
@@ -97,7 +97,7 @@ fn explanation_json(found: &Explanation, disks: Option<&[(NodeDescription, Disk)
             body["node_allocation_decisions"] = nodes_json(nodes);
         }
     }
-    // Without other nodes there is nothing to say about them.
+    // The list is omitted if there are no other nodes.
     if body["node_allocation_decisions"].as_array().is_some_and(Vec::is_empty)
         && let Value::Object(fields) = &mut body
     {

@@ -10,7 +10,7 @@ use tandem_common::{Action, Error, Result};
 use tandem_engine::analysis::{AnalyzeDetail, AnalyzeOutcome, ComponentRef, StageTokens, Token};
 use tandem_node::action::read::analyze::{self, AnalyzeTextRequest};
 
-/// What OpenSearch calls the reader of such a body.
+/// The name of OpenSearch's parser for this body, as error messages show it.
 const PARSER: &str = "analyze_request";
 
 /// The routes of this family.

@@ -100,10 +100,10 @@ async fn health(app: App, call: Call) -> Result<Answer> {
     Answer::json(if found.timed_out { 408 } else { 200 }, &health_json(&found, level))
 }
 
-/// How long the voters may take to change when nobody said: OpenSearch's default.
+/// OpenSearch's default timeout for a change of the voting configuration.
 const EXCLUSION_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
 
-/// The context of a request that waits for so long unless it says otherwise.
+/// Returns the context of a request, with `usual` as its default timeout.
 fn with_wait(call: &Call, usual: std::time::Duration) -> Context {
     let mut context = call.context.clone();
     if call.params.get("timeout").is_none() {
@@ -112,7 +112,7 @@ fn with_wait(call: &Call, usual: std::time::Duration) -> Context {
     context
 }
 
-/// The events of OpenSearch's queue by their priority. Ours has one queue in order, so every answer comes after them.
+/// Validates `wait_for_events`. Tandem has one FIFO queue without priorities, so every response already comes after the pending events.
 fn check_events(wanted: Option<&str>) -> Result<()> {
     match wanted.map(str::to_ascii_uppercase).as_deref() {
         None | Some("IMMEDIATE" | "URGENT" | "HIGH" | "NORMAL" | "LOW" | "LANGUID") => Ok(()),
@@ -120,7 +120,7 @@ fn check_events(wanted: Option<&str>) -> Result<()> {
     }
 }
 
-/// How far the answer goes into detail; like OpenSearch, an unknown word means the cluster.
+/// Reads `level`. As in OpenSearch, an unknown value means `cluster`.
 fn level(params: &Params) -> Result<Level> {
     match params.text("level") {
         Some("awareness_attributes") => Ok(Level::Attributes),
@@ -155,7 +155,7 @@ enum Level {
 
 /// The share of the copies that are active, as OpenSearch counts it.
 pub(super) fn active_percent(counts: &ShardCounts) -> f64 {
-    // A copy on its way to another node is active.
+    // A relocating copy counts as active.
     let all = counts.active + counts.initializing + counts.unassigned;
     if all == 0 { 100.0 } else { f64::from(counts.active) * 100.0 / f64::from(all) }
 }
@@ -195,7 +195,7 @@ fn health_json(health: &HealthResponse, level: Level) -> Value {
     body
 }
 
-/// A copy without a node belongs to no value, which OpenSearch writes as -1; searches go to every value alike.
+/// An unassigned copy belongs to no attribute value, which OpenSearch shows as -1. All values have the same search weight.
 fn attribute_json(nodes: &NodesOfValue) -> Value {
     let copies = &nodes.copies;
     json!({
@@ -305,7 +305,7 @@ fn remote_json(cluster: &remote_info::RemoteInfo) -> Value {
     };
     body["initial_connect_timeout"] = cluster.initial_connect_timeout.as_str().into();
     body["skip_unavailable"] = settings.skip_unavailable.into();
-    // What OpenSearch does not tell.
+    // Figures that OpenSearch does not report.
     body["tandem"] = json!({"connections_made": contact.connects});
     if let Some(took) = contact.round_trip {
         body["tandem"]["round_trip_millis"] = (took.as_secs_f64() * 1_000.0).into();

@@ -13,7 +13,7 @@ pub(crate) fn body(error: &Error, with_trace: bool) -> Value {
     json!({"error": inner, "status": error.status()})
 }
 
-/// The error inside a larger answer: an item of a bulk, a failed shard.
+/// Renders an error inside a larger response, such as a bulk item or a shard failure.
 pub(crate) fn item(error: &Error) -> Value {
     Value::Object(describe(error, true, false))
 }
@@ -36,7 +36,7 @@ fn describe(error: &Error, with_cause: bool, with_trace: bool) -> Map<String, Va
         fields.insert("grouped".into(), true.into());
         fields.insert("failed_shards".into(), grouped(failures).into_iter().map(shard_failure).collect());
         if with_cause && let Some(first) = failures.first().filter(|first| !is_opensearch(&first.reason)) {
-            // What is no exception of OpenSearch's own is wrapped once more on its way.
+            // OpenSearch wraps an exception that is not one of its own a second time.
             let mut cause = describe(&first.reason, true, with_trace);
             cause.insert("caused_by".into(), Value::Object(describe(&first.reason, true, with_trace)));
             fields.insert("caused_by".into(), Value::Object(cause));
@@ -48,7 +48,7 @@ fn describe(error: &Error, with_cause: bool, with_trace: bool) -> Map<String, Va
         fields.insert("caused_by".into(), Value::Object(describe(cause, true, with_trace)));
     }
     if with_trace {
-        // We have no stack; the chain of causes is what a reader of one looks for.
+        // There is no stack trace, so the chain of causes is shown instead.
         let mut trace = format!("{}[{error}]", error.type_name());
         let mut at = error;
         while let Some(cause) = at.cause() {
@@ -64,19 +64,19 @@ fn describe(error: &Error, with_cause: bool, with_trace: bool) -> Map<String, Va
     fields
 }
 
-/// The cause of a failure that is not the failure's own root.
+/// Returns the cause of a failure, unless the failure is its own root cause.
 fn hidden_cause(failure: &Error) -> Option<&Error> {
     let is_root = root_causes(failure).first().is_none_or(|root| std::ptr::eq(*root, failure));
     if is_root { None } else { failure.cause() }
 }
 
-/// The innermost exceptions of OpenSearch's own; what Java or the JSON parser throws does not count.
+/// Returns the innermost OpenSearch exceptions. Those of Java and of the JSON parser do not count.
 fn root_causes(error: &Error) -> Vec<&Error> {
     if let Error::SearchPhaseExecution { failures, .. } = error {
         return grouped(failures).into_iter().flat_map(|failure| root_causes(&failure.reason)).collect();
     }
     if let Error::SearchPhaseFailed { .. } = error {
-        // Its causes are those of its shards, and none of them failed.
+        // Its root causes are its shard failures, and there are none.
         return Vec::new();
     }
     let is_shape = |error: &Error| matches!(error, Error::XContentParse { .. } | Error::NamedObjectNotFound { .. });
@@ -135,7 +135,7 @@ fn is_opensearch(error: &Error) -> bool {
     )
 }
 
-/// What a node did not answer to a question that went to several.
+/// Renders the failure of one node in a request that went to several.
 pub(super) fn failed_node(node: &NodeId, error: &Error) -> Value {
     json!({"type": "failed_node_exception", "reason": format!("Failed node [{node}]"), "node_id": node, "caused_by": item(error)})
 }

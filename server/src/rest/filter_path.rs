@@ -27,7 +27,7 @@ impl FilterPath {
         (!filter.includes.is_empty() || !filter.excludes.is_empty()).then_some(filter)
     }
 
-    /// Leaves the parts of `root` that are wanted; `{}` where there are none.
+    /// Keeps the matching parts of `root`, or leaves `{}` if there are none.
     pub(crate) fn apply(&self, root: &mut Node<'_>) {
         let wanted: Vec<&[String]> = self.includes.iter().map(Vec::as_slice).collect();
         let unwanted: Vec<&[String]> = self.excludes.iter().map(Vec::as_slice).collect();
@@ -46,7 +46,7 @@ fn step<'a>(patterns: &[&'a [String]], name: &str) -> (Vec<&'a [String]>, bool) 
         let Some((head, tail)) = pattern.split_first() else { continue };
         if head == "**" {
             rest.push(pattern);
-            // `**` also stands for no level at all.
+            // `**` also matches zero levels.
             let (deeper, ended) = step(&[tail], name);
             rest.extend(deeper);
             ends |= ended || tail.is_empty();

@@ -1,4 +1,4 @@
-//! `_recovery`: how copies came to be. `_shard_stores`: what holds their data.
+//! `_recovery` and `_shard_stores`: the recoveries and the stores of shard copies.
 
 use super::call::INDICES;
 use super::cluster_state::node_json;
@@ -44,13 +44,13 @@ async fn recoveries(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&shown)
 }
 
-/// A share in percent, as this answer and its table write it: of nothing, nothing was copied.
+/// Formats a percentage as `_recovery` and `_cat/recovery` do. A total of zero gives 0.0%.
 pub(super) fn percent_text(part: u64, whole: u64) -> String {
     let share = if whole == 0 { 0.0 } else { part as f64 * 100.0 / whole as f64 };
     format!("{share:.1}%")
 }
 
-/// What the copy does or did last.
+/// The current or last stage of a recovery.
 pub(super) fn stage(recovery: &ShardRecovery) -> &'static str {
     match (recovery.done, &recovery.source) {
         (true, _) => "DONE",
@@ -107,7 +107,7 @@ fn recovery_json(recovery: &ShardRecovery, detailed: bool, human: bool) -> Value
         },
         "files": files, "total_time_in_millis": took(recovery), "source_throttle_time_in_millis": 0, "target_throttle_time_in_millis": 0,
     });
-    // How many there will be is not known ahead: the primary goes on writing.
+    // The total is not known in advance, because the primary keeps writing.
     let operations = numbers.operations;
     body["translog"] = json!({
         "recovered": operations, "total": operations, "percent": "100.0%", "total_on_start": 0, "total_time_in_millis": 0,

@@ -1,4 +1,4 @@
-//! `GET /`: who answers; and whether this process is well.
+//! `GET /`, and the liveness and readiness probes.
 
 use super::respond::Answer;
 use super::routes::Route;
@@ -10,11 +10,11 @@ use tandem_node::action::monitor::nodes;
 
 /// The version of OpenSearch whose behaviour we have; clients decide by it what they may send.
 pub const VERSION: &str = "3.1.0";
-/// The version of the index format that OpenSearch of that version says it has.
+/// The Lucene version that OpenSearch of that version reports.
 pub(super) const LUCENE_VERSION: &str = "10.2.1";
 /// The same as the header that OpenSearch sends with every answer.
 pub(crate) const VERSION_HEADER: &str = "OpenSearch/3.1.0 (opensearch)";
-/// What `build_hash` says: the version of Tandem itself.
+/// The value of `build_hash`: the version of Tandem itself.
 pub(crate) const BUILD_HASH: &str = env!("CARGO_PKG_VERSION");
 /// When 3.1.0 was built; clients parse it as a date.
 const BUILD_DATE: &str = "2025-06-21T08:05:43.345081313Z";
@@ -53,12 +53,12 @@ async fn root(app: App, _call: Call) -> Result<Answer> {
     Ok(answer.pretty_by_default())
 }
 
-/// Alive is whoever can answer at all.
+/// A node is live if it responds at all.
 async fn live(_app: App, _call: Call) -> Result<Answer> {
     Answer::ok(&json!({"status": "ok"}))
 }
 
-/// Ready is a node that is part of the cluster and knows its manager: before that it could serve nothing.
+/// A node is ready once it has joined the cluster and knows the cluster manager. Before that it cannot serve requests.
 async fn ready(app: App, _call: Call) -> Result<Answer> {
     let cluster = &app.services.cluster;
     let (status, word) = if cluster.is_member() && cluster.manager_known() { (200, "ok") } else { (503, "no cluster manager") };

@@ -1,4 +1,4 @@
-//! `_stats`: what shards hold, and who keeps their history.
+//! `_stats`: shard statistics and retention leases.
 
 use super::call::INDICES;
 use super::document::CopiesJson;
@@ -31,7 +31,7 @@ const STATS: &[&[&str]] = &[
     ],
 ];
 
-/// What can be asked for, and the name under which it is shown, in the order in which it is shown.
+/// The metrics in response order, each with its name in a request and its name in the response.
 const METRICS: [(&str, &str); 16] = [
     ("docs", "docs"),
     ("store", "store"),
@@ -51,15 +51,15 @@ const METRICS: [(&str, &str); 16] = [
     ("recovery", "recovery"),
 ];
 
-/// What was asked for.
+/// The statistics that a request selects.
 pub(super) struct Asked {
     /// Indices into [`METRICS`].
     metrics: Vec<usize>,
     /// Patterns of search groups.
     groups: Vec<String>,
-    /// Patterns of fields whose words in memory are shown one by one.
+    /// Patterns of the fields whose fielddata size is listed separately.
     fielddata_fields: Vec<String>,
-    /// Patterns of fields whose suggestions are shown one by one.
+    /// Patterns of the fields whose completion size is listed separately.
     completion_fields: Vec<String>,
 }
 
@@ -80,7 +80,7 @@ fn asked(call: &Call) -> Result<Asked> {
 /// `path` calls them.
 ///
 /// # Errors
-/// An unknown name, all and some at once.
+/// A name is unknown, or `_all` is combined with other metrics.
 pub(super) fn chosen(known: &[&'static str], named: &[String], path: &str, kind: &str) -> Result<Vec<&'static str>> {
     let all = named.is_empty() || named.iter().any(|name| name == "_all");
     if all && named.len() > 1 {
@@ -96,7 +96,7 @@ pub(super) fn chosen(known: &[&'static str], named: &[String], path: &str, kind:
     Ok(known.iter().copied().filter(|metric| all || named.iter().any(|name| name == metric)).collect())
 }
 
-/// What a list of names and the parameters of a call ask for.
+/// Reads the selected statistics from a list of metric names and the request parameters.
 ///
 /// # Errors
 /// As [`chosen`].
@@ -158,7 +158,7 @@ fn figures(stats: &ShardStats, asked: &Asked) -> Map<String, Value> {
     asked.metrics.iter().map(|at| (METRICS[*at].1.to_owned(), figure(METRICS[*at].0, stats, asked))).collect()
 }
 
-/// One metric in OpenSearch's shape. What there is nothing of here, such as caches, is zero.
+/// Renders one metric in OpenSearch's shape. Figures of things that Tandem does not have are zero.
 fn figure(metric: &str, stats: &ShardStats, asked: &Asked) -> Value {
     match metric {
         "docs" => json!({"count": stats.docs, "deleted": stats.deleted_docs}),
@@ -213,7 +213,7 @@ fn figure(metric: &str, stats: &ShardStats, asked: &Asked) -> Value {
     }
 }
 
-/// A sum of bytes, and the bytes of the fields that were asked for.
+/// Renders a total size in bytes, and the sizes of the requested fields.
 fn by_field(name: &str, bytes: &BTreeMap<String, u64>, patterns: &[String]) -> Map<String, Value> {
     let mut body = Map::from_iter([(name.to_owned(), bytes.values().sum::<u64>().into())]);
     let named = bytes.iter().filter(|(field, _)| patterns.iter().any(|pattern| matches(pattern, field)));
@@ -224,7 +224,7 @@ fn by_field(name: &str, bytes: &BTreeMap<String, u64>, patterns: &[String]) -> M
     body
 }
 
-/// OpenSearch writes no time at all as seconds.
+/// OpenSearch prints a zero duration in seconds.
 fn readable_time(millis: u64) -> String {
     if millis == 0 { "0s".to_owned() } else { format_time(Duration::from_millis(millis)) }
 }
@@ -340,7 +340,7 @@ fn index_json(index: &IndexStats, asked: &Asked, with_shards: bool) -> Value {
     body
 }
 
-/// One copy with its place, its figures and its leases.
+/// Renders one shard copy with its routing, statistics and retention leases.
 pub(super) fn copy_json(copy: &ShardCopy, asked: &Asked) -> Value {
     let mut body =
         json!({"routing": {"state": copy.state, "primary": copy.primary, "node": copy.node, "relocating_node": copy.relocating_to}});
@@ -354,7 +354,7 @@ pub(super) fn copy_json(copy: &ShardCopy, asked: &Asked) -> Value {
         fields.insert("seq_no".into(), seq_no);
         let lease = |lease: &stats::LeaseDescription| json!({"id": lease.id, "retaining_seq_no": lease.retaining_seq_no, "timestamp": lease.timestamp, "source": lease.source});
         let leases: Vec<Value> = copy.leases.iter().map(lease).collect();
-        // The log that is kept for followers and copies; what a restart would replay is the translog above.
+        // The history that is retained for followers and replicas. The `translog` section counts only what a restart would replay.
         let history = json!({"operations": stats.history_operations, "size_in_bytes": stats.history_bytes});
         fields.insert("tandem".into(), json!({"history": history}));
         fields.insert("retention_leases".into(), json!({"primary_term": copy.primary_term, "version": leases.len(), "leases": leases}));

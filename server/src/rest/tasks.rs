@@ -1,4 +1,4 @@
-//! `_tasks`: the requests that run now.
+//! `_tasks`: the running tasks.
 
 use super::nodes::attributes_json;
 use super::respond::Answer;
@@ -15,7 +15,7 @@ const GET: &[&[&str]] = &[&["wait_for_completion", "timeout"]];
 const LIST: &[&[&str]] = &[&["nodes", "actions", "detailed", "parent_task_id", "wait_for_completion", "timeout", "group_by"]];
 const CANCEL: &[&[&str]] = &[&["nodes", "actions", "parent_task_id", "task_id", "wait_for_completion", "timeout"]];
 
-/// How long a wait for the end of tasks lasts unless the request says.
+/// The default timeout of `wait_for_completion`.
 const WAIT: Duration = Duration::from_secs(30);
 
 /// The routes of this family.
@@ -34,7 +34,7 @@ fn wait(call: &Call) -> Result<Option<Duration>> {
     Ok(if asked { Some(call.params.time("timeout")?.unwrap_or(WAIT)) } else { None })
 }
 
-/// Which tasks a request means.
+/// Reads the task filter of a request.
 pub(super) fn request(call: &Call) -> Result<TasksRequest> {
     let parent = call.params.text("parent_task_id").filter(|text| *text != "-1").map(TaskId::parse).transpose()?;
     let nodes = call.params.text("nodes").unwrap_or_default().to_owned();
@@ -93,7 +93,7 @@ async fn cancel(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&Value::Object(body))
 }
 
-/// What went wrong on which node, where something did.
+/// Renders the failures by node, if there are any.
 fn failures(found: &[NodeTasks]) -> Map<String, Value> {
     let failure = |node: &NodeTasks| {
         let id = node.node.as_ref().map_or_else(|id| id, |node| &node.id);
@@ -107,7 +107,7 @@ fn failures(found: &[NodeTasks]) -> Map<String, Value> {
     body
 }
 
-/// The nodes that told something, each with its tasks.
+/// Returns the nodes that responded, each with its tasks.
 pub(super) fn told(found: &[NodeTasks]) -> impl Iterator<Item = (&NodeDescription, &[TaskInfo])> {
     found.iter().filter_map(|node| Some((node.node.as_ref().ok()?, node.tasks.as_deref().ok()?)))
 }
@@ -169,7 +169,8 @@ fn task_json(node: &str, task: &TaskInfo, detailed: bool) -> Value {
     body
 }
 
-/// What a task has used. Time and memory are not measured by request; OpenSearch shows zeros, too, until it has measured.
+/// Renders the resource usage of a task as zeros. Time and memory are not measured per request; OpenSearch also shows zeros until it has
+/// measured them.
 pub(super) fn resources_json() -> Value {
     let nothing = || json!({"cpu_time_in_nanos": 0, "memory_in_bytes": 0});
     json!({
@@ -178,7 +179,7 @@ pub(super) fn resources_json() -> Value {
     })
 }
 
-/// The same with the description, which stands behind the action.
+/// Inserts the `description` of a task after its `action`.
 fn described(body: Value, task: &TaskInfo) -> Value {
     let Value::Object(fields) = body else { return body };
     let mut with = Map::new();

@@ -1,13 +1,13 @@
-//! The thread pools that clients look for.
+//! OpenSearch's thread pools, as reported to clients.
 //!
-//! Tandem has one runtime and one pool for blocking work, both as wide as the machine. The pools of OpenSearch are listed with
-//! nothing in their queues, because that is what is true of them; what is refused for lack of memory counts as rejected. Only those
-//! who read history for other clusters are as many as a setting says, and wait for each other.
+//! Tandem has one runtime and one pool for blocking work, both sized by the number of processors. OpenSearch's pools are listed with empty
+//! queues, and requests that are refused for lack of memory count as rejected. Only history reads for other clusters have a configured
+//! concurrency and a real queue.
 
 use serde_json::{Map, Value, json};
 use tandem_node::action::monitor::node_stats::NodeFigures;
 
-/// The pool of those who read history for other clusters.
+/// The pool that reads history for other clusters.
 const LEADER: &str = "replication_leader";
 
 /// One pool.
@@ -15,9 +15,9 @@ const LEADER: &str = "replication_leader";
 pub(super) struct Pool {
     /// Its name.
     pub(super) name: &'static str,
-    /// Whether its number of threads is given (`fixed`, `resizable`) or goes up and down (`scaling`).
+    /// Whether its number of threads is set (`fixed`, `resizable`) or varies (`scaling`).
     pub(super) kind: &'static str,
-    /// How many may wait in it; -1 for no bound.
+    /// The capacity of its queue; -1 if it is unbounded.
     pub(super) queue_size: i64,
     /// Whether the time spent waiting in it is counted.
     pub(super) counts_waiting: bool,
@@ -68,7 +68,7 @@ pub(super) const POOLS: [Pool; 28] = [
 ];
 
 impl Pool {
-    /// Whether its number of threads is given.
+    /// Whether its number of threads is set.
     pub(super) fn has_size(&self) -> bool {
         self.kind != "scaling"
     }
@@ -77,15 +77,15 @@ impl Pool {
 /// How busy a pool is.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Use {
-    /// How many threads it has; 0 when they go up and down.
+    /// The number of threads; 0 for a scaling pool.
     pub(super) threads: u64,
-    /// How many of them work.
+    /// The number of active threads.
     pub(super) active: u64,
-    /// How many tasks wait for one.
+    /// The number of queued tasks.
     pub(super) queue: u64,
-    /// How many may wait; -1 for no bound.
+    /// The capacity of the queue; -1 if it is unbounded.
     pub(super) queue_size: i64,
-    /// How often there was no room.
+    /// The number of rejected tasks.
     pub(super) rejected: u64,
     /// How many tasks are done.
     pub(super) completed: u64,
@@ -111,7 +111,7 @@ impl Use {
     }
 }
 
-/// As the description of a node shows them.
+/// Renders the pools for nodes info.
 pub(super) fn info_json(figures: &NodeFigures) -> Value {
     let shown = |pool: &Pool| {
         let Use { threads, queue_size, .. } = Use::of(pool, figures);
@@ -125,7 +125,7 @@ pub(super) fn info_json(figures: &NodeFigures) -> Value {
     Value::Object(POOLS.iter().map(shown).collect())
 }
 
-/// As the statistics of a node show them.
+/// Renders the pools for nodes stats.
 pub(super) fn stats_json(figures: &NodeFigures) -> Value {
     let shown = |pool: &Pool| {
         let used = Use::of(pool, figures);

@@ -1,4 +1,4 @@
-//! Connections, and one call over them: its deadline, who calls, and the real error that comes back.
+//! gRPC connections and single calls, with their deadline, the caller's identity and the decoding of errors.
 
 use super::{CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY, MESSAGE_BYTES_MAX, status};
 use hyper_util::rt::TokioIo;
@@ -8,24 +8,24 @@ use tandem_common::{Error, Result};
 use tonic::metadata::MetadataValue;
 use tonic::transport::{Channel, Endpoint, Uri};
 
-/// How long a connection may take to stand.
+/// How long establishing a connection may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// A connection that hears nothing for this long is asked whether it lives.
+/// A connection that receives nothing for this long is pinged.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
-/// How long the answer to that may take between the nodes of a cluster …
+/// How long the reply to a ping may take within a cluster.
 const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(2);
-/// … and from another cluster, which may be far away behind a narrow line.
+/// How long the reply to a ping may take from a remote cluster, which may be behind a slow link.
 const REMOTE_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest that a broken connection to another cluster goes unnoticed.
 pub const REMOTE_SILENCE_MAX: Duration = KEEP_ALIVE_INTERVAL.saturating_add(REMOTE_KEEP_ALIVE_TIMEOUT);
-/// HTTP/2 windows: files travel in large pieces.
+/// The HTTP/2 window size. It is large because files are transferred in large chunks.
 const WINDOW_BYTES: u32 = 4 << 20;
-/// tonic enforces a call's limit on the far side; when that is silent, the call ends here this much later.
+/// tonic enforces a call's deadline on the server. If the server is silent, the client gives up this much later.
 const SILENCE_GRACE: Duration = Duration::from_millis(200);
-/// The port of a gRPC door that is named without one.
+/// The port of a gRPC address that has none.
 const DEFAULT_PORT: u16 = 9300;
 
-/// Who calls.
+/// The identity of the caller.
 #[derive(Clone, Debug, Default)]
 pub struct Identity {
     /// The caller's cluster; empty before it has one.
@@ -36,9 +36,9 @@ pub struct Identity {
     pub is_member: bool,
 }
 
-/// Anything that can be called.
+/// A generated gRPC client.
 pub(super) trait Client: Sized {
-    /// A client with our limits of size.
+    /// Creates a client with our message size limits.
     fn over(channel: Channel) -> Self;
 }
 
@@ -56,7 +56,7 @@ client!(tandem_proto::cluster::cluster_client::ClusterClient<Channel>);
 client!(tandem_proto::shard::shard_client::ShardClient<Channel>);
 client!(tandem_proto::shard::remote_search_client::RemoteSearchClient<Channel>);
 
-/// One call.
+/// Makes one unary call.
 pub(super) async fn unary<C: Client, Q, A>(
     channel: Channel,
     address: &str,
@@ -73,7 +73,7 @@ pub(super) async fn unary<C: Client, Q, A>(
     }
 }
 
-/// A message with who sends it and until when an answer helps.
+/// Wraps a message in a request with the caller's identity and a deadline.
 pub(super) fn request_of<Q>(message: Q, identity: &Identity, limit: Option<Duration>) -> tonic::Request<Q> {
     let mut request = tonic::Request::new(message);
     if let Some(limit) = limit {
@@ -100,7 +100,7 @@ fn endpoint(address: &str) -> Result<Endpoint> {
         .initial_connection_window_size(WINDOW_BYTES))
 }
 
-/// A connection that could not be made, and why in as few words as there are.
+/// The error for a connection that could not be established, with a short reason.
 fn failed(address: &str, what: &str) -> Error {
     let why = what.rsplit(&format!("{address}: ")).next().and_then(|why| why.split(" (os error").next());
     Error::no_connection(address, why.unwrap_or(what))
@@ -111,8 +111,8 @@ async fn dial(uri: Uri) -> std::io::Result<TokioIo<net::TcpStream>> {
     net::connect(&address).await.map(TokioIo::new)
 }
 
-/// A connection to another cluster, which stands. With a ping schedule it is asked whether it lives while nobody uses it, too, so that
-/// nothing on the way forgets it; never later than it would be asked anyway.
+/// Connects to a remote cluster. With a ping schedule, the connection is also pinged while idle, so that firewalls do not drop it. The
+/// schedule never makes pings less frequent than the default.
 pub(super) async fn connect(address: &str, ping_schedule: Option<Duration>) -> Result<Channel> {
     let mut endpoint = endpoint(address)?.keep_alive_timeout(REMOTE_KEEP_ALIVE_TIMEOUT);
     if let Some(time) = ping_schedule {
@@ -125,7 +125,7 @@ pub(super) async fn connect(address: &str, ping_schedule: Option<Duration>) -> R
     }
 }
 
-/// A connection that is made by the first call, and made again by the first call after it broke.
+/// Creates a lazy connection, which the first call establishes and the next call re-establishes after a failure.
 pub(super) fn connect_when_called(address: &str) -> Result<Channel> {
     Ok(endpoint(address)?.connect_with_connector_lazy(tower::service_fn(dial)))
 }

@@ -1,4 +1,4 @@
-//! Calls of the `History` service at one node: the same for a node of another cluster and one of this.
+//! The client of one node's `History` service. The node may be in this cluster or in a remote one.
 
 use super::channels::{Identity, unary};
 use std::time::Duration;
@@ -10,13 +10,13 @@ use tandem_proto::shard::{AskRequest, AskResponse};
 use tonic::codec::CompressionEncoding;
 use tonic::transport::Channel;
 
-/// A node whose history is asked for.
+/// A client for one node's `History` service.
 #[derive(Clone)]
 pub struct HistoryCalls {
     address: String,
     channel: Channel,
     identity: Identity,
-    /// How answers are compressed, if they are.
+    /// The compression of responses, if any.
     encoding: Option<CompressionEncoding>,
 }
 
@@ -27,24 +27,24 @@ impl HistoryCalls {
         Self { address, channel, identity, encoding: None }
     }
 
-    /// The same, with answers in this encoding from nodes that know it.
+    /// Returns a client that asks for responses in this encoding, from nodes that support it.
     pub(super) fn encoded(self, encoding: Option<CompressionEncoding>) -> Self {
         Self { encoding, ..self }
     }
 
-    /// Where the node is.
+    /// The address of the node.
     pub fn address(&self) -> &str {
         &self.address
     }
 
-    /// Who answers, and which nodes could as well.
+    /// Describes the node's cluster, and lists the other nodes that can serve requests.
     #[tandem_common::boxed]
     pub async fn describe_cluster(&self, limit: Duration) -> Result<wire::DescribeClusterResponse> {
         let request = wire::DescribeClusterRequest {};
         self.call(limit, request, async |mut client: Client, request| client.describe_cluster(request).await).await
     }
 
-    /// What an index is.
+    /// Returns the description of an index.
     #[tandem_common::boxed]
     pub async fn describe_index(&self, request: wire::DescribeIndexRequest, limit: Duration) -> Result<wire::DescribeIndexResponse> {
         self.call(limit, request, async |mut client: Client, request| client.describe_index(request).await).await
@@ -56,7 +56,7 @@ impl HistoryCalls {
         self.call(limit, request, async |mut client: Client, request| client.begin(request).await).await
     }
 
-    /// A part of a pinned file.
+    /// Reads a chunk of a pinned file.
     #[tandem_common::boxed]
     pub async fn read_file(&self, request: wire::ReadFileRequest, limit: Duration) -> Result<wire::ReadFileResponse> {
         self.call(limit, request, async |mut client: Client, request| client.read_file(request).await).await
@@ -68,49 +68,49 @@ impl HistoryCalls {
         self.call(limit, request, async |mut client: Client, request| client.finish(request).await).await
     }
 
-    /// Operations from a place on.
+    /// Reads operations from a sequence number on.
     #[tandem_common::boxed]
     pub async fn read_operations(&self, request: wire::ReadOperationsRequest, limit: Duration) -> Result<wire::ReadOperationsResponse> {
         self.call(limit, request, async |mut client: Client, request| client.read_operations(request).await).await
     }
 
-    /// Moves a lease on.
+    /// Advances a retention lease.
     #[tandem_common::boxed]
     pub async fn renew_lease(&self, request: wire::RenewLeaseRequest, limit: Duration) -> Result<wire::RenewLeaseResponse> {
         self.call(limit, request, async |mut client: Client, request| client.renew_lease(request).await).await
     }
 
-    /// Gives a lease up.
+    /// Removes a retention lease.
     #[tandem_common::boxed]
     pub async fn remove_lease(&self, request: wire::RemoveLeaseRequest, limit: Duration) -> Result<wire::RemoveLeaseResponse> {
         self.call(limit, request, async |mut client: Client, request| client.remove_lease(request).await).await
     }
 
-    /// Which indices there are, once that is news.
+    /// Returns the list of indices once it has changed.
     #[tandem_common::boxed]
     pub async fn watch_indices(&self, request: wire::WatchIndicesRequest, limit: Duration) -> Result<wire::WatchIndicesResponse> {
         self.call(limit, request, async |mut client: Client, request| client.watch_indices(request).await).await
     }
 
-    /// Keeps a searcher.
+    /// Pins a searcher.
     #[tandem_common::boxed]
     pub async fn pin_searcher(&self, request: wire::PinSearcherRequest, limit: Duration) -> Result<wire::PinSearcherResponse> {
         self.call(limit, request, async |mut client: Client, request| client.pin_searcher(request).await).await
     }
 
-    /// Lets a searcher go.
+    /// Releases a pinned searcher.
     #[tandem_common::boxed]
     pub async fn release_searcher(&self, request: wire::ReleaseSearcherRequest, limit: Duration) -> Result<wire::ReleaseSearcherResponse> {
         self.call(limit, request, async |mut client: Client, request| client.release_searcher(request).await).await
     }
 
-    /// The digest of some documents of a kept searcher.
+    /// Returns the digest of a range of documents in a pinned searcher.
     #[tandem_common::boxed]
     pub async fn digest_range(&self, request: wire::DigestRangeRequest, limit: Duration) -> Result<wire::DigestRangeResponse> {
         self.call(limit, request, async |mut client: Client, request| client.digest_range(request).await).await
     }
 
-    /// Up to where a copy shares its history with a shard.
+    /// Finds the last operation that a copy shares with a shard.
     #[tandem_common::boxed]
     pub async fn compare_history(&self, request: wire::CompareHistoryRequest, limit: Duration) -> Result<wire::CompareHistoryResponse> {
         self.call(limit, request, async |mut client: Client, request| client.compare_history(request).await).await
@@ -122,7 +122,7 @@ impl HistoryCalls {
         self.call(limit, request, async |mut client: Client, request| client.begin_delta(request).await).await
     }
 
-    /// A part of the pinned state.
+    /// Reads a part of the pinned state.
     #[tandem_common::boxed]
     pub async fn read_delta(&self, request: wire::ReadDeltaRequest, limit: Duration) -> Result<wire::DeltaPart> {
         self.call(limit, request, async |mut client: Client, request| client.read_delta(request).await).await

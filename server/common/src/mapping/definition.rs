@@ -1,4 +1,4 @@
-//! From the JSON of a mapping to a definition: every word is known, every value is of the right shape.
+//! Parses the JSON of a mapping into a definition, rejecting unknown keys and malformed values.
 
 use super::field_types::{
     DateFormat, FieldType, Kind, accepted_and_dropped, complete_vector, is_strict_about_parameters, parameters, takes_fields,
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 pub(super) struct Definition {
     pub(super) root: ObjectDefinition,
     pub(super) options: RootOptions,
-    /// Which of the metadata fields the request spoke of.
+    /// Which metadata fields the request mentions.
     pub(super) mentions_source: bool,
     pub(super) mentions_routing: bool,
 }
@@ -28,7 +28,7 @@ pub(super) enum NodeDefinition {
 
 #[derive(Debug, Default)]
 pub(super) struct ObjectDefinition {
-    /// Whether only a dot in a name made it.
+    /// Whether the object exists only because of a dotted field name.
     pub(super) is_implied: bool,
     pub(super) nested: Option<Nested>,
     pub(super) dynamic: Option<Dynamic>,
@@ -44,7 +44,7 @@ pub(super) struct FieldDefinition {
     pub(super) fields: BTreeMap<String, FieldDefinition>,
 }
 
-/// How deep objects may nest before the limit of the index is looked at.
+/// How deep objects may nest during parsing, before the index's depth limit is checked.
 const DEPTH_MAX: usize = 100;
 
 /// The fields that an index has beside those of its mapping.
@@ -210,7 +210,7 @@ fn parse_properties(value: &Value, rules: &MappingRules, parent: &str, into: &mu
     Ok(())
 }
 
-/// Puts a node under a name; dots in the name become objects.
+/// Inserts a node under a name. Dots in the name become objects.
 fn place(into: &mut BTreeMap<String, NodeDefinition>, name: &str, node: NodeDefinition) -> Result<()> {
     match name.split_once('.') {
         None => {
@@ -235,7 +235,7 @@ fn place(into: &mut BTreeMap<String, NodeDefinition>, name: &str, node: NodeDefi
 }
 
 impl ObjectDefinition {
-    /// Takes over another definition of the same object.
+    /// Merges in another definition of the same object.
     fn absorb(&mut self, other: ObjectDefinition) -> Result<()> {
         self.is_implied &= other.is_implied;
         self.nested = other.nested.or(self.nested);
@@ -252,7 +252,7 @@ fn parse_node(name: &str, path: &str, body: &Map<String, Value>, rules: &Mapping
     let type_name = match body.get("type") {
         Some(value) => java_value(value),
         None if body.contains_key("properties") => "object".to_owned(),
-        // `enabled: false` alone is an object too; anything else must say what it is.
+        // `enabled: false` alone is an object too. Anything else needs a `type`.
         None if body.len() == 1 && body.contains_key("enabled") => "object".to_owned(),
         None => return Err(Error::mapper_parsing(format!("No type specified for field [{name}]"))),
     };
@@ -341,7 +341,7 @@ fn parse_field(
         }
     }
     if !unsupported.is_empty() {
-        // The parser of sub-fields has forgotten their names.
+        // OpenSearch's error for a multi-field says `fields` instead of its name.
         let name = if is_sub_field { "fields" } else { name };
         let list = unsupported.join(" ");
         return Err(Error::mapper_parsing(format!("Mapping definition for [{name}] has unsupported parameters:  {list}")));
@@ -353,7 +353,7 @@ fn parse_field(
     Ok(field)
 }
 
-/// Parameters that only other types have, where the refusal says more than that.
+/// Rejects the parameters of other types for which OpenSearch has a specific error message.
 fn check_foreign_parameter(field_type: FieldType, name: &str, key: &str) -> Result<()> {
     match (field_type, key) {
         (FieldType::MatchOnlyText, "index_prefixes") => {
@@ -370,7 +370,7 @@ fn check_foreign_parameter(field_type: FieldType, name: &str, key: &str) -> Resu
     }
 }
 
-/// What must be there, what does not go together, and what is printed though nobody said it.
+/// Checks for required and conflicting parameters, and adds the defaults that are always printed.
 fn complete(field: &mut FieldDefinition, name: &str, rules: &MappingRules) -> Result<()> {
     let parameters = &mut field.parameters;
     match field.field_type {

@@ -1,4 +1,4 @@
-//! What a field becomes that the mapping does not know: templates first, then a guess from the value.
+//! Dynamic mapping: an unmapped field gets its mapping from a dynamic template, or else from the detected type of its value.
 
 use super::RootOptions;
 use super::definition::java_value;
@@ -9,13 +9,13 @@ use crate::pattern;
 use regex::Regex;
 use serde_json::{Map, Value, json};
 
-/// The dates that are recognised when a mapping names no `dynamic_date_formats` of its own, beside the default format.
+/// The date format that is detected besides the default one when a mapping has no `dynamic_date_formats`.
 const SLASH_FORMAT: &str = "yyyy/MM/dd HH:mm:ss||yyyy/MM/dd||epoch_millis";
 
-/// What a value is taken for, with the format that it was read by if it is a date of an unusual one.
+/// The detected type of a value, with the format that matched if it is a date in a non-default format.
 pub(super) type Guessed = (Guess, Option<String>);
 
-/// What a template can ask for in `match_mapping_type`.
+/// A detected type, as `match_mapping_type` matches it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Guess {
     Text,
@@ -39,7 +39,7 @@ impl Guess {
         }
     }
 
-    /// The type that `{dynamic_type}` stands for.
+    /// The type that replaces `{dynamic_type}`.
     fn default_type(self) -> &'static str {
         match self {
             Guess::Text => "text",
@@ -52,7 +52,7 @@ impl Guess {
     }
 }
 
-/// The mapping of a new field whose value was taken for this; `None` if it is not to be added.
+/// Returns the mapping of a new field with this detected type, or `None` if the field is not to be added.
 pub(super) fn mapping_for(options: &RootOptions, name: &str, path: &str, (guess, format): &Guessed, templates_only: bool) -> Option<Value> {
     let guess = *guess;
     if let Some(mut found) = from_template(options, name, path, guess) {
@@ -87,17 +87,17 @@ pub(super) fn mapping_for_array(options: &RootOptions, name: &str, path: &str) -
         .filter(|mapping| matches!(mapping["type"].as_str(), Some("knn_vector" | "geo_point" | "xy_point")))
 }
 
-/// How a date field reads and prints what was taken for a date; nothing where that is as always.
+/// Returns the `format` and `print_format` parameters of a detected date; none for the default format.
 fn date_formats(format: Option<&str>) -> Map<String, Value> {
     let Some(format) = format else { return Map::new() };
     let printed = if format == SLASH_FORMAT { "yyyy/MM/dd HH:mm:ss" } else { format };
     [("format", format), ("print_format", printed)].map(|(key, value)| (key.to_owned(), value.into())).into_iter().collect()
 }
 
-/// The parameters that an object takes; a template for everything has others as well.
+/// The parameters that an object accepts. A template that matches every type may have others as well.
 const OF_OBJECTS: [&str; 6] = ["type", "dynamic", "enabled", "properties", "include_in_parent", "include_in_root"];
 
-/// What a value is taken for; `None` for one that is nothing by itself.
+/// Detects the type of a value. Returns `None` for a value that has no type of its own.
 pub(super) fn guess(options: &RootOptions, node: &Node<'_>) -> Option<Guessed> {
     Some(match &node.value {
         NodeValue::Null | NodeValue::Broken(_) | NodeValue::Array(_) => return None,
@@ -110,7 +110,8 @@ pub(super) fn guess(options: &RootOptions, node: &Node<'_>) -> Option<Guessed> {
 }
 
 fn guess_text(options: &RootOptions, text: &str) -> Guessed {
-    // Most texts start with a letter and are neither number nor date; formats with names of months are rare enough to ask for.
+    // Most strings start with a letter and are neither numbers nor dates. Formats that start with a month name must be listed in
+    // `dynamic_date_formats`.
     let may_be_date =
         options.dynamic_date_formats.is_some() || text.bytes().next().is_some_and(|byte| byte.is_ascii_digit() || byte == b'-');
     let is_long = text.parse::<i64>().is_ok();
@@ -140,7 +141,7 @@ fn guess_text(options: &RootOptions, text: &str) -> Guessed {
 }
 
 fn fits(format: &str, text: &str) -> bool {
-    // A day that is in no calendar has the form of one, and is refused when it is read.
+    // A well-formed but impossible date is detected as a date, and rejected when it is parsed.
     let is_date = |format: DateFormat| matches!(format.parse(text, Rounding::Down, None), Ok(_) | Err(Error::DateTime { .. }));
     DateFormat::new(format).is_ok_and(is_date)
 }
@@ -245,14 +246,14 @@ pub(super) fn check_templates(value: &Value) -> Result<Vec<Value>> {
     Ok(templates.iter().map(ordered).collect())
 }
 
-/// A template as it is printed: its words in one order, its mapping sorted.
+/// Returns a template as it is printed: its keys in a fixed order, and its mapping sorted.
 fn ordered(template: &Value) -> Value {
     const WORDS: [&str; 7] = ["match", "path_match", "unmatch", "path_unmatch", "match_mapping_type", "match_pattern", "mapping"];
     let Some((name, Value::Object(body))) = template.as_object().and_then(|fields| fields.iter().next()) else { return template.clone() };
     let mut printed = Map::new();
     for word in WORDS {
         match body.get(word) {
-            // The pattern that is meant anyway is not told.
+            // Absent keys and the default `match_pattern` are not printed.
             None => {}
             Some(value) if word == "match_pattern" && value == "simple" => {}
             Some(value) if word == "mapping" => drop(printed.insert(word.to_owned(), super::definition::sorted(value))),

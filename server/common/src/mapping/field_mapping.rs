@@ -1,4 +1,4 @@
-//! A mapping field by field, as `GET _mapping/field` prints it: what was said, or everything with its default.
+//! The response of `GET _mapping/field`: each field with its explicit parameters, or with all defaults too.
 
 use super::definition::METADATA_FIELDS;
 use super::field_types::{DATE_FORMAT_DEFAULT, FieldType, Kind, Parameter, parameters};
@@ -6,7 +6,7 @@ use super::{FieldNode, LeafField, Mapping, Node, ObjectNode};
 use crate::pattern;
 use serde_json::{Map, Value, json};
 
-/// Metadata fields that are told of and that no document may name.
+/// Metadata fields that are listed, although no document may name them.
 const HIDDEN_FIELDS: [&str; 2] = ["_doc_count", "_feature"];
 
 impl Mapping {
@@ -56,7 +56,7 @@ impl Mapping {
         let Some(leaf) = self.leaf(field.leaf) else { return };
         if wanted(&leaf.path) {
             let mapping = if with_defaults { self.whole_field_json(field) } else { self.field_json(field) };
-            // Fields that nobody said go by their whole names.
+            // Implicit sub-fields are listed under their full paths.
             let own = leaf.path.rsplit('.').next().unwrap_or_default();
             let name = if leaf.field_type.is_implied() { &*leaf.path } else { own };
             found.insert(leaf.path.to_string(), json!({"full_name": &*leaf.path, "mapping": {name: mapping}}));
@@ -71,7 +71,7 @@ impl Mapping {
         let mut out = Map::new();
         let Some(leaf) = self.leaf(field.leaf) else { return out.into() };
         out.insert("type".to_owned(), leaf.field_type.name().into());
-        // These have parameters that cannot be said.
+        // These types have parameters that are printed but cannot be set.
         if leaf.field_type.is_spatial() || leaf.field_type == FieldType::FlatObject {
             out.insert("boost".to_owned(), 1.0.into());
             out.insert("index".to_owned(), true.into());
@@ -110,7 +110,7 @@ fn value_or_default(leaf: &LeafField, parameter: &Parameter) -> Value {
         Kind::Word(words) => words.first().copied().into(),
         Kind::Text(default) => default.into(),
         Kind::Format => DATE_FORMAT_DEFAULT.into(),
-        // Texts are searched for as they were indexed.
+        // Search analyzers default to the index analyzer.
         Kind::Analyzer => leaf.parameters.get("analyzer").cloned().unwrap_or_else(|| "default".into()),
         Kind::Normalizer => "default".into(),
         Kind::Meta => json!({}),

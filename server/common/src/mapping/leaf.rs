@@ -1,4 +1,4 @@
-//! A leaf of a mapping: its type, its parameters as they were given, and what follows from them.
+//! A leaf field of a mapping: its type, its parameters as given, and the options parsed from them.
 
 use super::FieldValue;
 use super::definition::java_value;
@@ -19,7 +19,7 @@ pub struct LeafField {
     pub path: Arc<str>,
     /// The mapping version that added it.
     pub since_version: u64,
-    /// What its values are.
+    /// The field type.
     pub field_type: FieldType,
     /// The parameters that differ from their defaults.
     pub(super) parameters: Map<String, Value>,
@@ -40,73 +40,73 @@ impl PartialEq for LeafField {
     }
 }
 
-/// What the index knows of a word (`index_options`).
+/// What the postings of a term contain (`index_options`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IndexOptions {
-    /// Which documents have it.
+    /// Documents only.
     Documents,
-    /// How often, too.
+    /// Documents and term frequencies.
     Frequencies,
-    /// And where.
+    /// Documents, term frequencies and positions.
     Positions,
 }
 
-/// What the parameters of a leaf mean.
+/// The parsed parameters of a leaf.
 #[derive(Clone, Debug)]
 pub struct LeafOptions {
     /// Whether it can be searched through its terms.
     pub index: bool,
-    /// Whether its values stand in a column, for sorting and aggregations.
+    /// Whether it has doc values, for sorting and aggregations.
     pub doc_values: bool,
-    /// Whether its values are shown without the source.
+    /// Whether it is a stored field.
     pub store: bool,
-    /// The name of how its words are scored; as the index says unless given.
+    /// The name of its similarity; the index's default unless given.
     pub similarity: Option<String>,
-    /// Whether the similarity counts (keyword).
+    /// Whether the similarity is used for scoring (keyword).
     pub use_similarity: bool,
-    /// What the index keeps of its words.
+    /// What the postings contain.
     pub index_options: IndexOptions,
-    /// Whether what is searched for is cut at blanks (keyword).
+    /// `split_queries_on_whitespace` (keyword).
     pub splits_queries: bool,
-    /// Whether lengths count in scores (text).
+    /// Whether field lengths affect scores (text).
     pub norms: bool,
-    /// Longer keywords, in characters, are left out.
+    /// Keywords with more characters than this are not indexed.
     pub ignore_above: Option<usize>,
-    /// Values that do not fit are left out instead of refused; as the index says unless given.
+    /// Whether malformed values are ignored instead of rejected; the index setting applies unless given.
     pub ignore_malformed: Option<bool>,
-    /// Numbers are read from text, and cut at the point; as the index says unless given.
+    /// Whether strings are converted to numbers and fractions are truncated; the index setting applies unless given.
     pub coerce: Option<bool>,
-    /// What null stands for.
+    /// The value that is indexed instead of an explicit null.
     pub null_value: Option<FieldValue>,
-    /// How dates are written.
+    /// The format that dates are parsed with.
     pub date_format: Arc<DateFormat>,
-    /// How dates are printed, where it differs.
+    /// The format that dates are printed in, if it differs.
     pub print_format: Option<Arc<DateFormat>>,
-    /// The analyzer of its text; `default` unless given.
+    /// The index analyzer; `default` unless given.
     pub analyzer: String,
-    /// The analyzer of text that is searched for.
+    /// The analyzer for query text.
     pub search_analyzer: String,
-    /// The analyzer of phrases that are searched for, where it differs.
+    /// The analyzer for phrases in queries, if it differs.
     pub search_quote_analyzer: Option<String>,
     /// `min_chars` and `max_chars` of `index_prefixes`.
     pub index_prefixes: Option<(usize, usize)>,
-    /// What is made of a keyword before it is compared.
+    /// The name of a keyword's normalizer.
     pub normalizer: Option<String>,
-    /// The empty positions between two values of a text; those of its analyzer unless given.
+    /// The position gap between two values of a text field; that of its analyzer unless given.
     pub position_increment_gap: Option<usize>,
-    /// The one text of a constant keyword.
+    /// The value of a `constant_keyword` field.
     pub constant: Option<String>,
-    /// The steps of a scaled float that make one.
+    /// The factor by which a `scaled_float` is multiplied before it is rounded.
     pub scaling_factor: f64,
-    /// Whether the heights of places are overlooked.
+    /// `ignore_z_value`: whether the third coordinate of a point is ignored instead of rejected.
     pub ignore_z: bool,
-    /// Whether the words of a text are read for sorting.
+    /// Whether the terms of a text field can be loaded as fielddata.
     pub fielddata: bool,
-    /// Whether the words of a suggestion stand apart.
+    /// Whether a `completion` field keeps separators between tokens.
     pub preserve_separators: bool,
-    /// How much of a suggestion is looked at, in UTF-16 units.
+    /// The length at which a completion input is truncated, in UTF-16 units.
     pub max_input_length: usize,
-    /// Whether a count of words counts the places of words that were left out.
+    /// `enable_position_increments`: whether a `token_count` includes the positions of removed tokens.
     pub counts_places: bool,
     /// The parameters of a `knn_vector`.
     pub vector: Option<VectorOptions>,
@@ -125,7 +125,7 @@ impl LeafField {
         LeafField { path: path.into(), since_version, field_type, parameters: Map::new(), copy_to: Vec::new(), options: OnceLock::new() }
     }
 
-    /// The fields that come with a text that is searched while it is typed: their names and types, and what they take over.
+    /// Returns the implicit sub-fields of a `search_as_you_type` field: their names, types and inherited parameters.
     pub(super) fn implied(&self) -> Vec<(String, FieldType, Map<String, Value>)> {
         if self.field_type != FieldType::SearchAsYouType || !self.flag("index", true) {
             return Vec::new();
@@ -147,14 +147,14 @@ impl LeafField {
         shingles.chain([("_index_prefix".to_owned(), FieldType::Prefix, parameters(size))]).collect()
     }
 
-    /// Replaces the parameters; what was read from the old ones is forgotten.
+    /// Replaces the parameters and discards the options parsed from the old ones.
     pub(super) fn set_parameters(&mut self, parameters: Map<String, Value>, copy_to: Vec<String>) {
         self.parameters = parameters;
         self.copy_to = copy_to;
         self.options = OnceLock::new();
     }
 
-    /// What its parameters mean.
+    /// Returns the parsed parameters.
     pub fn options(&self) -> &LeafOptions {
         self.options.get_or_init(|| self.read_options())
     }
@@ -174,7 +174,7 @@ impl LeafField {
         }))
     }
 
-    /// A flag as it was given, or as it is otherwise; `without` for types that do not have it.
+    /// Returns a boolean parameter or its default, or `without` if the type has no such parameter.
     fn flag(&self, name: &str, without: bool) -> bool {
         let default = match parameters(self.field_type).iter().find(|parameter| parameter.name == name).map(|found| found.kind) {
             Some(Kind::Bool(default) | Kind::ExplicitBool(default)) => default,
@@ -183,7 +183,7 @@ impl LeafField {
         self.parameters.get(name).and_then(Value::as_bool).unwrap_or(default)
     }
 
-    /// The path that an alias stands for.
+    /// The path that an alias points to.
     pub(super) fn alias_target(&self) -> Option<&str> {
         if self.field_type == FieldType::Alias { self.text("path") } else { None }
     }
@@ -195,7 +195,7 @@ impl LeafField {
 
     fn read_options(&self) -> LeafOptions {
         let field_type = self.field_type;
-        // A format was checked when the mapping was made.
+        // The format was validated when the mapping was parsed.
         let format = |name: &str| self.text(name).and_then(|text| DateFormat::new(text).ok()).map(Arc::new);
         let usual = if field_type == FieldType::Completion { "simple" } else { "default" };
         let analyzer = self.text("analyzer").unwrap_or(usual);
@@ -270,13 +270,13 @@ impl LeafField {
         }
     }
 
-    /// The parameter's value, or its default, for a conflict's text.
+    /// The parameter's value, or its default, for the message of a merge conflict.
     pub(super) fn shown(&self, name: &str, kind: Kind) -> String {
         shown(&self.parameters, name, kind)
     }
 }
 
-/// What null stands for, if that is a value of the type.
+/// Parses `null_value`, if it is a valid value of the type.
 fn null_value(field_type: FieldType, value: &Value, format: &DateFormat) -> Option<FieldValue> {
     let text = java_value(value);
     let moment = || format.parse_moment(&text, Rounding::Down, None).ok();

@@ -1,4 +1,4 @@
-//! The values of the parameters of fields: each of the shape that its kind asks for, and kept in the form in which it is printed.
+//! Validates the values of field parameters and converts them to the form in which they are printed.
 
 use super::MappingRules;
 use super::definition::{java_class, java_value, named_bool, plain_bool, sorted};
@@ -119,7 +119,7 @@ fn read_structured(value: &Value, field: &str, field_type: FieldType) -> Result<
     }
 }
 
-/// At most this many texts in a `meta`, with keys and values of at most so many characters.
+/// The limits of `meta`: the number of entries, and the length of keys and of values.
 const META_ENTRIES_MAX: usize = 5;
 const META_KEY_LENGTH_MAX: usize = 20;
 const META_VALUE_LENGTH_MAX: usize = 50;
@@ -155,7 +155,7 @@ fn read_meta(value: &Value, field: &str) -> Result<Option<Value>> {
     Ok(Some(sorted(value)).filter(|_| !fields.is_empty()))
 }
 
-/// The numbers of an object that has no others than these, with what they are when they are not given.
+/// Reads an object that may contain only the `known` numbers, and fills in their defaults.
 fn read_numbers<const N: usize>(value: &Value, field: &str, known: [(&str, f64); N]) -> Result<[f64; N]> {
     let Value::Object(fields) = value else {
         let class = java_class(value);
@@ -211,7 +211,7 @@ fn null_value(value: &Value, field_type: FieldType) -> Result<Value> {
         }
         _ if field_type.is_whole_number() => {
             let number: f64 = text.parse().map_err(|_| Error::NumberFormat { input: text.clone() })?;
-            // What is no number at all was refused above, in other words.
+            // A value that is not a number was rejected above, with a different message.
             number_from_text(&text, field_type)?;
             if number.fract() != 0.0 {
                 return Err(Error::illegal_argument(format!("Value [{text}] has a decimal part")));

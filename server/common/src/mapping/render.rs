@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
 impl Mapping {
-    /// The mapping as OpenSearch prints it; `{}` when nothing was said.
+    /// The mapping as OpenSearch prints it; `{}` for an empty mapping.
     pub fn to_json(&self) -> Value {
         let options = &self.options;
         let mut out = Map::new();
@@ -122,7 +122,7 @@ impl Mapping {
         said.map(|(name, field)| (name.clone(), self.field_json(field))).collect()
     }
 
-    /// Whether a field comes with the one around it, so that nobody says it.
+    /// Whether a field is an implicit sub-field, which its parent creates.
     pub(super) fn is_implied(&self, field: &FieldNode) -> bool {
         self.leaf(field.leaf).is_some_and(|leaf| leaf.field_type.is_implied())
     }

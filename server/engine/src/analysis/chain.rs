@@ -1,5 +1,5 @@
-//! The way of a text through an analyzer: a tokenizer that cuts, and filters that change, drop or add words, one word
-//! at a time, so that a long text with many small tokens never stands in memory as a whole.
+//! Runs a text through an analyzer's tokenizer and token filters. Tokens stream one at a time, so the tokens of a long text are never all
+//! in memory.
 
 use super::analyzer::Analyzer;
 use super::char_filters::Corrections;
@@ -7,62 +7,62 @@ use super::token::Word;
 use std::borrow::Cow;
 use std::collections::VecDeque;
 
-/// Where a tokenizer stands in a text.
+/// The state of a tokenizer within one text.
 pub(super) trait Cut: Send {
-    /// Fills `word` with the next one: offsets are bytes of `text`. False at the end.
+    /// Fills `word` with the next token, with byte offsets into `text`. Returns false at the end.
     fn next(&mut self, text: &str, word: &mut Word) -> bool;
 }
 
-/// Cuts texts; one for all of them.
+/// Splits texts into tokens. One instance serves all texts.
 pub(super) trait Tokenizer: Send + Sync + std::fmt::Debug {
-    /// Starts a text.
+    /// Starts tokenizing a text.
     fn start(&self) -> Box<dyn Cut + '_>;
 }
 
-/// What becomes of a word.
+/// Whether a filter keeps a token.
 pub(super) enum Fate {
     Kept,
-    /// Left out, its place stays empty.
+    /// The token is removed and leaves a position gap.
     Dropped,
 }
 
-/// A filter that looks at one word and remembers nothing.
+/// A stateless token filter.
 pub(super) trait WordFilter: Send + Sync + std::fmt::Debug {
-    /// Changes the word, or says that it goes.
+    /// Changes the token in place, and returns whether it is kept.
     fn apply(&self, word: &mut Word) -> Fate;
 
-    /// Whether it also applies to a part of a word, such as a prefix in a query string.
+    /// Whether the filter also applies to partial terms, such as a prefix in a query string.
     fn normalizes(&self) -> bool {
         false
     }
 }
 
-/// What an expander has to say about the words after the one it got.
+/// The tokens that an expander has emitted and the next stage has not read yet.
 pub(super) type Queue = VecDeque<Word>;
 
-/// A filter at work on one text that keeps, adds or reorders words.
+/// The state, for one text, of a token filter that buffers, adds or reorders tokens.
 pub(super) trait Expander: Send {
-    /// Takes a word and puts what is ready into `out`.
+    /// Takes a token and puts what is ready into `out`.
     fn push(&mut self, word: Word, out: &mut Queue);
-    /// Puts what is left into `out`.
+    /// Puts the remaining tokens into `out`.
     fn finish(&mut self, _out: &mut Queue, _end: &mut End) {}
-    /// Whether it wants no more words.
+    /// Whether it needs no more tokens.
     fn is_done(&self) -> bool {
         false
     }
 }
 
-/// What lies after the last word.
+/// The state at the end of a token stream.
 pub(super) struct End {
-    /// Positions that were left empty.
+    /// The position gap after the last token.
     pub(super) trailing: usize,
-    /// The end of the text, in UTF-16 units of the original.
+    /// The final offset, in UTF-16 units of the original text.
     pub(super) offset: usize,
 }
 
 /// Starts expanders, one per text.
 pub(super) trait ExpanderFactory: Send + Sync + std::fmt::Debug {
-    /// Starts a text.
+    /// Creates the expander for one text.
     fn start(&self) -> Box<dyn Expander + '_>;
 }
 
@@ -85,14 +85,14 @@ impl Filter {
     }
 }
 
-/// A filter at work.
+/// A filter with its state for one text.
 pub(super) enum Stage<'t> {
     Word(&'t dyn WordFilter),
     Expand { expander: Box<dyn Expander + 't>, queue: Queue, finished: bool },
 }
 
 impl<'t> Stage<'t> {
-    /// The filters, started for one text.
+    /// Starts the filters for one text.
     pub(super) fn start(filters: &'t [Filter]) -> Vec<Stage<'t>> {
         let mut stages = Vec::with_capacity(filters.len());
         for filter in filters {
@@ -108,7 +108,7 @@ impl<'t> Stage<'t> {
     }
 }
 
-/// A text on its way through the first part of an analyzer.
+/// The token stream of one text.
 pub(super) struct Chain<'t> {
     source: Source<'t>,
     stages: Vec<Stage<'t>>,
@@ -118,14 +118,14 @@ pub(super) struct Chain<'t> {
 struct Source<'t> {
     text: Cow<'t, str>,
     cut: Box<dyn Cut + 't>,
-    /// `None` where a byte is a unit and nothing was changed before the tokenizer.
+    /// `None` if byte offsets equal UTF-16 offsets and no char filter changed the text.
     offsets: Option<Offsets>,
 }
 
-/// Turns bytes of the text that is cut into UTF-16 units of the original text.
+/// Converts byte offsets in the tokenized text to UTF-16 offsets in the original text.
 struct Offsets {
     corrections: Vec<Corrections>,
-    /// A byte and its unit: tokens come nearly in order, so that counting goes on from here.
+    /// The last converted byte offset and its UTF-16 offset. Tokens come nearly in order, so counting resumes from here.
     byte: usize,
     unit: usize,
 }
@@ -148,7 +148,7 @@ pub(super) fn utf16_length(text: &str) -> usize {
 }
 
 impl<'t> Chain<'t> {
-    /// Starts a text. Without `with_offsets` they may be left in bytes where no filter looks at them.
+    /// Starts analyzing a text. Without `with_offsets`, offsets may stay in bytes if no filter reads them.
     pub(super) fn new(analyzer: &'t Analyzer, text: &'t str, with_offsets: bool) -> Chain<'t> {
         let mut text = Cow::Borrowed(text);
         let mut corrections = Vec::new();
@@ -164,26 +164,26 @@ impl<'t> Chain<'t> {
         Chain { source: Source { text, cut: analyzer.tokenizer.start(), offsets }, stages, trailing: 0 }
     }
 
-    /// The next word. False at the end.
+    /// Reads the next token. Returns false at the end.
     pub(super) fn next(&mut self, word: &mut Word) -> bool {
         pull(&mut self.source, &mut self.stages, word, &mut self.trailing)
     }
 
-    /// After the last word: the positions left empty at the end, and the end of the original text in UTF-16 units.
+    /// Returns the trailing position gap and the final offset in UTF-16 units. Call it after the last token.
     pub(super) fn end(&mut self) -> (usize, usize) {
         (self.trailing, self.source.end())
     }
 }
 
-/// Where words come from.
+/// A source of tokens.
 trait Feed {
-    /// The next word. False at the end.
+    /// Reads the next token. Returns false at the end.
     fn next(&mut self, word: &mut Word) -> bool;
-    /// The end of the text, in UTF-16 units of the original.
+    /// The final offset, in UTF-16 units of the original text.
     fn end(&mut self) -> usize;
 }
 
-/// Words that are there already.
+/// A source that replays a list of tokens.
 struct Ready {
     words: std::vec::IntoIter<Word>,
     end: usize,
@@ -199,7 +199,7 @@ impl Feed for Ready {
     }
 }
 
-/// What some filters make of some words, and how many places they leave empty after the last one.
+/// Runs tokens through filters. Returns the resulting tokens and the trailing position gap.
 pub(super) fn run(filters: &[Filter], words: Vec<Word>) -> (Vec<Word>, usize) {
     let mut ready = Ready { end: words.last().map_or(0, |word| word.end), words: words.into_iter() };
     let (mut stages, mut trailing, mut out, mut word) = (Stage::start(filters), 0, Vec::new(), Word::default());

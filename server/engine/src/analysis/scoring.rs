@@ -1,49 +1,48 @@
-//! The formulas by which texts are scored, as their authors published them.
+//! The scoring formulas of the similarities, as their authors published them.
 //!
-//! All of them ask how surprising it is to find a word so often in a text of this length, given the texts there are. Where a
-//! paper leaves something open (what is added to counts so that no logarithm is of zero), Lucene's conventions hold, because
-//! scores are compared with those of OpenSearch.
+//! Each measures how surprising a term frequency is for a field of this length, given the collection statistics. Where a paper leaves
+//! something open, such as the smoothing that avoids a logarithm of zero, Lucene's conventions apply, so that scores match OpenSearch's.
 
 /// A formula with its parameters.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Model {
     /// Robertson and others, *Okapi at TREC-3* (1994): `idf · f / (f + k1 · (1 - b + b · length / average))`, times `factor`.
     Bm25 {
-        /// How much it counts that a word comes again.
+        /// Controls term frequency saturation.
         k1: f32,
-        /// How much the length of the text counts.
+        /// Controls length normalization.
         b: f32,
-        /// What the score is multiplied by.
+        /// A constant factor of the score.
         factor: f32,
     },
-    /// Amati and van Rijsbergen, *Probabilistic models of information retrieval based on measuring the divergence from
-    /// randomness* (2002): how far the frequency is from a random one, times what one more occurrence would still tell.
+    /// Amati and van Rijsbergen, *Probabilistic models of information retrieval based on measuring the divergence from randomness* (2002):
+    /// the information content of the term frequency under a random model, times the after effect.
     Dfr {
-        /// What random means.
+        /// The model of randomness.
         basic: BasicModel,
-        /// What one more occurrence tells.
+        /// The first normalization, of information gain.
         after: AfterEffect,
-        /// What the length of the text does to the frequency.
+        /// The length normalization of the term frequency.
         normalization: Normalization,
     },
     /// Clinchant and Gaussier, *Information-based models for ad hoc IR* (2010): `-ln P(F ≥ f)`.
     Ib {
-        /// How words come in bursts.
+        /// The distribution of term frequencies.
         distribution: Distribution,
-        /// How often the word is to be expected.
+        /// The parameter of the distribution.
         lambda: Lambda,
-        /// What the length of the text does to the frequency.
+        /// The length normalization of the term frequency.
         normalization: Normalization,
     },
-    /// Zhai and Lafferty, *A study of smoothing methods for language models* (2001), with a Dirichlet prior:
-    /// `ln(1 + f / (mu · p)) + ln(mu / (length + mu))`, where `p` is the word's part of all words.
+    /// Zhai and Lafferty, *A study of smoothing methods for language models* (2001), with a Dirichlet prior: `ln(1 + f / (mu · p)) + ln(mu
+    /// / (length + mu))`, where `p` is the term's probability in the collection.
     LmDirichlet {
-        /// How many words of all texts are added to each.
+        /// The smoothing parameter, in tokens.
         mu: f32,
     },
     /// The same paper, after Jelinek and Mercer: `ln(1 + (1 - lambda) · f / length / (lambda · p))`.
     LmJelinekMercer {
-        /// How much all texts count beside the one.
+        /// The weight of the collection model against the document model.
         lambda: f32,
     },
     /// Kocabaş, Dinçer and Karaoğlan, *A nonparametric term weighting method for information retrieval based on measuring the
@@ -51,20 +50,20 @@ pub enum Model {
     Dfi(Independence),
 }
 
-/// What a random frequency is.
+/// The basic model of randomness in DFR.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum BasicModel {
     /// Bose-Einstein statistics, by their geometric limit.
     G,
-    /// Inverse frequency among all words.
+    /// Inverse term frequency.
     If,
-    /// Inverse frequency among the texts.
+    /// Inverse document frequency.
     In,
-    /// Inverse frequency among the texts that would have the word if it were spread at random.
+    /// Inverse expected document frequency.
     Ine,
 }
 
-/// What one more occurrence of a word tells.
+/// The after effect in DFR: the information gain of one more occurrence of a term.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum AfterEffect {
     /// The ratio of two Bernoulli processes.
@@ -73,24 +72,24 @@ pub enum AfterEffect {
     L,
 }
 
-/// What the length of a text does to the frequency of its words.
+/// How the term frequency is normalized by the field length.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Normalization {
-    /// Nothing.
+    /// No normalization.
     No,
-    /// Words are spread evenly.
+    /// Assumes a uniform distribution of the term frequency.
     H1 {
-        /// How much is made of it.
+        /// The strength of the normalization.
         c: f32,
     },
-    /// Words are denser in short texts.
+    /// Assumes that term density falls with the field length.
     H2 {
-        /// How much is made of it.
+        /// The strength of the normalization.
         c: f32,
     },
     /// By a Dirichlet prior.
     H3 {
-        /// How many words of all texts are added.
+        /// The smoothing parameter, in tokens.
         mu: f32,
     },
     /// By Zipf's law.
@@ -100,7 +99,7 @@ pub enum Normalization {
     },
 }
 
-/// How words come in bursts.
+/// The distribution of term frequencies in an information-based model.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Distribution {
     /// `ll`
@@ -109,12 +108,12 @@ pub enum Distribution {
     SmoothedPowerLaw,
 }
 
-/// How often a word is to be expected in a text.
+/// How an information-based model estimates the expected frequency of a term.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Lambda {
-    /// By the texts that have it.
+    /// From the document frequency.
     Documents,
-    /// By how often it occurs.
+    /// From the total term frequency.
     Occurrences,
 }
 
@@ -129,30 +128,30 @@ pub enum Independence {
     ChiSquared,
 }
 
-/// What is known of a word, and of the field in which it is looked for.
+/// The statistics of a term and of its field.
 #[derive(Clone, Copy, Debug)]
 pub struct WordStatistics {
-    /// The documents that have the field.
+    /// The number of documents that have the field.
     documents: f64,
-    /// Those of them that have the word.
+    /// The document frequency.
     frequency: f64,
-    /// How often it is in them.
+    /// The total term frequency.
     occurrences: f64,
-    /// How many words the field has in all of them.
+    /// The number of tokens in the field, over all documents.
     tokens: f64,
     /// See [`WordStatistics::rarity`].
     rarity: f64,
 }
 
 impl WordStatistics {
-    /// From counts: documents that have the field, that have the word, occurrences of the word and of any word.
+    /// Takes the field's document count, the document frequency, the total term frequency and the field's token count.
     pub fn new(documents: u64, frequency: u64, occurrences: u64, tokens: u64) -> Self {
         let (documents, frequency) = (documents as f64, frequency as f64);
         let rarity = (1.0 + ((documents - frequency).max(0.0) + 0.5) / (frequency + 0.5)).ln();
         WordStatistics { documents, frequency, occurrences: (occurrences as f64).max(frequency), tokens: tokens as f64, rarity }
     }
 
-    /// What the score by BM25 comes near to when a text is nothing but the word.
+    /// The IDF of BM25, which is the limit of the score as the term frequency grows.
     pub fn rarity(&self) -> f64 {
         self.rarity
     }
@@ -161,14 +160,14 @@ impl WordStatistics {
         self.tokens / self.documents
     }
 
-    /// The word's part of all words.
+    /// The probability of the term in the collection.
     fn share(&self) -> f64 {
         (self.occurrences + 1.0) / (self.tokens + 1.0)
     }
 }
 
 impl Model {
-    /// What fields are scored by unless they say otherwise.
+    /// The default similarity.
     pub const DEFAULT: Model = Model::bm25(1.2, 0.75);
 
     /// `BM25`
@@ -181,12 +180,12 @@ impl Model {
         Model::Bm25 { k1, b, factor: k1 + 1.0 }
     }
 
-    /// Whether it asks how often a word occurs in all texts together.
+    /// Whether it needs the total term frequency.
     pub fn needs_occurrences(&self) -> bool {
         !matches!(self, Model::Bm25 { .. })
     }
 
-    /// The score of a word that is `frequency` times in a text of `length` words.
+    /// Scores a term that occurs `frequency` times in a field of `length` tokens.
     pub fn score(&self, word: &WordStatistics, frequency: f64, length: f64) -> f64 {
         match *self {
             Model::Bm25 { k1, b, factor } => {
@@ -214,7 +213,7 @@ impl Model {
 }
 
 impl BasicModel {
-    /// The information in a frequency, over one more than it: the part of the after effect that all of them share.
+    /// The information content of a frequency, divided by `1 + frequency`, which is the factor that all after effects share.
     fn score(self, word: &WordStatistics, frequency: f64) -> f64 {
         let (documents, occurrences) = (word.documents, word.occurrences);
         let by_texts = |texts: f64| ((documents + 1.0) / (texts + 0.5)).log2();

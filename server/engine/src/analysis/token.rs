@@ -1,6 +1,6 @@
-//! A word on its way from the tokenizer through the filters, and the token that comes out.
+//! Tokens, as they pass through the filters and as an analyzer returns them.
 
-/// What a token is, as `_analyze` says it.
+/// The type of a token, as `_analyze` shows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TokenKind(&'static str);
 
@@ -17,15 +17,15 @@ impl TokenKind {
     pub const KATAKANA: TokenKind = TokenKind("<KATAKANA>");
     /// A run of hangul.
     pub const HANGUL: TokenKind = TokenKind("<HANGUL>");
-    /// A run of a script that puts no blanks between words.
+    /// A run of a script that has no spaces between words.
     pub const SOUTH_EAST_ASIAN: TokenKind = TokenKind("<SOUTHEAST_ASIAN>");
-    /// A picture.
+    /// An emoji.
     pub const EMOJI: TokenKind = TokenKind("<EMOJI>");
-    /// Of the tokenizers that do not tell kinds apart.
+    /// The type from tokenizers that do not distinguish types.
     pub const WORD: TokenKind = TokenKind("word");
-    /// An address of the web.
+    /// A URL.
     pub const URL: TokenKind = TokenKind("<URL>");
-    /// An address of mail.
+    /// An email address.
     pub const EMAIL: TokenKind = TokenKind("<EMAIL>");
     /// A word with an apostrophe, of the classic tokenizer.
     pub const APOSTROPHE: TokenKind = TokenKind("<APOSTROPHE>");
@@ -39,20 +39,20 @@ impl TokenKind {
     pub const CJ: TokenKind = TokenKind("<CJ>");
     /// Two characters that `cjk_bigram` has joined.
     pub const DOUBLE: TokenKind = TokenKind("<DOUBLE>");
-    /// One that it has left alone.
+    /// A single character that `cjk_bigram` has not joined.
     pub const SINGLE: TokenKind = TokenKind("<SINGLE>");
-    /// Came from a list of synonyms.
+    /// A token that a synonym filter added.
     pub const SYNONYM: TokenKind = TokenKind("SYNONYM");
-    /// Several words in one.
+    /// Several tokens that `shingle` has joined.
     pub const SHINGLE: TokenKind = TokenKind("shingle");
-    /// Two words, one of them common.
+    /// A bigram from `common_grams`.
     pub const GRAM: TokenKind = TokenKind("gram");
     /// A whole text in one token.
     pub const FINGERPRINT: TokenKind = TokenKind("fingerprint");
-    /// A hash of words.
+    /// A hash from `min_hash`.
     pub const MIN_HASH: TokenKind = TokenKind("MIN_HASH");
 
-    /// The name in answers.
+    /// The name in responses.
     pub fn name(self) -> &'static str {
         self.0
     }
@@ -63,7 +63,7 @@ impl TokenKind {
 pub struct Token {
     /// The term.
     pub text: String,
-    /// Which word of the text it is, from 0; left-out words leave gaps.
+    /// The position, from 0. Removed tokens leave gaps.
     pub position: usize,
     /// How many positions it spans, from 1.
     pub position_length: usize,
@@ -71,21 +71,21 @@ pub struct Token {
     pub start_offset: usize,
     /// Where it ends, likewise.
     pub end_offset: usize,
-    /// What it is.
+    /// The token type.
     pub kind: TokenKind,
     /// Whether stemmers must leave it alone.
     pub keyword: bool,
 }
 
-/// A word on its way.
+/// A token as it passes through the filters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Word {
     pub(super) text: String,
-    /// Positions after the word before it; 0 for a word in the same place.
+    /// The position increment; 0 for a token at the same position as the previous one.
     pub(super) increment: usize,
-    /// Positions that it spans.
+    /// The position length.
     pub(super) length: usize,
-    /// Tokenizers count the bytes of the text that they cut, filters see UTF-16 units of the original text.
+    /// The start offset. Tokenizers set it in bytes of their input, and filters see it in UTF-16 units of the original text.
     pub(super) start: usize,
     pub(super) end: usize,
     pub(super) kind: TokenKind,
@@ -108,7 +108,7 @@ impl Word {
         (self.increment, self.length, self.keyword) = (1, 1, false);
     }
 
-    /// The same word with another text.
+    /// The same token with another text.
     pub(super) fn with_text(&self, text: impl Into<String>) -> Word {
         Word { text: text.into(), ..self.clone_without_text() }
     }

@@ -1,8 +1,8 @@
-//! The places where scripts run, with the variables and the result type of each.
+//! The script contexts, with the variables and the result type of each.
 
 use super::value::Type;
 
-/// A place where scripts run.
+/// A context in which scripts run.
 #[derive(Debug)]
 pub struct ScriptContext {
     /// OpenSearch's name.

@@ -1,10 +1,10 @@
-//! The score of queries whose every hit scores the same.
+//! Detects queries whose hits all have the same score.
 
 use super::query::{Boosted, Constant, FieldScored};
 use tantivy::Score;
 use tantivy::query::{AllQuery, BooleanQuery, Occur, Query as IndexQuery};
 
-/// The one score of all hits; `None` where they differ, or may.
+/// Returns the score that all hits share, or `None` if their scores may differ.
 pub(super) fn same_score(query: &dyn IndexQuery) -> Option<Score> {
     if query.is::<AllQuery>() {
         return Some(1.0);
@@ -20,11 +20,11 @@ pub(super) fn same_score(query: &dyn IndexQuery) -> Option<Score> {
     }
     let clauses = query.downcast_ref::<BooleanQuery>()?.clauses();
     let scoring = || clauses.iter().filter(|(occur, _)| *occur != Occur::MustNot);
-    // What may match or not makes scores differ. A single clause that may is one that must.
+    // Optional clauses make scores differ. A single `should` clause is in effect required.
     if scoring().count() > 1 && scoring().any(|(occur, _)| *occur == Occur::Should) {
         return None;
     }
-    // Beside others the index library leaves what matches everything out of the score.
+    // tantivy leaves a match-all clause out of the score if there are other clauses.
     if scoring().count() > 1 && scoring().any(|(_, clause)| clause.is::<AllQuery>()) {
         return None;
     }

@@ -1,4 +1,4 @@
-//! What a query matches in a segment, a block of documents at a time: the one input of whatever looks at every match.
+//! The matches of a query in a segment, one block of documents at a time. Everything that visits every match reads them from here.
 
 use super::sort_keys::index_error;
 use std::ops::{ControlFlow, Range};
@@ -6,19 +6,19 @@ use tandem_common::Result;
 use tantivy::query::Weight;
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED};
 
-/// How many documents a list holds at most; the index library packs its columns in blocks of the same size.
+/// The maximum length of a list. tantivy packs its columns in blocks of the same size.
 pub(super) const BLOCK: usize = 512;
 
 /// Documents of a segment in ascending order.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Docs<'b> {
-    /// Every document from the first up to the last, however many. Only without scores.
+    /// A range of consecutive documents, of any length. It is used only without scores.
     Run(Range<DocId>),
     /// Up to [`BLOCK`] of them.
     List(&'b [DocId]),
 }
 
-/// Some of the matches.
+/// One block of matches.
 #[derive(Clone, Debug)]
 pub(super) struct Matches<'b> {
     pub(super) docs: Docs<'b>,
@@ -26,10 +26,10 @@ pub(super) struct Matches<'b> {
     pub(super) scores: &'b [Score],
 }
 
-/// Gives all live matches of a segment to `take`, in order, until that has enough.
+/// Passes all live matches of a segment to `take`, in order, until it stops the iteration.
 ///
 /// # Errors
-/// An index that cannot be read, and what `take` says.
+/// The index cannot be read, or `take` fails.
 pub(super) fn each_block(
     weight: &dyn Weight,
     segment: &SegmentReader,
@@ -57,7 +57,7 @@ pub(super) fn each_block(
         doc = scorer.advance();
     }
     if !docs.is_empty() {
-        // Nothing comes after it either way.
+        // This is the last block, so it does not matter whether `take` stops.
         let _ = take(&Matches { docs: Docs::List(&docs), scores: &scores })?;
     }
     Ok(())

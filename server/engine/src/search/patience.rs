@@ -1,14 +1,14 @@
-//! For how long a search goes on.
+//! Timeouts and cancellation of a search.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tandem_common::env::clock;
 
-/// After how many questions the clock is looked at.
+/// The clock is read once per this many checks.
 const CLOCK_INTERVAL: u32 = 8;
 
-/// Whether a search is still wanted: somebody waits for what it finds, and it may still go on where it runs.
+/// The cancellation flag of a search, with an optional time limit on its current thread.
 #[derive(Clone, Debug, Default)]
 pub struct Wanted {
     is_over: std::sync::Arc<AtomicBool>,
@@ -16,22 +16,22 @@ pub struct Wanted {
 }
 
 impl Wanted {
-    /// For so long only.
+    /// Creates a flag that cancels the search after `limit`.
     pub fn within(limit: Duration) -> Self {
         Wanted { until: Some(clock::now() + limit), ..Wanted::default() }
     }
 
-    /// Tells the search to stop.
+    /// Cancels the search.
     pub fn give_up(&self) {
         self.is_over.store(true, Ordering::Relaxed);
     }
 
-    /// Whether the search was told to stop; what it found is not all then.
+    /// Whether the search was cancelled, in which case its results are incomplete.
     pub fn was_given_up(&self) -> bool {
         self.is_over.load(Ordering::Relaxed)
     }
 
-    /// Whether the search is to stop.
+    /// Whether the search is cancelled or past its time limit.
     pub(super) fn is_over(&self) -> bool {
         if self.until.is_some_and(|until| clock::now() >= until) {
             self.give_up();
@@ -40,7 +40,7 @@ impl Wanted {
     }
 }
 
-/// Ends a search that takes too long, and one that nobody waits for.
+/// Stops a search that has timed out or is cancelled.
 pub(super) struct Patience<'w> {
     wanted: &'w Wanted,
     deadline: Option<clock::Instant>,
@@ -48,7 +48,7 @@ pub(super) struct Patience<'w> {
     is_over: Cell<bool>,
 }
 
-/// The same for another thread.
+/// The part of a [`Patience`] that can be sent to another thread.
 pub(super) struct SharedPatience<'w> {
     wanted: &'w Wanted,
     deadline: Option<clock::Instant>,
@@ -65,7 +65,7 @@ impl<'w> Patience<'w> {
         Patience { wanted, deadline, asked: Cell::new(0), is_over: Cell::new(false) }
     }
 
-    /// Whether to stop. To be asked once per block of documents.
+    /// Whether to stop. Call it once per block of documents.
     pub(super) fn ends(&self) -> bool {
         let asked = self.asked.get();
         self.asked.set(asked.wrapping_add(1));
@@ -76,12 +76,12 @@ impl<'w> Patience<'w> {
         self.is_over.get()
     }
 
-    /// What another thread makes its own of.
+    /// Returns the value from which another thread creates its own `Patience`.
     pub(super) fn share(&self) -> SharedPatience<'w> {
         SharedPatience { wanted: self.wanted, deadline: self.deadline }
     }
 
-    /// Whether it was told to stop.
+    /// Whether a check has stopped the search.
     pub(super) fn was_over(&self) -> bool {
         self.is_over.get()
     }

@@ -1,10 +1,10 @@
-//! What searches have in common that differ only in what they look for.
+//! A hash of the structure of a search request, which ignores the values that it searches for.
 
 use foldhash::fast::FixedState;
 use std::hash::{BuildHasher as _, Hasher as _};
 
-/// A number for the keys of a JSON text and how long its numbers are, but not for its values: mostly the same for all searches that a
-/// program sends from one place.
+/// Hashes the keys of a JSON text and the lengths of its numbers, but not its values. The searches from one call site of a client mostly
+/// have the same hash.
 pub(super) fn shape_of(text: &[u8]) -> u64 {
     let mut shape = FixedState::default().build_hasher();
     let mut rest = text;

@@ -1,7 +1,7 @@
-//! Which shard comes first where hits are equal.
+//! The order of shards, which breaks ties between hits.
 //!
-//! OpenSearch orders the shards of a search that is sorted by a field by the lowest or the highest value that they have of it, so that it can
-//! leave out those that cannot win. Equal hits come in the order of their shards.
+//! In a search sorted by a field, OpenSearch orders shards by their minimum or maximum value of it, so that it can skip non-competitive
+//! shards. Tied hits come in the order of their shards.
 
 use super::query::{ColumnType, QueryContext, column_type};
 use super::sort::{SortOrder, SortSpec, SortValue};
@@ -9,14 +9,14 @@ use std::cmp::Ordering;
 use tandem_common::Result;
 use tandem_common::mapping::FieldType;
 
-/// The best value that a shard has of the field which a search is sorted by first; `None` where that does not order shards.
+/// Returns a shard's best value of the primary sort field, or `None` if that field does not order shards.
 ///
 /// # Errors
 /// An index that cannot be read.
 pub(super) fn best_value(context: &QueryContext<'_>, specs: &[SortSpec]) -> Result<Option<SortValue>> {
     let Some(spec) = specs.first() else { return Ok(None) };
     let Some((_, leaf)) = context.shard.schema.mapping().field(&spec.field) else { return Ok(None) };
-    // Values of nested objects are read in another way, which tells nothing of shards.
+    // Nested sorts read their values differently, and do not order shards.
     if !leaf.options().doc_values || spec.nested.is_some() {
         return Ok(None);
     }

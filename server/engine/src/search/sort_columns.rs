@@ -1,4 +1,4 @@
-//! What the columns of a segment say of a document: one of its values, or the place of one in a dictionary.
+//! Reads sort values from the doc values of a segment: one value of a document, or its ordinal.
 
 use super::sort::SortMode;
 use super::sort_keys::{index_error, text_of};
@@ -16,23 +16,23 @@ use tantivy::columnar::column_values::CompactHit;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, InvertedIndexReader, SegmentReader, TERMINATED};
 
-/// Where a value is among those that a segment has.
+/// The result of looking a value up in a segment's dictionary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Spot {
-    /// It has this number.
+    /// The value has this ordinal.
     At(u64),
-    /// It is none of them, and the next one has this number.
+    /// The value is absent, and the next greater one has this ordinal.
     Before(u64),
 }
 
 impl Spot {
-    /// From the place of a value, or else of the next one.
+    /// Converts the result of a binary search.
     pub(super) fn of(place: std::result::Result<u64, u64>) -> Self {
         place.map_or_else(Spot::Before, Spot::At)
     }
 
-    /// A key that compares with those of other values, and lies between those of what has no value. Before a value there is room for
-    /// three: what stands for missing ones there is equal to itself.
+    /// Returns a sort key between the keys for `_first` and `_last`. Each gap between ordinals has three keys, so that an absent value can
+    /// sort before, with or after a custom `missing` value in the same gap.
     pub(super) fn key(self, compared_with_missing: Ordering) -> u64 {
         match self {
             Spot::At(ord) => ord * 4 + 4,
@@ -45,7 +45,7 @@ impl Spot {
     }
 }
 
-/// The entries of a flat object under one path: their places in the dictionary.
+/// The ordinals of a flat object's entries under one path.
 pub(super) struct Entries {
     pub(super) path: String,
     places: Range<u64>,
@@ -64,7 +64,7 @@ impl Entries {
     }
 }
 
-/// Where a text is in the dictionary of a column.
+/// Looks a string up in the dictionary of a column.
 pub(super) fn spot_of(texts: Option<&StrColumn>, text: &str) -> Result<Spot> {
     let Some(texts) = texts else { return Ok(Spot::Before(0)) };
     let dictionary = texts.dictionary();
@@ -77,11 +77,11 @@ pub(super) fn spot_of(texts: Option<&StrColumn>, text: &str) -> Result<Spot> {
         Bound::Excluded(ord) => ord.saturating_add(1),
         Bound::Unbounded => 0,
     };
-    // A text behind the last one is told by a number that is none.
+    // For a string after the last term, tantivy returns an ordinal that is out of range.
     Ok(Spot::Before(ord.min(dictionary.num_terms() as u64)))
 }
 
-/// Where an address is among those of a column.
+/// Looks an IP address up among the values of a column.
 pub(super) fn spot_of_address(column: Option<&NumberColumn>, address: Ipv6Addr) -> Spot {
     let Some(addresses) = column.and_then(NumberColumn::addresses) else { return Spot::Before(0) };
     match addresses.u128_to_next_compact(address.to_bits()) {
@@ -91,12 +91,12 @@ pub(super) fn spot_of_address(column: Option<&NumberColumn>, address: Ipv6Addr) 
     }
 }
 
-/// All the values of documents.
+/// Returns all values of the documents.
 pub(super) fn values<'c>(column: &'c NumberColumn, docs: &'c [DocId]) -> impl Iterator<Item = u64> + 'c {
     docs.iter().flat_map(|doc| column.values(*doc))
 }
 
-/// The lowest or the highest.
+/// Returns the minimum or the maximum.
 pub(super) fn pick_end<T: Ord>(values: impl Iterator<Item = T>, mode: SortMode) -> Option<T> {
     if mode == SortMode::Max { values.max() } else { values.min() }
 }
@@ -108,7 +108,7 @@ pub(super) fn unsigned_of(value: &Value) -> Result<u64> {
     }
 }
 
-/// One of several whole numbers; means are rounded, as OpenSearch rounds them.
+/// Reduces integers by the sort mode. Means are rounded as in OpenSearch.
 pub(super) fn pick_long(values: impl Iterator<Item = i64>, mode: SortMode) -> Option<i64> {
     match mode {
         SortMode::Min => values.min(),
@@ -119,7 +119,7 @@ pub(super) fn pick_long(values: impl Iterator<Item = i64>, mode: SortMode) -> Op
             let (sum, count) = values.fold((0_i64, 0_u32), |(sum, count), value| (sum.wrapping_add(value), count + 1));
             match count {
                 0 => None,
-                // One value keeps all of its digits.
+                // A single value is returned without loss of precision.
                 1 => Some(sum),
                 _ => Some((sum as f64 / f64::from(count) + 0.5).floor() as i64),
             }
@@ -138,7 +138,7 @@ pub(super) fn pick_long(values: impl Iterator<Item = i64>, mode: SortMode) -> Op
     }
 }
 
-/// One of several unsigned numbers, to the last digit. As in OpenSearch, sums wrap and halves are rounded up.
+/// Reduces unsigned integers by the sort mode, exactly. As in OpenSearch, sums wrap and halves are rounded up.
 pub(super) fn pick_unsigned(values: impl Iterator<Item = u64>, mode: SortMode) -> Option<u64> {
     if matches!(mode, SortMode::Min | SortMode::Max) {
         return pick_end(values, mode);
@@ -169,7 +169,7 @@ pub(super) fn pick_double(mut values: impl Iterator<Item = f64>, mode: SortMode)
 /// The order of the ids of a segment, read from its terms.
 pub(super) struct IdOrder {
     index: Arc<InvertedIndexReader>,
-    /// The place of each document's id among all, by document.
+    /// The ordinal of each document's id.
     places: Vec<u64>,
 }
 
@@ -200,7 +200,7 @@ impl IdOrder {
         String::from_utf8(bytes).ok().filter(|_| found)
     }
 
-    /// The key of an id that may be none of them.
+    /// Returns the sort key of an id, which need not be in the segment.
     pub(super) fn key_of(&self, id: &str) -> Result<u64> {
         if let Some(ord) = self.index.terms().term_ord(id.as_bytes())? {
             return Ok(ord * 2 + 1);

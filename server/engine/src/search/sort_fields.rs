@@ -1,11 +1,11 @@
-//! Which fields have values to sort by.
+//! Checks that a field can be sorted on.
 
 use super::query::{ColumnType, QueryContext, column_type};
 use super::sort::{SortMode, SortSpec};
 use tandem_common::mapping::{FieldType, LeafField};
 use tandem_common::{Error, Result};
 
-/// Texts have no column.
+/// The error for a text field, which has no doc values.
 fn no_columns_of_text(field: &str) -> Error {
     Error::illegal_argument(format!(
         "Text fields are not optimised for operations that require per-document field data like aggregations and sorting, so these \
@@ -14,7 +14,7 @@ fn no_columns_of_text(field: &str) -> Error {
     ))
 }
 
-/// Why a field has no values to sort by or to show, whatever its parameters are.
+/// Returns the error for a field that has no doc values to sort on or to fetch.
 pub(super) fn no_columns(field: &str, leaf: &LeafField) -> Option<Error> {
     let type_name = leaf.field_type.name();
     match leaf.field_type {
@@ -41,7 +41,7 @@ pub(super) fn unsortable(field_type: FieldType) -> Error {
     })
 }
 
-/// Whether the words of a text may be read for sorting.
+/// Whether a text field has `fielddata` enabled.
 pub(super) fn has_words(leaf: &LeafField) -> bool {
     matches!(leaf.field_type, FieldType::Text | FieldType::MatchOnlyText) && leaf.options().fielddata
 }

@@ -1,6 +1,6 @@
-//! From what hits are ordered by to numbers that compare within a segment.
+//! Converts sort values to keys that are comparable within a segment.
 //!
-//! Each thing that orders becomes a `u64` that is lower for what comes first, whichever way and wherever missing values go.
+//! Each sort value becomes a `u64` that is lower for the hit that comes first, for any sort order and any `missing` option.
 
 pub(super) use super::sort_fields::{has_words, no_columns, unsortable};
 
@@ -28,7 +28,7 @@ use tantivy::columnar::StrColumn;
 use tantivy::schema::Field;
 use tantivy::{DocId, Score, SegmentReader};
 
-/// Something that hits are ordered by, for one shard.
+/// One sort criterion, resolved for a shard.
 pub(super) struct SortKey<'s> {
     spec: &'s SortSpec,
     source: KeySource<'s>,
@@ -40,18 +40,18 @@ enum KeySource<'s> {
     Doc,
     /// The order of the index sort.
     SortedDoc(&'s [SortSpec]),
-    /// A column of whole numbers that is no field of the mapping.
+    /// An integer column that is not a field of the mapping.
     Metadata(&'static str),
     Leaf(&'s LeafField),
     /// A field with `numeric_type`.
     Cast(&'s LeafField, Cast),
     Distance(&'s GeoSort),
     Script(&'s ScriptSort, Box<ShardScript>),
-    /// A text whose words may be read for this.
+    /// A text field with `fielddata`.
     Words(Field),
     /// A path below a flat object: the column of its entries, and the path.
     Flat(String, &'s str),
-    /// `_index`, the same for all.
+    /// `_index`, which is the same for all documents.
     Index,
     /// `_id`, which has terms and no column.
     Id,
@@ -67,9 +67,9 @@ impl<'s> SortKey<'s> {
     /// Looks a field up.
     ///
     /// # Errors
-    /// A field that is not mapped, or cannot order anything.
+    /// The field is unmapped or cannot be sorted on.
     pub(super) fn resolve(context: &QueryContext<'s>, spec: &'s SortSpec) -> Result<SortKey<'s>> {
-        // A field that is not mapped stands in no object.
+        // An unmapped field is not inside any nested object.
         let is_unmapped = spec.unmapped_type.is_some() && context.shard.schema.mapping().field(&spec.field).is_none();
         if let Some(nested) = spec.nested.as_ref().filter(|_| !is_unmapped) {
             nested.check(context)?;
@@ -122,7 +122,7 @@ impl<'s> SortKey<'s> {
         })
     }
 
-    /// Has `_doc` follow the sort of the index, if there is one.
+    /// Makes `_doc` follow the index sort, if there is one.
     pub(super) fn follow(&mut self, index_sort: &'s [SortSpec]) {
         if matches!(self.source, KeySource::Doc) && !index_sort.is_empty() {
             self.source = KeySource::SortedDoc(index_sort);
@@ -154,10 +154,10 @@ impl<'s> SortKey<'s> {
         (self.spec.missing == Missing::First) == self.is_ascending()
     }
 
-    /// The columns of a segment.
+    /// Opens the doc values of a segment.
     ///
     /// # Errors
-    /// A column that cannot be read, or a `missing` that is no value of the field.
+    /// A column cannot be read, or `missing` is not a valid value of the field.
     pub(super) fn reader(&self, context: &QueryContext<'_>, segment: &SegmentReader) -> Result<KeyReader> {
         let own = self.own_reader(context, segment)?;
         match &self.spec.nested {
@@ -249,7 +249,7 @@ impl<'s> SortKey<'s> {
         }
     }
 
-    /// As precise as the values of the field.
+    /// Returns the key for missing values, at the precision of the field.
     fn missing_float(&self, field_type: FieldType) -> Result<u64> {
         let missing = self.missing_double()?;
         Ok(key_of_double(if float_kind(field_type) == NumberKind::Float { f64::from(missing as f32) } else { missing }))
@@ -262,7 +262,7 @@ impl<'s> SortKey<'s> {
         }
     }
 
-    /// Where documents without an address come; there is no address to stand for them.
+    /// Returns the key for documents without an IP address. A custom `missing` value is rejected.
     fn missing_code(&self) -> Result<u64> {
         match &self.spec.missing {
             Missing::First | Missing::Last => Ok(if self.missing_is_low() { 0 } else { u64::MAX }),
@@ -283,7 +283,7 @@ impl<'s> SortKey<'s> {
         Ok(KeyReader::Ip { column, mode: self.mode(), missing: self.missing_code()? })
     }
 
-    /// What stands for a missing text, and where it comes.
+    /// Returns the substitute for a missing string, and its sort key.
     fn missing_text(&self, spot_of: impl Fn(&str) -> Result<Spot>) -> Result<MissingText> {
         let text = match &self.spec.missing {
             Missing::First | Missing::Last => None,
@@ -297,7 +297,7 @@ impl<'s> SortKey<'s> {
         Ok(MissingText { key, text })
     }
 
-    /// The key of a document: what comes first is lower.
+    /// Returns the key of a document. Lower keys come first.
     pub(super) fn key(&self, reader: &KeyReader, doc: DocId, score: Score) -> u64 {
         self.turned(reader.key(doc, score))
     }
@@ -307,17 +307,17 @@ impl<'s> SortKey<'s> {
         matches!(reader, KeyReader::Distance(distances) if self.is_ascending() && key_of_double(distances.at_least(doc)) > worst)
     }
 
-    /// A key of a reader in the order that was asked for.
+    /// Applies the sort order to a key from a reader.
     pub(super) fn turned(&self, key: u64) -> u64 {
         if self.is_ascending() { key } else { !key }
     }
 
-    /// The keys of a segment by blocks, where they can be had so.
+    /// Returns a reader of keys block by block, if the column supports that.
     pub(super) fn blocks<'r>(&self, reader: &'r KeyReader) -> Option<BlockKeys<'r>> {
         BlockKeys::new(reader, self.is_ascending())
     }
 
-    /// Whether keys of different segments compare.
+    /// Whether keys are comparable across segments.
     pub(super) fn is_shared(&self, reader: &KeyReader) -> bool {
         matches!(
             reader,
@@ -333,7 +333,7 @@ impl<'s> SortKey<'s> {
     /// The key of a value of `search_after` in this segment.
     ///
     /// # Errors
-    /// A value that is none of the field's.
+    /// The value is not valid for the field.
     pub(super) fn key_after(&self, reader: &KeyReader, value: &Value) -> Result<u64> {
         let field = &self.spec.field;
         let failed = |cause: Error| Error::IllegalArgument {
@@ -365,7 +365,7 @@ impl<'s> SortKey<'s> {
             KeyReader::Number(numbers) => match numbers.kind {
                 NumberKind::Unsigned => unsigned_of(value).map_err(failed)?,
                 NumberKind::Scaled { .. } | NumberKind::Double => key_of_double(number_of_query(&text).map_err(failed)?),
-                // What was shown in 32 bits is compared in 32 bits.
+                // A value that was returned as a 32-bit float is compared as one.
                 NumberKind::Float => key_of_double(f64::from(number_of_query(&text).map_err(failed)? as f32)),
                 NumberKind::Long | NumberKind::Bool => key_of_long(self.whole_after(value, &text).map_err(failed)?),
             },
@@ -399,7 +399,7 @@ fn float_kind(field_type: FieldType) -> NumberKind {
     if field_type == FieldType::Double { NumberKind::Double } else { NumberKind::Float }
 }
 
-/// The ends of a type's range when it is sorted: small numbers are sorted as 32 bits.
+/// Returns the range of a type's sort values. Small integer types are sorted as 32 bits.
 fn sort_range(field_type: FieldType) -> (i64, i64) {
     match field_type {
         FieldType::Integer | FieldType::Short | FieldType::Byte | FieldType::TokenCount | FieldType::Boolean => {
@@ -417,7 +417,7 @@ pub(super) fn text_of(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// Returns the words that order a document: one for each key, or several where a script computes a string.
+/// Returns the `u64` values that order a document: one for each sort key, or several where a script computes a string.
 pub(super) fn all_keys(keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, score: Score) -> SmallVec<[u64; 2]> {
     let mut words = SmallVec::new();
     for (key, reader) in keys.iter().zip(readers) {
@@ -432,7 +432,7 @@ pub(super) fn all_keys(keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, 
     words
 }
 
-/// As [`all_keys`], where the first word is known.
+/// As [`all_keys`], where the first value is known.
 pub(super) fn keys_from(first: u64, keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, score: Score) -> SmallVec<[u64; 2]> {
     match (keys, readers) {
         ([_, keys @ ..], [reader, readers @ ..]) if reader.text_script().is_none() => {

@@ -17,7 +17,7 @@ use tandem_common::{Error, Result};
 use tantivy::{DocId, Score};
 
 const NAME: &str = "_script";
-/// The bytes of a string in one word of its key.
+/// How many bytes of a string go into each `u64` of its sort key.
 const WORD_BYTES: usize = 7;
 
 /// The options of a `_script` sort.
@@ -75,7 +75,7 @@ pub(super) struct ScriptKeys {
 }
 
 impl ScriptKeys {
-    /// Returns the key of a number, or the first word of the key of a string.
+    /// Returns the key of a number, or the first `u64` of the key of a string.
     pub(super) fn key(&self, docs: &[DocId], score: Score) -> u64 {
         if self.is_text {
             self.words(self.text(docs, score).as_deref()).next().unwrap_or(0)
@@ -127,7 +127,7 @@ impl ScriptKeys {
     }
 }
 
-/// Encodes a string as words that compare as it does. Each has up to seven bytes and their count, and the last is never full. So no
+/// Encodes a string as 64-bit words that compare as it does. Each has up to seven bytes and their count, and the last is never full. So no
 /// encoding is a prefix of another, and the words can be inverted for a descending sort, or followed by those of the next sort key.
 fn words_of(text: &str) -> impl Iterator<Item = u64> + '_ {
     let full = text.as_bytes().chunks_exact(WORD_BYTES);

@@ -1,4 +1,4 @@
-//! Which parts of a document's source are shown.
+//! Source filtering: which parts of `_source` are returned.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -8,10 +8,10 @@ use tandem_common::mapping::Mapping;
 use tandem_common::pattern::matches;
 use tandem_common::{Error, Result};
 
-/// Below this many levels a part is shown whole or not at all, which bounds recursion.
+/// Below this depth a value is kept or removed as a whole, which bounds recursion.
 const DEPTH_MAX: usize = 100;
 
-/// What is shown of a source. The default shows all of it.
+/// A source filter. The default keeps everything.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SourceFilter {
     off: bool,
@@ -27,7 +27,7 @@ fn list(node: &Node<'_>) -> Result<Vec<String>> {
     if node.is_array() { node.items().map(|item| text(item?)).collect() } else { Ok(vec![text(node)?]) }
 }
 
-/// As [`list`], of nothing but texts.
+/// As [`list`], but accepts only strings.
 fn texts(key: &str, node: &Node<'_>) -> Result<Vec<String>> {
     for item in node.items() {
         let item = item?;
@@ -44,17 +44,17 @@ fn split(text: &str) -> Vec<String> {
 }
 
 impl SourceFilter {
-    /// Shows nothing.
+    /// A filter that returns no source.
     pub fn none() -> Self {
         SourceFilter { off: true, ..SourceFilter::default() }
     }
 
-    /// Shows what fits `includes` (everything if empty) and does not fit `excludes`.
+    /// Keeps what matches `includes` (everything if empty) and does not match `excludes`.
     pub fn new(includes: Vec<String>, excludes: Vec<String>) -> Self {
         SourceFilter { off: false, includes, excludes }
     }
 
-    /// What an index keeps of its sources (`_source` of the mapping).
+    /// The filter that `_source` of a mapping defines.
     pub fn of_mapping(mapping: &Mapping) -> Self {
         if !mapping.source_enabled() {
             return Self::none();
@@ -66,12 +66,12 @@ impl SourceFilter {
     /// Reads `_source` of a body: true, false, a pattern, patterns, or `{"includes": …, "excludes": …}`.
     ///
     /// # Errors
-    /// Anything else.
+    /// The value has another form.
     pub fn parse(value: &Value) -> Result<SourceFilter> {
         Self::read(&parse_tree(value.to_string().as_bytes())?)
     }
 
-    /// As [`SourceFilter::parse`], of a text.
+    /// As [`SourceFilter::parse`], for a parsed JSON node.
     pub(super) fn read(node: &Node<'_>) -> Result<SourceFilter> {
         let refused = |node: &Node<'_>, reason: String| Error::Parsing { reason, position: Some(node.place), cause: None };
         match &node.value {
@@ -117,7 +117,7 @@ impl SourceFilter {
         Some(filter)
     }
 
-    /// What [`SourceFilter::parse`] reads as this.
+    /// Returns JSON that [`SourceFilter::parse`] reads back as this filter.
     pub fn to_json(&self) -> Value {
         if self.off {
             return false.into();
@@ -138,11 +138,10 @@ impl SourceFilter {
         !self.off && self.includes.is_empty() && self.excludes.is_empty()
     }
 
-    /// The source with what is not shown taken out; the same bytes when all of it is shown. Whether it is shown at all is
-    /// [`SourceFilter::is_off`]'s to say.
+    /// Returns the filtered source, or the same bytes if everything is kept. The caller checks [`SourceFilter::is_off`] separately.
     ///
     /// # Errors
-    /// A source that is no JSON.
+    /// The source is not JSON.
     pub fn apply(&self, source: &[u8]) -> Result<Bytes> {
         if self.shows_all() || self.off {
             return Ok(Bytes::copy_from_slice(source));
@@ -152,7 +151,7 @@ impl SourceFilter {
         to_bytes(&root)
     }
 
-    /// Takes out of a value what is not shown, and tells whether the value stays: it does where something inside is shown.
+    /// Removes the filtered parts of a value. Returns whether the value stays, which it does if anything inside it is kept.
     fn prune(&self, node: &mut Node<'_>, path: &str, is_included: bool, depth: usize) -> bool {
         if depth > DEPTH_MAX || (depth > 0 && is_included && !self.excludes.iter().any(|pattern| reaches_below(pattern, path))) {
             return is_included;
@@ -169,18 +168,18 @@ impl SourceFilter {
     }
 }
 
-/// Whether a pattern fits the path that ends with `key`, or what stands before a dot in the key.
+/// Whether a pattern matches the path that ends with `key`, or a prefix of it that ends before a dot in the key.
 fn names(patterns: &[String], path: &str, key: &str) -> bool {
     let start = path.len() - key.len();
     let mut ends = key.match_indices('.').map(|(at, _)| start + at).chain([path.len()]);
     !patterns.is_empty() && ends.any(|end| patterns.iter().any(|pattern| matches(pattern, &path[..end])))
 }
 
-/// Whether a pattern could fit something below a path.
+/// Whether a pattern could match something below a path.
 fn reaches_below(pattern: &str, path: &str) -> bool {
     let known = pattern.split('*').next().unwrap_or_default();
     match path.strip_prefix(known) {
-        // The star stands for the rest.
+        // The `*` can match the rest.
         Some(_) => known.len() < pattern.len(),
         None => known.strip_prefix(path).is_some_and(|rest| rest.starts_with('.')),
     }

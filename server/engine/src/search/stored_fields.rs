@@ -1,7 +1,7 @@
 //! `stored_fields`: values of fields with `store`, without the source around them.
 //!
-//! Nothing is kept twice: the whole source is always there, also where the mapping shows none of it, and the values are read
-//! from it again.
+//! Stored fields are not written separately. The whole source is always kept, even if the mapping hides it, and the values are parsed from
+//! it again.
 
 use super::query::normalized_by;
 use super::source::{at, text_of};
@@ -18,12 +18,12 @@ use tandem_common::settings::Settings;
 use tandem_common::{Error, Result};
 use tantivy::tokenizer::TokenizerManager;
 
-/// What `stored_fields` asks for.
+/// The `stored_fields` option of a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StoredFields {
     /// `_none_`: hits have neither id nor source.
     None,
-    /// Names and patterns; `_source` stands for the source.
+    /// Field names and patterns, which may include `_source`.
     Named(Vec<String>),
 }
 
@@ -60,7 +60,7 @@ impl StoredFields {
     }
 }
 
-/// The stored fields that are shown of documents.
+/// The stored fields to return for each document.
 pub struct StoredValues<'m> {
     mapping: &'m Mapping,
     /// The number of each, and the name that it is shown under.
@@ -69,7 +69,7 @@ pub struct StoredValues<'m> {
 }
 
 impl<'m> StoredValues<'m> {
-    /// Those that a search asks for.
+    /// Resolves the stored fields of a search.
     ///
     /// # Errors
     /// `field [o] isn't a leaf field`
@@ -91,7 +91,7 @@ impl<'m> StoredValues<'m> {
         Ok(StoredValues { mapping, fields, tokenizers: shard.searcher.index().tokenizers().clone() })
     }
 
-    /// Those that a read by id asks for, which knows neither patterns nor aliases.
+    /// Resolves the stored fields of a get, which supports neither patterns nor aliases.
     ///
     /// # Errors
     /// `field [o] isn't a leaf field`
@@ -103,7 +103,7 @@ impl<'m> StoredValues<'m> {
             fields.extend(number.filter(is_own_name).map(|number| (number, name.clone())));
         }
         let tokenizers = TokenizerManager::default();
-        // Making analyzers may read files, and few stored values need one.
+        // Building analyzers may read files, and few stored fields need one.
         let mut leaves = fields.iter().filter_map(|(number, _)| mapping.leaf(*number));
         if leaves.any(|leaf| leaf.field_type == FieldType::TokenCount || leaf.options().normalizer.is_some()) {
             AnalyzerRegistry::new(settings)?.register(&tokenizers);
@@ -116,7 +116,7 @@ impl<'m> StoredValues<'m> {
         self.fields.is_empty()
     }
 
-    /// Their values in the document with this source, by name; without those that it has none in.
+    /// Returns the values in a source by field name. Fields without a value are omitted.
     pub fn of_source(&self, source: &[u8]) -> Map<String, Value> {
         self.in_scope(source, None)
     }
@@ -127,7 +127,7 @@ impl<'m> StoredValues<'m> {
         if self.is_empty() {
             return shown;
         }
-        // What was taken once is read without errors.
+        // A source that was indexed once parses without errors.
         let parsed = self.mapping.parse_document("", source, ParseMode::Stored).unwrap_or_default();
         let own = parsed.nested.iter().find(|nested| Some(&*nested.path) == scope).map_or(&parsed.values, |nested| &nested.values);
         for (number, name) in &self.fields {
@@ -147,7 +147,7 @@ impl<'m> StoredValues<'m> {
         Some(match (value, leaf.field_type) {
             (FieldValue::Text(text), FieldType::TokenCount) => count_words(&self.tokenizers, options, text).into(),
             (FieldValue::Text(text), FieldType::Keyword) => normalized_by(&self.tokenizers, leaf, text).into(),
-            // The index keeps bytes as text without the filling at its end.
+            // Binary values are kept as Base64 without padding.
             (FieldValue::Text(text), FieldType::Binary) => format!("{text:=<width$}", width = text.len().next_multiple_of(4)).into(),
             (FieldValue::Text(text), _) => text.as_str().into(),
             (FieldValue::Long(millis), FieldType::Date) => date(*millis),
@@ -167,12 +167,12 @@ impl<'m> StoredValues<'m> {
     }
 }
 
-/// The leaf that a name leads to, if its values are stored.
+/// Resolves a name to its leaf, if that is a stored field.
 fn stored(mapping: &Mapping, name: &str) -> Option<u32> {
     mapping.field(name).filter(|(_, leaf)| leaf.options().store).map(|(number, _)| number)
 }
 
-/// As [`stored`], for a name that somebody wrote.
+/// As [`stored`], for a name that the request gives explicitly.
 fn leaf_named(mapping: &Mapping, name: &str) -> Result<Option<u32>> {
     match mapping.resolve(name) {
         Some(Resolved::Object) => Err(Error::illegal_argument(format!("field [{name}] isn't a leaf field"))),

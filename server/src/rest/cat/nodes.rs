@@ -1,4 +1,4 @@
-//! `_cat/nodes`: the nodes and what they do.
+//! `_cat/nodes`: the nodes and their statistics.
 
 use super::figures::{self, Figure};
 use super::{App, Call, Cell, Column, TABLE, Table, id_cell, number, on_demand, text, wants_help};
@@ -13,7 +13,7 @@ use tandem_node::action::monitor::node_stats::{self, NodeFigures};
 use tandem_node::action::monitor::nodes::{NodeDescription, host_of};
 use tandem_node::action::monitor::stats::{IndexStats, ShardStats};
 
-/// The resident memory of a process stands where clients look for the heap.
+/// The heap columns show the resident memory of the process.
 const OF_NODE: &[Column] = &[
     on_demand(text("id", &["id", "nodeId"], "unique node id")),
     on_demand(text("pid", &["p"], "process id")),
@@ -48,7 +48,7 @@ const OF_NODE: &[Column] = &[
     text("name", &["n"], "node name"),
 ];
 
-/// What the copies on a node did.
+/// The statistics of the shard copies on a node.
 const FIGURES: [&[Figure]; 9] = [
     &figures::CACHES,
     &figures::CACHES_OF_NODE,
@@ -88,7 +88,7 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     Table::new(&COLUMNS, rows).answer(&call, &[])
 }
 
-/// What all copies on a node did.
+/// Sums the statistics of all shard copies on a node.
 fn sums(node: &NodeDescription, indices: &[IndexStats]) -> ShardStats {
     let mut sum = ShardStats::default();
     let copies = indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.node.as_ref() == Some(&node.id));

@@ -1,4 +1,4 @@
-//! `_cat/plugins`: what is built in that others add by plugins.
+//! `_cat/plugins`: the built-in features that are plugins in OpenSearch.
 
 use super::{App, Call, Cell, Column, TABLE, Table, on_demand, text, wants_help};
 use crate::rest::nodes::PLUGINS;

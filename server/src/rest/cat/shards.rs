@@ -33,7 +33,7 @@ const OF_COPY: &[Column] = &[
     on_demand(text("recoverysource.type", &["rs"], "recovery source type")),
 ];
 
-/// What a copy did and where it stands.
+/// The statistics of a shard copy.
 const FIGURES: [&[Figure]; 7] = [
     &figures::CACHES,
     &figures::WORK,
@@ -110,7 +110,7 @@ fn row(index: &str, copy: &stats::ShardCopy, hosts: &HashMap<NodeId, String>, na
     row
 }
 
-/// Where a copy is, and where it is on its way to.
+/// The node of a copy, and its relocation target.
 fn node_cell(copy: &stats::ShardCopy, hosts: &HashMap<NodeId, String>, names: &HashMap<NodeId, String>) -> Cell {
     match (&copy.relocating_to, &copy.node_name) {
         (Some(to), Some(from)) => {

@@ -1,4 +1,4 @@
-//! `_cat/templates`: what new indices are made of.
+//! `_cat/templates`: the index templates.
 
 use super::{App, Call, Cell, Column, TABLE, Table, text, wants_help};
 use crate::rest::respond::Answer;

@@ -1,4 +1,4 @@
-//! What suggestions are made from: a text, several, or an object with a weight; and how one stands in the index.
+//! The values of `completion` fields: a string, an array, or an object with a weight, and their encoding as terms.
 
 use crate::error::{Error, Result};
 use crate::json::{Node, NodeValue};
@@ -10,18 +10,18 @@ const WEIGHT_DEFAULT: u32 = 1;
 /// The highest weight.
 const WEIGHT_MAX: u32 = 2_147_483_647;
 
-/// Between the words of a suggestion.
+/// Separates the tokens in a key.
 const SEPARATOR: char = '\u{1f}';
 
-/// Between the parts of an entry.
+/// Separates the parts of an entry.
 const PART: char = '\0';
 
-/// What the words of a suggestion, with their positions, are found by: those that begin alike begin alike.
+/// Joins tokens with their positions into a lookup key. The key of a prefix of the input is a prefix of the input's key.
 pub fn completion_key(words: &[(usize, String)], with_separators: bool) -> String {
     let mut key = String::new();
     let mut last = None;
     for (position, word) in words {
-        // A word that the analyzer left out leaves its separator.
+        // A token that the analyzer removed still leaves its separator.
         let gap = last.map_or(*position, |last: usize| position.saturating_sub(last));
         if with_separators {
             key.extend(std::iter::repeat_n(SEPARATOR, gap));
@@ -32,14 +32,14 @@ pub fn completion_key(words: &[(usize, String)], with_separators: bool) -> Strin
     key
 }
 
-/// The most keys of one text. Each word with synonyms multiplies their number.
+/// The maximum number of keys for one input. Each token with synonyms multiplies their number.
 const KEYS_MAX: usize = 256;
 
 impl LeafField {
-    /// Returns the key of each path through the tokens of a text, which has several if there are synonyms.
+    /// Returns the key of each path through the token graph, which has several paths if there are synonyms.
     pub fn completion_keys(&self, tokens: &[PlacedWord]) -> Vec<String> {
         let keeps_gaps = self.parameters.get("preserve_position_increments").is_none_or(|keeps| keeps != false);
-        // Each path has its key so far, and the position at which it goes on.
+        // Each path has its key so far, and the position at which it continues.
         let mut paths = vec![(String::new(), 0)];
         for stacked in tokens.chunk_by(|a, b| a.position == b.position) {
             let position = stacked.first().map_or(0, |token| token.position);
@@ -55,7 +55,7 @@ impl LeafField {
     }
 }
 
-/// A suggestion as a term of the index.
+/// Encodes a suggestion as a term of the index.
 pub fn completion_entry(key: &str, weight: u32, input: &str) -> String {
     format!("{key}{PART}{weight}{PART}{input}")
 }
@@ -87,7 +87,7 @@ pub(in crate::mapping) fn read_completion(node: &Node<'_>, field: Option<&str>) 
             Ok(inputs.into_iter().map(|input| (input, weight)).collect())
         }
         _ => {
-            // Inside a list the parser has no name for it.
+            // Inside an array, OpenSearch's parser has no field name to report.
             let (field, token) = (field.unwrap_or("null"), node.kind_name());
             let reason = format!("failed to parse [{field}]: expected text or object, but got {token}");
             Err(Error::Parsing { reason, position: Some(node.place), cause: None })

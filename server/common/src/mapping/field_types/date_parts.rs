@@ -1,13 +1,13 @@
-//! The parts of a moment that a text names, and the moment that they make.
+//! The parsed fields of a date, and their resolution to an instant.
 //!
-//! A text may have the right form and still name no moment: 30 February, 25 o'clock. The reasons are Java's.
+//! A well-formed text may still be invalid, such as 30 February or 25 o'clock. The error messages are Java's.
 
 use super::civil::{DAY_MILLIS, civil_from_days, days_from_civil, days_in_month, weekday};
 use super::date::{Rounding, to_utc};
 use super::moment::Moment;
 use jiff::tz::TimeZone;
 
-/// What a text said of a moment; what it left out is `None`.
+/// The fields that a text contains; absent ones are `None`.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Parts {
     pub(super) year: Option<i64>,
@@ -31,10 +31,10 @@ pub(super) struct Parts {
     pub(super) zone: Option<TimeZone>,
 }
 
-/// Why parts make no moment.
+/// Why the fields are not a valid date.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Impossible {
-    /// Java sees it while it reads, and another format may fit.
+    /// Java detects it while parsing, so another format may still match.
     Early(String),
     /// Java puts the date together after the text was read, and tries no other format.
     Late(String),
@@ -43,10 +43,10 @@ pub(super) enum Impossible {
 const MONTHS: [&str; 12] =
     ["JANUARY", "FEBRUARY", "MARCH", "APRIL", "MAY", "JUNE", "JULY", "AUGUST", "SEPTEMBER", "OCTOBER", "NOVEMBER", "DECEMBER"];
 
-/// The years that there are.
+/// The maximum year.
 const YEARS_MAX: i64 = 999_999_999;
 
-/// A value of a field of Java's calendar, if it has such values.
+/// Checks that a value is in the range of a field of Java's calendar.
 fn valid(value: i64, (low, high): (i64, i64), field: &str) -> Result<i64, String> {
     if (low..=high).contains(&value) { Ok(value) } else { Err(format!("Invalid value for {field}: {value}")) }
 }
@@ -66,7 +66,7 @@ fn valid_day(year: i64, month: i64, day: i64) -> Result<i64, String> {
 }
 
 impl Parts {
-    /// The moment; what was left out of it is the first or the last that it can be.
+    /// Resolves the fields to an instant. Absent fields take their lowest or highest value, depending on the rounding.
     pub(super) fn resolve(&self, rounding: Rounding, zone: Option<&TimeZone>) -> Result<Moment, Impossible> {
         if let Some(moment) = self.epoch {
             return Ok(moment);
@@ -108,7 +108,7 @@ impl Parts {
                 return Ok(first_week(year_of(year)?) + week * 7 - 7 + day_of(day.unwrap_or(1))? - 1);
             }
             ((None, None, None), (Some(year), week, day)) => {
-                // A weekday says nothing without its week.
+                // A weekday is ignored without a week.
                 let day = week.and(day);
                 return Ok(first_week(year_of(year)?) + week_of(week.unwrap_or(1))? * 7 - 7 + day_of(day.unwrap_or(1))? - 1);
             }

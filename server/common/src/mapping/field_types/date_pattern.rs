@@ -6,7 +6,7 @@ use super::date_parts::{Parts, week_of, week_of_month};
 
 /// The zone that a date is printed in.
 pub(super) struct Zone<'z> {
-    /// How far it is ahead of UTC at that moment.
+    /// How far it is ahead of UTC at that instant.
     pub(super) offset_seconds: i32,
     /// Its id, such as `Europe/Paris`; none for a mere offset.
     pub(super) id: Option<&'z str>,
@@ -15,7 +15,7 @@ pub(super) struct Zone<'z> {
 impl Zone<'_> {
     pub(super) const UTC: Zone<'static> = Zone { offset_seconds: 0, id: None };
 
-    /// `+01:00`, with as much of it as `X`, `XX` or `XXX` stand for.
+    /// Formats the offset, such as `+01:00`, at the precision of `X`, `XX` or `XXX`.
     pub(super) fn offset(&self, count: usize) -> String {
         let (sign, size) = (if self.offset_seconds < 0 { '-' } else { '+' }, self.offset_seconds.unsigned_abs());
         let (hours, minutes, seconds) = (size / 3_600, size / 60 % 60, size % 60);
@@ -54,7 +54,7 @@ impl Zone<'_> {
 pub(super) struct Pattern {
     pieces: Vec<Piece>,
     strict: bool,
-    /// Whether it is behind a name: offsets and years are then read more freely.
+    /// Whether it implements a named format, which parses offsets and years more leniently.
     has_name: bool,
     /// Whether its years are those of an era that it does not name: `yyyy` of a client.
     is_of_era: bool,
@@ -63,29 +63,29 @@ pub(super) struct Pattern {
 #[derive(Clone, Debug)]
 enum Piece {
     Literal(String),
-    /// A letter and how often it stands.
+    /// A pattern letter and its repeat count.
     Field(u8, usize),
     /// `[…]`
     Optional(Vec<Piece>),
 }
 
-/// Java's names where no language is asked for are short, however long they are asked for.
+/// Java's root locale has only short names, even if the pattern asks for long ones.
 const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 
 /// The letters of Java's patterns.
 const LETTERS: &str = "yuMLdDHkhKmsSnNAaBEecXxZzVOGQqYwWF";
 
-/// The letters that only the patterns behind names have.
+/// The letters that only the patterns of named formats use.
 const OWN_LETTERS: &str = "fgRIiW";
 
 impl Pattern {
-    /// Reads a pattern of a client; the error is the reason without its frame.
+    /// Parses a custom pattern. The error is the bare reason.
     pub(super) fn new(pattern: &str) -> Result<Pattern, String> {
         Self::read(pattern, true, LETTERS)
     }
 
-    /// Reads the pattern behind a name.
+    /// Parses the pattern of a named format.
     pub(super) fn named(pattern: &str, strict: bool) -> Result<Pattern, String> {
         let letters = format!("{LETTERS}{OWN_LETTERS}");
         Self::read(pattern, strict, &letters).map(|read| Pattern { has_name: true, is_of_era: false, ..read })
@@ -137,7 +137,7 @@ impl Pattern {
         scanner.done().then_some(parts)
     }
 
-    /// Where a text stops fitting, as Java says it.
+    /// Returns Java's message for the index at which a text stops matching.
     pub(super) fn refusal(&self, text: &str) -> String {
         let mut scanner = Scanner { text, at: 0 };
         let fits = read(&self.pieces, &mut scanner, &mut Parts::default(), (self.strict, self.has_name)).is_some();
@@ -184,7 +184,7 @@ fn quoted(letters: &mut std::iter::Peekable<std::str::Chars<'_>>) -> Option<Stri
     }
 }
 
-/// Java stumbles over the first letter that means nothing.
+/// Java reports the first unknown pattern letter.
 fn first_unknown(pattern: &str) -> Option<char> {
     pattern.chars().find(|letter| letter.is_ascii_alphabetic() && !LETTERS.contains(*letter))
 }
@@ -335,7 +335,7 @@ fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (has_name, zone): (bool,
                 Ok(())
             }
             Piece::Field(letter, count) => match letter {
-                // Years of an era begin with one on both sides.
+                // Years of an era count from 1 in both directions.
                 b'y' if year <= 0 && !has_name => write!(out, "{:0count$}", 1 - year),
                 b'y' | b'u' if *count == 2 => write!(out, "{:02}", year.rem_euclid(100)),
                 b'y' | b'u' => write_year(year, *count, out),
@@ -379,7 +379,7 @@ fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (has_name, zone): (bool,
                 b'x' => out.write_str(&zone.offset(*count)),
                 b'z' | b'V' => out.write_str(&zone.name()),
                 _ if zone.offset_seconds == 0 => out.write_str("Z"),
-                // What is behind a name writes its offset with a colon.
+                // A named format prints its offset with a colon.
                 _ if has_name => out.write_str(&zone.offset(3)),
                 _ => out.write_str(&zone.offset(*count)),
             },

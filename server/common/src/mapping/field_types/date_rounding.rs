@@ -1,4 +1,4 @@
-//! Moments rounded down to the start of the interval that they are in, in a time zone.
+//! Rounds instants down to the start of their interval, in a time zone.
 //!
 //! Where clocks are turned back, an hour that comes twice is two intervals; where they are turned forward, what would start in the
 //! gap starts at its end.
@@ -27,11 +27,11 @@ pub enum DateInterval {
     Quarter,
     /// `1y`
     Year,
-    /// So many milliseconds, counted from 1970 on in local time.
+    /// A number of milliseconds, counted from the epoch in local time.
     Fixed(i64),
 }
 
-/// How moments are rounded.
+/// A rounding of instants to intervals.
 #[derive(Clone, Debug)]
 pub struct DateRounding {
     interval: DateInterval,
@@ -49,7 +49,7 @@ impl DateRounding {
         DateRounding { interval, zone, fixed_offset, shift }
     }
 
-    /// The start of the interval that a moment is in.
+    /// The start of the interval that contains an instant.
     pub fn round(&self, millis: i64) -> i64 {
         self.round_unshifted(millis.saturating_sub(self.shift)).saturating_add(self.shift)
     }
@@ -93,7 +93,7 @@ impl DateRounding {
         millis.saturating_add(offset_millis(millis, &self.zone))
     }
 
-    /// What a local time may mean: the moments, in order, or the change of clocks that skips it.
+    /// Resolves a local time to its one or two instants, in order, or to the transition that skips it.
     fn moments(&self, local: i64) -> Result<(i64, Option<i64>), i64> {
         let Ok(at) = Timestamp::from_millisecond(local) else { return Ok((local, None)) };
         let local_time = TimeZone::UTC.to_datetime(at);
@@ -108,13 +108,13 @@ impl DateRounding {
         }
     }
 
-    /// When the clocks were changed last before a moment.
+    /// The last offset transition before an instant.
     fn change_before(&self, millis: i64) -> Option<i64> {
         let at = Timestamp::from_millisecond(millis).ok()?;
         self.zone.preceding(at).next().map(|change| change.timestamp().as_millisecond())
     }
 
-    /// The first moment at or after a local midnight.
+    /// The first instant at or after a local midnight.
     fn first_moment(&self, midnight: i64) -> i64 {
         self.moments(midnight).map_or_else(|change| change, |(first, _)| first)
     }

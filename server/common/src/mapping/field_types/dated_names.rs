@@ -1,19 +1,20 @@
-//! Dates in index names: `<logs-{now/d}>` is the index of today.
+//! Date math in index names: `<logs-{now/d}>` is today's index.
 //!
-//! Between the braces stands date math, and behind it, in braces of its own, how the date is printed and in which time zone:
-//! `<logs-{now/M{yyyy.MM|+12:00}}>`. A backslash before a brace makes it a part of the name.
+//! The braces hold date math, optionally followed by a format and a time zone in braces of their own: `<logs-{now/M{yyyy.MM|+12:00}}>`. A
+//! backslash escapes a brace.
 
 use super::date::{DateFormat, Rounding, offset_millis, parse_zone};
 use super::moment::parse_date_math;
 use crate::error::{Error, Result};
 
-/// How a date is printed where nothing is said of it.
+/// The default date format.
 const FORMAT: &str = "uuuu.MM.dd";
 
-/// An index name, or a list of them, with its dates worked out. `clock` tells milliseconds since 1970, and is asked only if there are any.
+/// Resolves the date math in an index name or a list of names. `clock` returns epoch milliseconds, and is called only if there is date
+/// math.
 ///
 /// # Errors
-/// Braces that do not fit together, date math or a format that is none.
+/// The braces are unbalanced, or the date math or the format is invalid.
 pub fn dated_names(names: String, clock: impl FnOnce() -> i64) -> Result<String> {
     if !names.contains('<') {
         return Ok(names);
@@ -56,7 +57,7 @@ fn dated_name(name: &str, now_millis: i64) -> Result<String> {
     if date.is_some() { Err(invalid("date math placeholder is open ended")) } else { Ok(dated) }
 }
 
-/// What stands for a date, printed.
+/// Evaluates and formats one date math expression.
 fn print(date: &str, now_millis: i64) -> Result<String> {
     let invalid = |detail: &str| Error::parse(format!("invalid dynamic name expression [{date}]. {detail}"));
     let (math, format) = match date.split_once('{') {

@@ -1,4 +1,4 @@
-//! Places on earth, in all the forms that clients write them, and the whole numbers that they are kept as.
+//! Geo points: the formats that clients send, and their encoding as integers.
 
 use super::Misfit;
 use super::values::{java_parse_double, not_numeric};
@@ -6,16 +6,16 @@ use crate::error::{Error, Result};
 use crate::json::{Node, NodeValue, java_double};
 use serde_json::Value;
 
-/// The letters of geohashes, each worth five bits.
+/// The characters of a geohash. Each encodes five bits.
 pub(super) const GEOHASH_LETTERS: &str = "0123456789bcdefghjkmnpqrstuvwxyz";
 
-/// More letters than this add nothing to a place.
+/// Further geohash characters add no precision.
 pub(super) const GEOHASH_LENGTH_MAX: usize = 12;
 
-/// The steps that latitude and longitude are kept in: their whole range in 32 bits.
+/// Latitude and longitude are each quantized to 32 bits.
 const STEPS: f64 = 4_294_967_296.0;
 
-/// A place: latitude and longitude in degrees.
+/// A point: latitude and longitude in degrees.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct GeoPoint {
     /// From -90 to 90.
@@ -31,12 +31,12 @@ impl std::fmt::Display for GeoPoint {
 }
 
 impl GeoPoint {
-    /// A place on earth, wherever the numbers lead around it.
+    /// Wraps coordinates that are out of range into the valid range.
     pub fn normalized(self) -> GeoPoint {
         let mut latitude = self.latitude;
         let mut longitude = self.longitude;
         if !(-90.0..=90.0).contains(&latitude) {
-            // Over a pole one comes down on the other side of it.
+            // Crossing a pole leads to the opposite meridian.
             latitude = (latitude + 180.0).rem_euclid(360.0) - 180.0;
             if latitude.abs() > 90.0 {
                 latitude = 180.0_f64.copysign(latitude) - latitude;
@@ -49,10 +49,10 @@ impl GeoPoint {
         GeoPoint { latitude, longitude }
     }
 
-    /// The place in 64 bits: latitude in the upper half, longitude in the lower, each in order.
+    /// Encodes the point in 64 bits, latitude in the upper half and longitude in the lower. Each half preserves order.
     pub fn encode(self) -> u64 {
         let step = |degrees: f64, range: f64| -> u32 {
-            // The last degree belongs to the last step.
+            // The maximum value belongs to the last step.
             let degrees = if degrees >= range / 2.0 { (range / 2.0).next_down() } else { degrees };
             let step = (degrees / (range / STEPS)).floor() as i32;
             step.cast_unsigned() ^ (1 << 31)
@@ -60,7 +60,7 @@ impl GeoPoint {
         u64::from(step(self.latitude, 180.0)) << 32 | u64::from(step(self.longitude, 360.0))
     }
 
-    /// The place that [`GeoPoint::encode`] keeps, a little less exact than it was.
+    /// Reverses [`GeoPoint::encode`], up to the quantization error.
     pub fn decode(bits: u64) -> GeoPoint {
         let degrees = |step: u64, range: f64| {
             let step = (step as u32 ^ (1 << 31)).cast_signed();
@@ -69,7 +69,7 @@ impl GeoPoint {
         GeoPoint { latitude: degrees(bits >> 32, 180.0), longitude: degrees(bits & 0xffff_ffff, 360.0) }
     }
 
-    /// Whether it is on earth.
+    /// Checks that the coordinates are in range.
     ///
     /// # Errors
     /// `illegal latitude value [91.0] for field`
@@ -82,10 +82,10 @@ impl GeoPoint {
         Ok(())
     }
 
-    /// Reads a place of a query or a mapping: an object, a text or a pair.
+    /// Reads a point of a query or a mapping from an object, a string or an array.
     ///
     /// # Errors
-    /// What is no place.
+    /// The value is not a point.
     pub fn read(value: &Value, ignore_z: bool) -> Result<GeoPoint> {
         let text = value.to_string();
         let node = crate::json::parse_tree(text.as_bytes())?;
@@ -93,21 +93,21 @@ impl GeoPoint {
     }
 }
 
-/// Height and width, in degrees, of the box that a geohash stands for; `None` for a text that is none.
+/// Returns the height and width of a geohash cell in degrees, or `None` if the text is not a geohash.
 pub fn geohash_size(text: &str) -> Option<(f64, f64)> {
     let length = text.chars().count();
     let is_hash = length > 0 && text.chars().all(|letter| GEOHASH_LETTERS.contains(letter.to_ascii_lowercase()));
-    // Longitude and latitude take turns at the bits, longitude first.
+    // The bits alternate between longitude and latitude, longitude first.
     let bits = 5 * i32::try_from(length.min(GEOHASH_LENGTH_MAX)).ok()?;
     is_hash.then(|| (180.0 * f64::from(-(bits / 2)).exp2(), 360.0 * f64::from(-((bits + 1) / 2)).exp2()))
 }
 
-/// Whether an array is one place and not several: longitude, latitude, and maybe a height.
+/// Whether an array is one point and not several: longitude, latitude, and maybe a height.
 pub(in crate::mapping) fn is_point_array(items: &[Node<'_>]) -> bool {
     matches!(items.first().map(|item| &item.value), Some(NodeValue::Number(_)))
 }
 
-/// Reads a place, which may lie anywhere.
+/// Reads a point without checking the range of its coordinates.
 pub(in crate::mapping) fn read_geo_point(node: &Node<'_>, ignore_z: bool, source: &[u8]) -> Result<GeoPoint, Misfit> {
     match &node.value {
         NodeValue::Text(text) => Ok(from_text(text, ignore_z)?),

@@ -2,13 +2,13 @@
 
 use crate::error::Error;
 
-/// The cause, and what differs from field to field in how it is told.
+/// The cause, and the details of the error message that differ between field types.
 #[derive(Debug)]
 pub(in crate::mapping) struct Misfit {
     pub(in crate::mapping) cause: Box<Error>,
-    /// What is shown in the place of the whole value.
+    /// The preview to show instead of the whole value.
     pub(in crate::mapping) shown: Option<String>,
-    /// Whether `ignore_malformed` helps.
+    /// Whether `ignore_malformed` applies.
     pub(in crate::mapping) ignorable: bool,
 }
 
@@ -19,7 +19,7 @@ impl From<Error> for Misfit {
 }
 
 impl Misfit {
-    /// One that `ignore_malformed` does not help against.
+    /// Creates an error that `ignore_malformed` does not suppress.
     pub(in crate::mapping) fn grave(cause: Error) -> Self {
         Misfit { cause: Box::new(cause), shown: None, ignorable: false }
     }

@@ -7,28 +7,28 @@ use super::FieldType;
 pub(in crate::mapping) struct Parameter {
     /// Its name in a mapping.
     pub(in crate::mapping) name: &'static str,
-    /// What its value looks like.
+    /// The type of its value.
     pub(in crate::mapping) kind: Kind,
-    /// What a later mapping may make of it.
+    /// How a mapping update may change it.
     pub(in crate::mapping) update: Update,
 }
 
-/// What a parameter's value looks like. The default is left out when a mapping is printed.
+/// The type of a parameter's value. The default is left out when a mapping is printed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(in crate::mapping) enum Kind {
     /// A boolean with its default.
     Bool(bool),
-    /// A boolean that is printed whenever it was given, with the value it has otherwise.
+    /// A boolean with its default. It is printed whenever it was given.
     ExplicitBool(bool),
-    /// A whole number with its default.
+    /// An integer with its default.
     Int(i64),
     /// A number with its default.
     Float(f64),
     /// A number above zero that must be given.
     Positive,
-    /// A whole number that is printed whenever it was given, with the value it has otherwise.
+    /// An integer with its default. It is printed whenever it was given.
     ExplicitInt(i64),
-    /// One of some words; the first is the default.
+    /// One of several strings; the first is the default.
     Word(&'static [&'static str]),
     /// Any text; `None` is the default.
     Text(Option<&'static str>),
@@ -40,15 +40,15 @@ pub(in crate::mapping) enum Kind {
     Normalizer,
     /// A value of the field's own type.
     NullValue,
-    /// Text by text.
+    /// A map of strings to strings.
     Meta,
-    /// Which words `fielddata` leaves out.
+    /// `fielddata_frequency_filter`.
     Frequencies,
-    /// How long the prefixes are that are kept.
+    /// `index_prefixes`.
     Prefixes,
     /// The name of a similarity.
     Similarity,
-    /// The path that an alias stands for.
+    /// The path that an alias points to.
     Path,
     /// A value that the field type reads with a parser of its own.
     Structured,
@@ -56,7 +56,7 @@ pub(in crate::mapping) enum Kind {
     Fields,
 }
 
-/// What a later mapping may make of a parameter.
+/// How a mapping update may change a parameter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::mapping) enum Update {
     /// It may change.
@@ -279,7 +279,7 @@ const KEYWORD: &[Parameter] = &[
     FIELDS,
 ];
 
-/// What `ignore_above` is when it is not given: no limit.
+/// The default of `ignore_above`, which means no limit.
 pub(in crate::mapping) const IGNORE_ABOVE_DEFAULT: i64 = 2_147_483_647;
 
 const NUMBER: &[Parameter] =
@@ -338,7 +338,7 @@ pub(in crate::mapping) fn parameters(field_type: FieldType) -> &'static [Paramet
     }
 }
 
-/// Whether all the parameters of a type that it does not have are listed in one error.
+/// Whether all unknown parameters of a field of this type are reported in one error.
 pub(in crate::mapping) fn is_strict_about_parameters(field_type: FieldType) -> bool {
     field_type.is_spatial() || !takes_fields(field_type)
 }
@@ -348,7 +348,7 @@ pub(in crate::mapping) fn takes_fields(field_type: FieldType) -> bool {
     parameters(field_type).iter().any(|parameter| parameter.kind == Kind::Fields)
 }
 
-/// Parameters that OpenSearch takes for historical reasons and forgets.
+/// Parameters that OpenSearch accepts for historical reasons and ignores.
 pub(in crate::mapping) fn accepted_and_dropped(field_type: FieldType, name: &str) -> bool {
     match (field_type, name) {
         _ if !takes_fields(field_type) => false,

@@ -1,9 +1,9 @@
-//! The values of `percolator` fields: the JSON text of a query, eight bytes to a word of the field's column.
+//! The values of `percolator` fields: the JSON text of a query, packed into the field's column as eight bytes per `u64`.
 
 use crate::error::{Error, Result};
 use crate::json::Node;
 
-/// Packs a query. Whether it is valid is for the search engine to say.
+/// Packs a query. The search engine validates it later.
 pub(in crate::mapping) fn pack_query(node: &Node<'_>) -> Result<Box<[u64]>> {
     if !node.is_object() {
         let reason = "[_na] query malformed, must start with start_object".to_owned();

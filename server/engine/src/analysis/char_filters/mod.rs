@@ -1,8 +1,8 @@
-//! Char filters: what is done to a text before it is cut.
+//! Char filters, which change a text before it is tokenized.
 //!
-//! *What it is*: a catalogue, one file per filter. · *Types to know*: [`CharFilter`], [`Corrections`]. · **Invariants**: a filter
-//! takes time linear in the text; for every unit of its output the corrections tell where it came from. · *How it fails*: bad
-//! settings when the index is made, never on a text. · *How it is tested*: tables beside the code, with offsets.
+//! *What it is*: a catalogue, one file per filter. · *Types to know*: [`CharFilter`], [`Corrections`]. · **Invariants**: a filter takes
+//! time linear in the text; the corrections map every offset in its output to one in its input. · *How it fails*: bad settings when the
+//! index is created, never on a text. · *How it is tested*: tables beside the code, with offsets.
 
 mod html_strip;
 mod mapping;
@@ -19,15 +19,15 @@ pub(super) struct Filtered {
     pub(super) corrections: Corrections,
 }
 
-/// How far the units of a filtered text lie from where they came.
+/// The offset corrections of a filtered text.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Corrections {
-    /// (unit of the output, how many units further on the input is from there), rising.
+    /// Pairs of an output offset and the difference to the input offset from there on, in ascending order.
     steps: Vec<(usize, isize)>,
 }
 
 impl Corrections {
-    /// From this unit of the output on, the input is so many units further on. A later word on the same unit counts.
+    /// Records the difference to the input offset from this output offset on. A later call for the same offset wins.
     fn add(&mut self, unit: usize, further: isize) {
         match self.steps.last_mut() {
             Some(last) if last.0 == unit => last.1 = further,
@@ -39,7 +39,7 @@ impl Corrections {
         self.steps.last().map_or(0, |(_, further)| *further)
     }
 
-    /// The unit of the input that a unit of the output came from.
+    /// Maps an output offset to the input offset.
     pub(super) fn original(&self, unit: usize) -> usize {
         let known = self.steps.partition_point(|(from, _)| *from <= unit);
         let further = known.checked_sub(1).and_then(|last| self.steps.get(last)).map_or(0, |(_, further)| *further);
@@ -47,7 +47,7 @@ impl Corrections {
     }
 }
 
-/// Changes a text before it is cut.
+/// Changes a text before it is tokenized.
 pub(super) trait CharFilter: Send + Sync + std::fmt::Debug {
     /// The changed text.
     fn apply(&self, text: &str) -> Filtered;
@@ -64,7 +64,7 @@ pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Arc
             let mut rules = section
                 .lines("mappings")?
                 .ok_or_else(|| Error::illegal_argument("mapping requires either `mappings` or `mappings_path` to be configured"))?;
-            // `# => x` is a rule and no comment.
+            // `# => x` is a rule, not a comment.
             rules.retain(|rule| !rule.starts_with('#') || rule.contains("=>"));
             Arc::new(mapping::Mapping::new(&rules)?)
         }

@@ -1,4 +1,4 @@
-//! `pattern_replace`: replaces what an expression matches.
+//! The `pattern_replace` char filter: replaces the matches of a regular expression.
 
 use super::{CharFilter, Corrections, Filtered};
 use crate::analysis::chain::utf16_length;
@@ -6,7 +6,7 @@ use crate::analysis::section::Section;
 use crate::script::java_regex::JavaRegex;
 use tandem_common::{Error, Result};
 
-/// An expression and what stands in place of its matches.
+/// A regular expression and its replacement.
 #[derive(Debug)]
 pub(super) struct PatternReplace {
     regex: JavaRegex,
@@ -17,7 +17,7 @@ impl PatternReplace {
     /// Reads `pattern`, `replacement` and `flags`.
     ///
     /// # Errors
-    /// No pattern, or one that is none.
+    /// The pattern is missing or invalid.
     pub(super) fn new(section: &Section<'_>) -> Result<PatternReplace> {
         let Some(pattern) = section.text("pattern") else {
             return Err(Error::illegal_argument(format!(

@@ -1,9 +1,9 @@
-//! `cjk_bigram`: characters of Chinese, Japanese and Korean in pairs.
+//! `cjk_bigram`: bigrams of Chinese, Japanese and Korean characters.
 
 use crate::analysis::chain::{End, Expander, ExpanderFactory, Queue, utf16_length};
 use crate::analysis::token::{TokenKind, Word};
 
-/// Joins neighbouring characters of these kinds.
+/// Forms bigrams of adjacent characters of these token types.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct CjkBigram {
     pub(in crate::analysis) kinds: Vec<TokenKind>,
@@ -12,7 +12,7 @@ pub(in crate::analysis) struct CjkBigram {
 
 struct CjkBigramAtWork<'a> {
     settings: &'a CjkBigram,
-    /// The last character of a run, and whether a pair has it already.
+    /// The last character of a run, and whether it is already in a bigram.
     pending: Option<(char, usize, usize)>,
     is_paired: bool,
     last_end: Option<usize>,
@@ -33,7 +33,7 @@ impl CjkBigramAtWork<'_> {
         }
     }
 
-    /// The run is over for what is not its neighbour.
+    /// Ends the current run of adjacent characters.
     fn flush(&mut self, out: &mut Queue) {
         self.single(out);
         self.pending = None;
@@ -44,7 +44,7 @@ impl CjkBigramAtWork<'_> {
 impl Expander for CjkBigramAtWork<'_> {
     fn push(&mut self, word: Word, out: &mut Queue) {
         if !self.settings.kinds.contains(&word.kind) {
-            // What stands between two characters parts them, unless it takes no room.
+            // Any other token ends the run.
             self.flush(out);
             out.push_back(word);
             return;

@@ -1,26 +1,26 @@
-//! `condition` and `predicate_token_filter`: what a script says of a word decides what becomes of it.
+//! `condition` and `predicate_token_filter`: token filters that evaluate a script for each token.
 //!
-//! OpenSearch refuses a text when a script fails at one of its words; here such a word is one that the script does not hold for.
+//! OpenSearch rejects the text if the script fails on a token. Here a failure counts as `false`.
 
 use crate::analysis::chain::{End, Expander, ExpanderFactory, Filter, Queue, run};
 use crate::analysis::token::Word;
 use crate::script::{Compiled, NoDocument, Runner, TokenView};
 
-/// Keeps the words that a script holds for.
+/// Keeps the tokens for which a script returns true.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Keep(pub(in crate::analysis) Compiled);
 
-/// Filters for the words that a script holds for; the others stay as they are.
+/// Applies filters to the tokens for which a script returns true, and passes the others through.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Condition {
     pub(in crate::analysis) script: Compiled,
     pub(in crate::analysis) filters: Vec<Filter>,
 }
 
-/// A script on its way through a text.
+/// Evaluates a script on the tokens of one text.
 struct Judge {
     script: Runner,
-    /// The places up to the last word, counted from 1.
+    /// The position of the last token, counted from 1.
     places: usize,
 }
 
@@ -44,7 +44,7 @@ impl Judge {
 
 struct KeepAtWork {
     judge: Judge,
-    /// Places of words that went, before the next one that stays.
+    /// The positions of removed tokens, to be added to the increment of the next kept token.
     empty: usize,
 }
 
@@ -72,9 +72,9 @@ impl Expander for KeepAtWork {
 struct ConditionAtWork<'a> {
     judge: Judge,
     filters: &'a [Filter],
-    /// The last words that the script holds for, without another between them: the filters see them as a text of their own.
+    /// The latest consecutive tokens that satisfy the script. The filters see them as a token stream of their own.
     run: Vec<Word>,
-    /// Places that the filters left empty, before the next word.
+    /// The position gap that the filters left before the next token.
     empty: usize,
 }
 
@@ -143,7 +143,7 @@ mod tests {
         error.cause().unwrap().to_string()
     }
 
-    /// The words of a text that a script wants.
+    /// Returns the tokens of a text that satisfy a script.
     fn wanted(script: &str) -> Result<String, String> {
         let mut runner = compile(script).map_err(reason)?.runner();
         let (mut wanted, mut start_offset) = (Vec::new(), 0);

@@ -1,4 +1,4 @@
-//! `asciifolding`: letters with marks become the letters without.
+//! `asciifolding`: replaces characters with their ASCII equivalents.
 
 use crate::analysis::chain::{Expander, ExpanderFactory, Fate, Queue, WordFilter};
 use crate::analysis::token::Word;
@@ -11,7 +11,7 @@ static TABLE: LazyLock<HashMap<char, &'static str>> = LazyLock::new(|| {
     lines.flat_map(|(plain, letters)| letters.chars().map(move |letter| (letter, plain))).collect()
 });
 
-/// Folds each word.
+/// Folds each token.
 #[derive(Debug)]
 pub(in crate::analysis) struct AsciiFolding;
 
@@ -43,7 +43,7 @@ impl WordFilter for AsciiFolding {
     }
 }
 
-/// Folds each word and gives the unfolded one behind it.
+/// Emits each folded token followed by the original (`preserve_original`).
 #[derive(Debug)]
 pub(in crate::analysis) struct FoldingBeside;
 

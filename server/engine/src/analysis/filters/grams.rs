@@ -1,22 +1,22 @@
-//! Filters that cut words in pieces of some lengths: `ngram`, `edge_ngram`.
+//! Token filters that split tokens into n-grams: `ngram`, `edge_ngram`.
 
 use crate::analysis::chain::{Expander, ExpanderFactory, Queue};
 use crate::analysis::token::Word;
 
-/// Pieces of `min` to `max` characters.
+/// Emits n-grams of `min` to `max` characters.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::analysis) struct Grams {
     pub(in crate::analysis) min: usize,
     pub(in crate::analysis) max: usize,
-    /// Only pieces at the beginning.
+    /// Whether only prefixes are emitted.
     pub(in crate::analysis) only_edges: bool,
-    /// A word that is no piece of itself comes too.
+    /// Whether the original token is also emitted if it is shorter than `min` or longer than `max`.
     pub(in crate::analysis) preserve_original: bool,
 }
 
 struct GramsAtWork {
     grams: Grams,
-    /// Positions since the last piece.
+    /// The position increment since the last n-gram.
     increment: usize,
 }
 

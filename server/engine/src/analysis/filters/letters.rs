@@ -1,5 +1,5 @@
-//! Filters that change the letters of a word: `lowercase`, `uppercase`, `trim`, `reverse`, `truncate`, `length`,
-//! `decimal_digit`, `apostrophe`, `classic`, `elision`, `cjk_width`.
+//! Filters that change the characters of a token: `lowercase`, `uppercase`, `trim`, `reverse`, `truncate`, `length`, `decimal_digit`,
+//! `apostrophe`, `classic`, `elision`, `cjk_width`.
 
 use crate::analysis::chain::{Fate, WordFilter, utf16_length};
 use crate::analysis::charset::{lowercase, lowercase_word, uppercase};
@@ -7,7 +7,7 @@ use crate::analysis::token::{TokenKind, Word};
 use std::collections::HashSet;
 use std::sync::Arc;
 
-/// How letters become small.
+/// The language rules of `lowercase`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::analysis) enum Lowercase {
     Plain,
@@ -32,7 +32,7 @@ impl WordFilter for Lowercase {
     }
 }
 
-/// Small, without marks, with one sigma.
+/// Lowercases a Greek letter, removes its diacritics and normalizes the final sigma.
 fn greek(letter: char) -> char {
     match letter {
         'ς' => 'σ',
@@ -48,7 +48,7 @@ fn greek(letter: char) -> char {
     }
 }
 
-/// `nAthair` is `n-athair`.
+/// `nAthair` becomes `n-athair`.
 fn irish(text: &mut String) {
     let mut letters = text.chars();
     let (first, second) = (letters.next(), letters.next());
@@ -64,7 +64,7 @@ fn irish(text: &mut String) {
     *text = lowered;
 }
 
-/// `I` is `ı`, `İ` is `i`; a dot above that follows an `I` is taken in.
+/// `I` becomes `ı` and `İ` becomes `i`. A combining dot above after an `I` is absorbed.
 fn turkish(text: &mut String) {
     let mut out = String::with_capacity(text.len());
     let letters: Vec<char> = text.chars().collect();
@@ -73,7 +73,7 @@ fn turkish(text: &mut String) {
         at += 1;
         match letter {
             'I' => {
-                // Other marks may stand between the letter and its dot.
+                // Other combining marks may come between the letter and its dot.
                 let marks = letters.iter().skip(at).take_while(|letter| is_mark(**letter));
                 match marks.clone().position(|mark| *mark == '\u{307}') {
                     Some(dot) => {
@@ -95,7 +95,7 @@ fn is_mark(letter: char) -> bool {
     matches!(u32::from(letter), 0x300..=0x36F)
 }
 
-/// Capital letters.
+/// Converts tokens to upper case.
 #[derive(Debug)]
 pub(in crate::analysis) struct Uppercase;
 
@@ -114,7 +114,7 @@ impl WordFilter for Uppercase {
     }
 }
 
-/// No blanks around.
+/// Removes leading and trailing whitespace.
 #[derive(Debug)]
 pub(in crate::analysis) struct Trim;
 
@@ -132,7 +132,7 @@ impl WordFilter for Trim {
     }
 }
 
-/// The letters from the last to the first.
+/// Reverses the characters of a token.
 #[derive(Debug)]
 pub(in crate::analysis) struct Reverse;
 
@@ -143,7 +143,7 @@ impl WordFilter for Reverse {
     }
 }
 
-/// At most so many units; words that stemmers leave alone stay whole.
+/// Truncates tokens to this many UTF-16 units, except those marked as keywords.
 #[derive(Debug)]
 pub(in crate::analysis) struct Truncate(pub(in crate::analysis) usize);
 
@@ -163,7 +163,7 @@ impl WordFilter for Truncate {
     }
 }
 
-/// Words of some lengths, in units.
+/// Keeps the tokens whose length in UTF-16 units is within bounds.
 #[derive(Debug)]
 pub(in crate::analysis) struct Length {
     pub(in crate::analysis) min: usize,
@@ -193,19 +193,19 @@ impl WordFilter for DecimalDigit {
     }
 }
 
-/// The ASCII digit that a digit stands for; other characters stay.
+/// Converts a decimal digit to ASCII, and leaves other characters unchanged.
 fn ascii_digit(letter: char) -> char {
     use crate::analysis::charset::is_digit;
     if letter.is_ascii() || !is_digit(letter) {
         return letter;
     }
-    // The ten digits of a script stand in a row, and rows may follow each other.
+    // The ten digits of a script are consecutive code points, and such ranges may be adjacent.
     let before = (1..).take_while(|back| u32::from(letter).checked_sub(*back).and_then(char::from_u32).is_some_and(is_digit));
     let value = before.count() % 10;
     u32::try_from(value).ok().and_then(|value| char::from_digit(value, 10)).unwrap_or(letter)
 }
 
-/// What stands before an apostrophe.
+/// Removes the first apostrophe and everything after it.
 #[derive(Debug)]
 pub(in crate::analysis) struct Apostrophe;
 
@@ -218,7 +218,7 @@ impl WordFilter for Apostrophe {
     }
 }
 
-/// `'s` goes from words with an apostrophe, dots from acronyms.
+/// Removes a trailing `'s`, and the dots of acronyms.
 #[derive(Debug)]
 pub(in crate::analysis) struct Classic;
 
@@ -233,7 +233,7 @@ impl WordFilter for Classic {
     }
 }
 
-/// `l'avion` is `avion`.
+/// Removes elided articles: `l'avion` becomes `avion`.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Elision {
     pub(in crate::analysis) articles: Arc<HashSet<String>>,
@@ -263,11 +263,11 @@ impl WordFilter for Elision {
     }
 }
 
-/// Wide ASCII becomes narrow, narrow katakana wide.
+/// Folds fullwidth ASCII to basic Latin, and halfwidth katakana to fullwidth.
 #[derive(Debug)]
 pub(in crate::analysis) struct CjkWidth;
 
-/// The wide katakana from U+FF65 on.
+/// The fullwidth forms of the katakana from U+FF65 on.
 const WIDE_KATAKANA: &str =
     "・ヲァィゥェォャュョッーアイウエオカキクケコサシスセソタチツテトナニヌネノハヒフヘホマミムメモヤユヨラリルレロワン\u{3099}\u{309A}";
 
@@ -308,7 +308,7 @@ fn wide(code: u32) -> Option<char> {
     WIDE_KATAKANA.chars().nth(usize::try_from(code - 0xFF65).ok()?)
 }
 
-/// The letter with the mark that makes it voiced, or half voiced.
+/// Combines a kana with the voiced or semi-voiced sound mark.
 fn voiced(letter: char, fully: bool) -> Option<char> {
     if !fully {
         return matches!(letter, 'ハ' | 'ヒ' | 'フ' | 'ヘ' | 'ホ').then(|| char::from_u32(u32::from(letter) + 2)).flatten();

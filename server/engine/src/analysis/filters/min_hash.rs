@@ -1,4 +1,4 @@
-//! `min_hash`: the smallest hashes of all words, bucket by bucket.
+//! `min_hash`: the smallest hashes of all tokens, bucket by bucket.
 
 use crate::analysis::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::analysis::token::{TokenKind, Word};
@@ -10,11 +10,11 @@ pub(super) struct MinHash {
     pub(super) hashes: usize,
     pub(super) buckets: usize,
     pub(super) set_size: usize,
-    /// An empty bucket takes what its neighbour has.
+    /// `with_rotation`: an empty bucket takes the value of the next non-empty one.
     pub(super) rotates: bool,
 }
 
-/// High and low half: the order in which hashes are smaller.
+/// The high and the low half, in the order in which they are compared.
 type Hash = (u64, u64);
 
 struct MinHashAtWork {
@@ -77,7 +77,7 @@ impl Expander for MinHashAtWork {
     }
 }
 
-/// The hash as characters of 16 bits, behind the number of the hash where there are several.
+/// Encodes the hash as UTF-16 units, prefixed with its index if there are several hashes.
 fn text_of((high, low): Hash, number: Option<usize>) -> String {
     let mut units: Vec<u16> = Vec::new();
     let mut long = |value: u64, count: usize| {

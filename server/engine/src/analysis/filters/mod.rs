@@ -1,10 +1,10 @@
-//! Token filters: what is done to each word after the text was cut.
+//! Token filters, which change, remove or add tokens after the tokenizer.
 //!
-//! *What it is*: a catalogue, one file per family. · *Types to know*: [`Part`] (a filter that is ready, or that must know the
-//! filters before it), [`super::chain::Filter`]. · **Invariants**: a filter is made from settings alone and never fails on
-//! a text; it takes time linear in the text and in what it gives; a word that is left out leaves its place empty unless the
-//! filter says otherwise. · *How it fails*: bad settings when the index is made. · *How it is tested*: tables beside the
-//! code and in `analysis/registry_tests.rs`, with what OpenSearch answers.
+//! *What it is*: a catalogue, one file per family. · *Types to know*: [`Part`] (a filter that is ready, or that must know the filters
+//! before it), [`super::chain::Filter`]. · **Invariants**: a filter is made from settings alone and never fails on a text; it takes time
+//! linear in the text and in its output; a removed token leaves a position gap unless the filter says otherwise. · *How it fails*: bad
+//! settings when the index is created. · *How it is tested*: tables beside the code and in `analysis/registry_tests.rs`, with what
+//! OpenSearch answers.
 
 mod cjk_bigram;
 mod conditions;
@@ -43,22 +43,22 @@ use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
 use words::WordSet;
 
-/// What settings make of a filter.
+/// A filter as built from its settings. Some kinds depend on other filters and are completed later.
 pub(super) enum Part {
-    /// A filter.
+    /// A filter that is ready to use.
     Ready(Filter),
-    /// Synonyms, whose rules are read by what stands before them.
+    /// Synonyms, whose rules are analyzed with the tokenizer and the preceding filters.
     Synonyms(SynonymSettings),
     /// Several chains of named filters.
     Multiplexer { chains: Vec<String>, preserve_original: bool },
-    /// Named filters for the words that a script holds for.
+    /// Named filters for the tokens that satisfy a script.
     Condition { script: Compiled, filters: Vec<String> },
 }
 
 /// How many hashes `min_hash` keeps of a text.
 const MIN_HASHES_MAX: i64 = 1 << 20;
 
-/// Filters that are nothing without settings.
+/// The filters that cannot be used without settings.
 const NEED_SETTINGS: &[&str] = &[
     "condition",
     "dictionary_decompounder",
@@ -75,18 +75,18 @@ const NEED_SETTINGS: &[&str] = &[
     "synonym_graph",
 ];
 
-/// Whether a filter is nothing without settings.
+/// Whether a filter cannot be used without settings.
 pub(super) fn needs_settings(type_name: &str) -> bool {
     NEED_SETTINGS.contains(&type_name)
 }
 
-/// Whether a filter changes letters and nothing else, so that a normalizer may use it.
+/// Whether a filter only changes characters, so that a normalizer may use it.
 pub(super) fn is_for_normalizers(type_name: &str) -> bool {
     matches!(type_name, "lowercase" | "uppercase" | "asciifolding" | "trim" | "elision" | "decimal_digit" | "cjk_width" | "pattern_replace")
         || Normalization::named(type_name).is_some()
 }
 
-/// Whether the filter must not stand before synonyms: their rules could not be read through it.
+/// Whether the filter must not precede a synonym filter, because synonym rules cannot be analyzed with it.
 pub(super) fn spoils_synonyms(type_name: &str) -> bool {
     matches!(
         type_name,
@@ -104,7 +104,7 @@ pub(super) fn spoils_synonyms(type_name: &str) -> bool {
     )
 }
 
-/// Whether the filter knows of words that stemmers leave alone, so that `explain` shows the mark.
+/// Whether the filter uses the keyword attribute, so that `explain` shows it.
 pub(super) fn knows_keywords(type_name: &str) -> bool {
     matches!(
         type_name,
@@ -234,10 +234,10 @@ pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
     Ok(Some(Part::Ready(filter)))
 }
 
-/// The filters that have a name without settings, where their defaults differ from those of their type.
+/// The pre-configured filters whose defaults differ from those of their type.
 ///
 /// # Errors
-/// Names that were taken back.
+/// The name is one that OpenSearch has removed.
 pub(super) fn pre_configured(name: &str) -> Result<Option<Filter>> {
     Ok(Some(match name {
         "truncate" => Filter::word(letters::Truncate(10)),
@@ -255,7 +255,7 @@ pub(super) fn pre_configured(name: &str) -> Result<Option<Filter>> {
     }))
 }
 
-/// The refusal of names that OpenSearch had before.
+/// The error for the removed names `nGram` and `edgeNGram`.
 pub(super) fn old_name(name: &str, _what: &str) -> Error {
     let new = if name == "nGram" { "ngram" } else { "edge_ngram" };
     Error::illegal_argument(format!(
@@ -264,7 +264,7 @@ pub(super) fn old_name(name: &str, _what: &str) -> Error {
     ))
 }
 
-/// `script`: one that stands in the settings.
+/// Compiles the `script` of the settings.
 fn script(section: &Section<'_>) -> Result<Compiled> {
     if section.has("script.id") {
         return Err(missing(format!("Cannot use stored scripts in tokenfilter [{}]", section.name())));
@@ -276,9 +276,9 @@ fn script(section: &Section<'_>) -> Result<Compiled> {
         .compile(&contexts::ANALYSIS, &StoredScripts::new())
 }
 
-/// `stopwords`: words, or lists by the name of their language.
+/// Reads `stopwords`: words, or the names of predefined language lists.
 pub(super) fn stop_words(section: &Section<'_>, default: &str) -> Result<Vec<String>> {
-    // Unlike other lists, one in the settings wins over a file.
+    // Unlike other lists, an inline list takes precedence over a file.
     let words = if section.has("stopwords") { section.list("stopwords") } else { section.words("stopwords")? };
     let Some(words) = words else { return Ok(languages::stop_words(default).map(str::to_owned).collect()) };
     if words == ["_none_"] {
@@ -381,7 +381,7 @@ fn grams(section: &Section<'_>, only_edges: bool) -> Result<Filter> {
     Ok(filter)
 }
 
-/// The bounds of pieces.
+/// Checks `min_gram` and `max_gram`.
 pub(super) fn check_grams(min: i32, max: i32) -> Result<()> {
     if min < 1 {
         return Err(missing("minGram must be greater than zero"));
@@ -491,7 +491,7 @@ fn pattern_capture(section: &Section<'_>) -> Result<Filter> {
     Ok(Filter::expand(patterns::PatternCapture { patterns, preserve_original: section.flag("preserve_original", true)? }))
 }
 
-/// Pairs of every script, as the `cjk` analyzer has them.
+/// The `cjk_bigram` filter for all scripts, as the `cjk` analyzer uses it.
 pub(super) fn cjk_bigrams() -> Filter {
     let kinds = vec![TokenKind::IDEOGRAPHIC, TokenKind::HIRAGANA, TokenKind::KATAKANA, TokenKind::HANGUL];
     Filter::expand(cjk_bigram::CjkBigram { kinds, unigrams: false })

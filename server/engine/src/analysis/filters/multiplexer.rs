@@ -1,9 +1,9 @@
-//! `multiplexer`: each word through several chains of filters, what comes out of all of them in one place.
+//! `multiplexer`: runs each token through several filter chains, and emits all results at the same position.
 
 use crate::analysis::chain::{Expander, ExpanderFactory, Filter, Queue, run};
 use crate::analysis::token::Word;
 
-/// Several chains; an empty one gives the word as it is.
+/// The filter chains. An empty chain emits the token unchanged.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Multiplexer {
     pub(in crate::analysis) chains: Vec<Vec<Filter>>,
@@ -22,7 +22,7 @@ impl Expander for MultiplexerAtWork<'_> {
         let mut given: Vec<String> = Vec::new();
         for chain in &self.0.chains {
             for mut made in run(chain, vec![word.clone()]).0 {
-                // The same text is given once.
+                // Duplicates are emitted once.
                 if given.contains(&made.text) {
                     continue;
                 }

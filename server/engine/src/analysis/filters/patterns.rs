@@ -4,7 +4,7 @@ use crate::analysis::chain::{Expander, ExpanderFactory, Fate, Queue, WordFilter}
 use crate::analysis::token::Word;
 use crate::script::java_regex::JavaRegex;
 
-/// Replaces what an expression matches in a word.
+/// Replaces the matches of a regular expression in each token.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct PatternReplace {
     pub(in crate::analysis) regex: JavaRegex,
@@ -32,7 +32,7 @@ impl WordFilter for PatternReplace {
     }
 }
 
-/// Gives what the groups of some expressions match in a word, besides it.
+/// Emits a token for each capture group that matches in a token.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct PatternCapture {
     pub(in crate::analysis) patterns: Vec<JavaRegex>,
@@ -48,14 +48,14 @@ impl ExpanderFactory for PatternCapture {
 }
 
 impl PatternCapture {
-    /// The bytes of every group, in the order in which they begin; of those that begin together the pattern's order counts.
+    /// Returns the byte range of every group, ordered by start. Ties keep the order of the patterns.
     fn captured(&self, text: &str) -> Vec<(usize, usize)> {
         let mut found = Vec::new();
         for (number, pattern) in self.patterns.iter().enumerate() {
             let mut at = 0;
             while let Some(groups) = pattern.groups_at(text, at) {
                 let Some(whole) = groups.get(0) else { break };
-                // An expression without groups gives its match.
+                // A pattern without groups emits its whole match.
                 let from = usize::from(groups.len() > 1);
                 for group in from..groups.len() {
                     if let Some((start, end)) = groups.get(group).filter(|(start, end)| end > start)

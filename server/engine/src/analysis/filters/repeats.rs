@@ -1,12 +1,11 @@
-//! Filters that look at words they have seen before, or at all of them: `unique`, `remove_duplicates`, `keyword_repeat`,
-//! `limit`, `fingerprint`.
+//! Token filters that repeat, deduplicate or limit tokens: `unique`, `remove_duplicates`, `keyword_repeat`, `limit`, `fingerprint`.
 
 use crate::analysis::chain::{End, Expander, ExpanderFactory, Queue, utf16_length};
 use crate::analysis::token::{TokenKind, Word};
 use std::cmp::Ordering;
 use std::collections::HashSet;
 
-/// Each word once, or once in each place.
+/// Removes duplicate tokens, in the whole stream or at each position.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::analysis) struct Unique {
     pub(in crate::analysis) only_on_same_position: bool,
@@ -39,7 +38,7 @@ impl Expander for UniqueAtWork {
     }
 }
 
-/// Each word twice: once to be kept from stemmers.
+/// Emits each token twice, once marked as a keyword.
 #[derive(Debug)]
 pub(in crate::analysis) struct KeywordRepeat;
 
@@ -58,7 +57,7 @@ impl Expander for KeywordRepeatAtWork {
     }
 }
 
-/// The first words.
+/// Keeps only the first tokens.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::analysis) struct Limit {
     pub(in crate::analysis) words_max: usize,
@@ -87,11 +86,11 @@ impl Expander for LimitAtWork {
     }
 }
 
-/// All words of a text in order, each once, as one.
+/// Sorts and deduplicates the tokens of a text, and joins them into one.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Fingerprint {
     pub(in crate::analysis) separator: char,
-    /// A longer result is left out, in UTF-16 units.
+    /// A result of more UTF-16 units than this is dropped.
     pub(in crate::analysis) output_max: usize,
 }
 
@@ -107,7 +106,7 @@ impl ExpanderFactory for Fingerprint {
     }
 }
 
-/// Java's order of texts: by UTF-16 units.
+/// Compares strings as Java does, by UTF-16 units.
 pub(in crate::analysis) fn java_order(first: &str, second: &str) -> Ordering {
     first.encode_utf16().cmp(second.encode_utf16())
 }

@@ -1,11 +1,11 @@
-//! Filters that join neighbours: `shingle`, `common_grams`.
+//! Token filters that join adjacent tokens: `shingle`, `common_grams`.
 
 use super::words::WordSet;
 use crate::analysis::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::analysis::token::{TokenKind, Word};
 use std::collections::VecDeque;
 
-/// Runs of `min` to `max` words in one.
+/// Emits shingles of `min` to `max` tokens.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Shingles {
     pub(in crate::analysis) min: usize,
@@ -13,13 +13,13 @@ pub(in crate::analysis) struct Shingles {
     pub(in crate::analysis) unigrams: bool,
     pub(in crate::analysis) unigrams_if_no_shingles: bool,
     pub(in crate::analysis) separator: String,
-    /// Stands for a place that is empty.
+    /// The `filler_token`, which fills a position gap.
     pub(in crate::analysis) filler: String,
 }
 
 struct ShinglesAtWork<'a> {
     settings: &'a Shingles,
-    /// The words that may still begin a run, and whether each is a filler.
+    /// The tokens that may still start a shingle, and whether each is a filler.
     window: VecDeque<(Word, bool)>,
     any_shingle: bool,
 }
@@ -38,7 +38,7 @@ impl ShinglesAtWork<'_> {
         }
     }
 
-    /// Every run that begins with the first word of the window, which then goes.
+    /// Emits every shingle that starts with the first token of the window, and removes that token.
     fn give(&mut self, out: &mut Queue, unigrams: bool) {
         let Some((first, first_is_filler)) = self.window.front() else { return };
         let mut given = 0;
@@ -92,7 +92,7 @@ impl Expander for ShinglesAtWork<'_> {
     }
 }
 
-/// Common words joined to their neighbours.
+/// Joins common words with their adjacent tokens into bigrams.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct CommonGrams {
     pub(in crate::analysis) common: WordSet,
@@ -100,7 +100,7 @@ pub(in crate::analysis) struct CommonGrams {
 
 struct CommonGramsAtWork<'a> {
     common: &'a WordSet,
-    /// The word before, with where it starts and whether it is common.
+    /// The previous token, its start offset and whether it is a common word.
     before: Option<(String, usize, bool)>,
 }
 
@@ -126,7 +126,7 @@ impl Expander for CommonGramsAtWork<'_> {
     }
 }
 
-/// Of the words that `common_grams` has joined only the joined ones.
+/// The `query_mode` of `common_grams`: removes the unigrams that are part of a bigram.
 #[derive(Debug)]
 pub(in crate::analysis) struct OnlyGrams;
 
@@ -144,7 +144,7 @@ impl ExpanderFactory for OnlyGrams {
 impl OnlyGramsAtWork {
     fn give(&mut self, mut word: Word, out: &mut Queue) {
         if word.kind == TokenKind::GRAM {
-            // A gram stands for its first word alone now.
+            // The bigram now replaces its first token.
             (word.increment, word.length) = (1, 1);
         }
         self.given = Some(word.kind);

@@ -1,17 +1,17 @@
-//! Where the parts of a word begin and end, for the word delimiters.
+//! Finds the subwords of a token for the word delimiter filters.
 
 use crate::analysis::charset::is_letter;
 use std::collections::HashMap;
 use tandem_common::{Error, Result};
 
-/// What characters are, and where a word is cut.
+/// The character types and the options that decide where a token is split.
 #[derive(Clone, Debug, Default)]
 pub(in crate::analysis) struct Types {
-    /// Characters that settings say something about.
+    /// The character types that the settings override.
     pub(in crate::analysis) table: HashMap<char, u8>,
     pub(in crate::analysis) split_on_case_change: bool,
     pub(in crate::analysis) split_on_numerics: bool,
-    /// `'s` goes.
+    /// Whether a trailing `'s` is removed.
     pub(in crate::analysis) stem_possessive: bool,
 }
 
@@ -22,10 +22,10 @@ impl Types {
     pub(super) const DIGIT: u8 = 4;
     const DELIMITER: u8 = 8;
 
-    /// Rules like `$ => DIGIT`.
+    /// Parses rules like `$ => DIGIT`.
     ///
     /// # Errors
-    /// A rule that is none.
+    /// A rule is malformed.
     pub(in crate::analysis) fn read_table(rules: &[String]) -> Result<HashMap<char, u8>> {
         let mut table = HashMap::new();
         for rule in rules {
@@ -63,7 +63,7 @@ impl Types {
         } else if letter.is_ascii() {
             Types::DELIMITER
         } else if u32::from(letter) < 0x100 && self.table.is_empty() {
-            // The first two hundred and fifty-six have a table of their own, in which fractions are signs; settings replace it.
+            // The first 256 characters have a default table in which fractions are delimiters. A custom table replaces it.
             if letter.is_lowercase() {
                 Types::LOWER
             } else if letter.is_uppercase() {
@@ -72,7 +72,7 @@ impl Types {
                 Types::DELIMITER
             }
         } else if u32::from(letter) > 0xFFFF {
-            // Characters of two units are not told apart.
+            // Characters outside the BMP all have the same type.
             Types::ALPHA | Types::DIGIT
         } else if is_letter(letter) {
             if letter.is_lowercase() {
@@ -129,13 +129,13 @@ fn unescaped(text: &str) -> String {
     }
 }
 
-/// Walks over the parts of a word. Places are counted in characters.
+/// Iterates over the subwords of a token. Indices count characters.
 pub(super) struct Subwords<'a> {
     types: &'a Types,
     letters: Vec<(char, u8)>,
     /// The UTF-16 unit at which each character begins, and the end.
     units: Vec<usize>,
-    /// Signs around the word are outside.
+    /// The bounds of the token without leading and trailing delimiters.
     first: usize,
     last: usize,
     final_possessive: bool,
@@ -144,7 +144,7 @@ pub(super) struct Subwords<'a> {
 }
 
 impl<'a> Subwords<'a> {
-    /// Stands at the first part.
+    /// Starts at the first subword.
     pub(super) fn new(text: &str, types: &'a Types) -> Subwords<'a> {
         let letters: Vec<(char, u8)> = text.chars().map(|letter| (letter, types.of(letter))).collect();
         let mut units = Vec::with_capacity(letters.len() + 1);
@@ -211,30 +211,30 @@ impl<'a> Subwords<'a> {
         self.current = Some((start, end));
     }
 
-    /// The part it stands at; `None` behind the last.
+    /// The current subword; `None` after the last.
     pub(super) fn current(&self) -> Option<(usize, usize)> {
         self.current
     }
 
-    /// Goes to the next part.
+    /// Advances to the next subword.
     pub(super) fn advance(&mut self) {
         if let Some((_, end)) = self.current {
             self.find(end);
         }
     }
 
-    /// What the part is made of, by its first character.
+    /// The type of the subword, which is that of its first character.
     pub(super) fn kind(&self) -> u8 {
         let kind = self.current.map_or(0, |(start, _)| self.kind_at(start));
         if matches!(kind, Types::LOWER | Types::UPPER) { Types::ALPHA } else { kind }
     }
 
-    /// Whether the part is the whole word as it was given.
+    /// Whether the subword is the whole original token.
     pub(super) fn is_whole(&self) -> bool {
         self.current == Some((0, self.letters.len()))
     }
 
-    /// Whether there is one part and signs around it.
+    /// Whether the token is one subword with only delimiters around it.
     pub(super) fn is_single_word(&self) -> bool {
         self.current == Some((self.first, self.bound()))
     }
@@ -244,7 +244,7 @@ impl<'a> Subwords<'a> {
         self.letters.get(start..end).unwrap_or_default().iter().map(|(letter, _)| letter).collect()
     }
 
-    /// The UTF-16 unit of a character.
+    /// The UTF-16 offset of a character.
     pub(super) fn unit(&self, place: usize) -> usize {
         self.units.get(place).copied().unwrap_or(0)
     }

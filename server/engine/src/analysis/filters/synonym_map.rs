@@ -1,21 +1,21 @@
-//! What each run of words has as synonyms.
+//! The map from token sequences to their synonyms.
 
 use std::collections::HashMap;
 
-/// The synonyms of one run of words.
+/// The synonyms of one token sequence.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Synonyms {
-    /// Each a run of words itself, in the order of the rules.
+    /// Each synonym is a token sequence itself. They are in the order of the rules.
     pub(super) outputs: Vec<Vec<String>>,
-    /// The words themselves stay.
+    /// Whether the original tokens are kept.
     pub(super) keeps_original: bool,
 }
 
-/// Runs of words as a tree.
+/// A trie of token sequences.
 #[derive(Clone, Debug)]
 pub(super) struct SynonymMap {
     nodes: Vec<Node>,
-    /// The longest run, in words.
+    /// The length of the longest input, in tokens.
     pub(super) longest: usize,
 }
 
@@ -51,7 +51,7 @@ impl SynonymMap {
         }
     }
 
-    /// The longest run that these words begin with: how many words, and its synonyms.
+    /// Finds the longest input that these tokens start with. Returns its length in tokens, and its synonyms.
     pub(super) fn longest_match<'w>(&self, words: impl Iterator<Item = &'w str>) -> Option<(usize, &Synonyms)> {
         let (mut node, mut best) = (self.nodes.first()?, None);
         for (number, word) in words.enumerate() {

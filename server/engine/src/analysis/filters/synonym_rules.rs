@@ -1,12 +1,12 @@
-//! The rules of synonyms, in Solr's and in WordNet's form.
+//! Parses synonym rules in the Solr and WordNet formats.
 
 use super::synonym_map::SynonymMap;
 use std::collections::BTreeMap;
 
-/// What reads the words of a rule: `None` where nothing, or no plain run of words, is left of a text.
+/// Analyzes a text of a rule. Returns `None` if the result is empty or not a plain sequence of tokens.
 pub(super) type ReadWords<'a> = dyn Fn(&str) -> Option<Vec<String>> + 'a;
 
-/// Reads a rule in Solr's form. False for one that is none; of it nothing is added.
+/// Parses a rule in the Solr format. Returns false and adds nothing if it is invalid.
 pub(super) fn read_solr(line: &str, expand: bool, words: &ReadWords<'_>, map: &mut SynonymMap) -> bool {
     if line.is_empty() || line.starts_with('#') {
         return true;
@@ -42,7 +42,7 @@ pub(super) fn read_solr(line: &str, expand: bool, words: &ReadWords<'_>, map: &m
     }
 }
 
-/// Splits at a separator that no backslash stands before.
+/// Splits at each unescaped separator.
 fn split(text: &str, separator: &str) -> Vec<String> {
     let (mut parts, mut part) = (Vec::new(), String::new());
     let mut rest = text;
@@ -82,8 +82,8 @@ fn unescape(text: &str) -> String {
     out
 }
 
-/// Reads rules in WordNet's form, `s(100000001,1,'word',v,1,0).`: words with the same number are synonyms. False where a
-/// line is none and `lenient` does not pass over it.
+/// Parses rules in the WordNet format, `s(100000001,1,'word',v,1,0).`, where words with the same number are synonyms. Returns false if a
+/// line is invalid and `lenient` does not skip it.
 pub(super) fn read_wordnet(lines: &[String], expand: bool, lenient: bool, words: &ReadWords<'_>, map: &mut SynonymMap) -> bool {
     let mut groups: BTreeMap<&str, Vec<Vec<String>>> = BTreeMap::new();
     for line in lines {

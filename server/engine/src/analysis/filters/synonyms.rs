@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// Synonyms before their rules are read.
+/// The settings of a synonym filter, with its rules still unparsed.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct SynonymSettings {
     rules: Vec<String>,
@@ -23,7 +23,7 @@ impl SynonymSettings {
     /// Reads the settings.
     ///
     /// # Errors
-    /// No rules.
+    /// There are no rules.
     pub(super) fn read(section: &Section<'_>, graph: bool) -> Result<SynonymSettings> {
         let Some(rules) = section.words("synonyms")? else {
             return Err(Error::illegal_argument("synonym requires either `synonyms` or `synonyms_path` to be configured"));
@@ -37,8 +37,8 @@ impl SynonymSettings {
         })
     }
 
-    /// Reads the rules by what stands before the filter in its analyzer: `read` gives the words of a text, each with the
-    /// places that it is after the one before.
+    /// Parses the rules. `read` analyzes a text with the tokenizer and the preceding filters, and returns its tokens with their position
+    /// increments.
     ///
     /// # Errors
     /// `Failed to build synonyms`.
@@ -62,7 +62,7 @@ impl SynonymSettings {
     }
 }
 
-/// Synonyms side by side: those of several words lie over the words behind.
+/// The `synonym` filter. The tokens of a multi-word synonym are stacked on the following positions.
 #[derive(Debug)]
 struct FlatSynonyms(Arc<SynonymMap>);
 
@@ -72,7 +72,7 @@ impl ExpanderFactory for FlatSynonyms {
     }
 }
 
-/// A word of a synonym that is to come: its end, if it is a whole synonym, and how many places it spans.
+/// A synonym token that is still to be emitted, with its end offset if it is a whole synonym, and its position length.
 struct Future {
     text: String,
     end: Option<usize>,
@@ -82,10 +82,10 @@ struct Future {
 struct FlatAtWork<'a> {
     map: &'a SynonymMap,
     ahead: VecDeque<Word>,
-    /// How many of the words ahead belong to a match, and whether they stay.
+    /// How many of the buffered tokens belong to a match, and whether they are kept.
     skip: usize,
     keeps: bool,
-    /// What lies over the next words.
+    /// The synonym tokens to stack on the next positions.
     future: VecDeque<Vec<Future>>,
     last: (usize, usize),
 }
@@ -168,15 +168,15 @@ impl ExpanderFactory for SynonymGraph {
 struct GraphAtWork<'a> {
     map: &'a SynonymMap,
     ahead: VecDeque<Word>,
-    /// The node from which the last word went; `None` before the first.
+    /// The start node of the last token; `None` before the first.
     last_node: Option<usize>,
-    /// The node at which the next word begins.
+    /// The node at which the next token begins.
     next_node: usize,
 }
 
 impl GraphAtWork<'_> {
     fn give(&mut self, mut word: Word, from: usize, to: usize, out: &mut Queue) {
-        // The first word of all stands at place 0, one after the beginning.
+        // The first token is at position 0, which is an increment of 1.
         word.increment = self.last_node.map_or(from + 1, |last| from - last.min(from));
         word.length = to - from.min(to);
         self.last_node = Some(from);
@@ -199,7 +199,7 @@ impl GraphAtWork<'_> {
         let mut paths: Vec<Vec<Word>> =
             synonyms.outputs.iter().map(|output| output.iter().map(|text| synonym(text.clone(), 1, 1, start, end)).collect()).collect();
         if synonyms.keeps_original {
-            // Last, or offsets would go backwards.
+            // The original tokens come last, or offsets would go backwards.
             paths.push(words);
         }
         let from = self.next_node;
@@ -243,7 +243,7 @@ impl Expander for GraphAtWork<'_> {
     }
 }
 
-/// Makes a graph flat, as an index needs it: nodes lie as far from the beginning as their longest path is long.
+/// Flattens a token graph for indexing. The position of a node is the length of the longest path to it.
 #[derive(Debug)]
 pub(super) struct FlattenGraph;
 
@@ -254,15 +254,15 @@ impl ExpanderFactory for FlattenGraph {
 }
 
 struct FlattenAtWork {
-    /// The node from which the last word went.
+    /// The start node of the last token.
     node: Option<usize>,
-    /// The furthest node that a held word leads to.
+    /// The furthest end node of a buffered token.
     reaches: usize,
-    /// Words with the nodes that they lead from and to.
+    /// The buffered tokens with their start and end nodes.
     held: Vec<(usize, usize, Word)>,
-    /// The flat place of the last word given, counted from 1.
+    /// The flattened position of the last emitted token, counted from 1.
     last: usize,
-    /// The flat place of the first node that is held.
+    /// The flattened position of the first buffered node.
     base: usize,
 }
 
@@ -309,7 +309,7 @@ impl Expander for FlattenAtWork {
             self.base = from;
         } else if from >= self.reaches && !self.held.is_empty() {
             self.flush(out);
-            // Empty places in a row are one.
+            // Consecutive empty positions collapse into one.
             self.base += (from - self.reaches).min(1);
         }
         self.node = Some(from);

@@ -1,23 +1,23 @@
-//! What `search_as_you_type` keeps beside its words: runs of words, and how they begin.
+//! The shingles and edge n-grams that `search_as_you_type` indexes in its sub-fields.
 
 use crate::analysis::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::analysis::token::Word;
 use std::collections::VecDeque;
 use tandem_common::mapping::field_types::TYPED_LENGTH_MAX;
 
-/// Every run of `size` words; a place that is empty is a word without letters, and no run starts there.
+/// Emits the shingles of `size` tokens. A position gap counts as an empty token, and no shingle starts at one.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::analysis) struct TypedRuns {
     pub(in crate::analysis) size: usize,
-    /// How the runs begin instead of the runs; behind the last word a run goes on with nothing.
+    /// Emits the edge n-grams of each shingle instead. Shingles that reach past the last token are padded with empty tokens.
     pub(in crate::analysis) beginnings: bool,
 }
 
 struct AtWork {
     runs: TypedRuns,
-    /// The words of the next run; `None` for an empty place.
+    /// The tokens of the next shingle; `None` for a position gap.
     words: VecDeque<Option<Word>>,
-    /// Positions since what came last.
+    /// The position increment since the last emitted token.
     increment: usize,
 }
 
@@ -35,7 +35,7 @@ impl AtWork {
         }
     }
 
-    /// The run that starts with the first word, which goes.
+    /// Emits the shingle that starts with the first token, and removes that token.
     fn emit(&mut self, out: &mut Queue) {
         let mut run = String::new();
         for place in 0..self.runs.size {
@@ -61,10 +61,10 @@ impl AtWork {
 impl Expander for AtWork {
     fn push(&mut self, word: Word, out: &mut Queue) {
         if word.increment == 0 {
-            // Another word in the same place is no part of a run.
+            // A second token at the same position is not part of any shingle.
             return;
         }
-        // More empty places than a run has are as many.
+        // A gap longer than a shingle yields the same shingles as a gap of that length.
         let empty = word.increment - 1;
         for _ in 0..empty.min(self.runs.size) {
             self.add(None, out);

@@ -1,11 +1,11 @@
-//! `word_delimiter` and `word_delimiter_graph`: words cut at signs, at changes of case and between letters and digits.
+//! `word_delimiter` and `word_delimiter_graph`: split tokens at delimiters, at case changes and between letters and digits.
 
 use super::subwords::{Subwords, Types};
 use super::words::WordSet;
 use crate::analysis::chain::{Expander, ExpanderFactory, Queue};
 use crate::analysis::token::Word;
 
-/// What the filters give.
+/// The options of both filters.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct WordDelimiter {
     pub(in crate::analysis) types: Types,
@@ -18,9 +18,9 @@ pub(in crate::analysis) struct WordDelimiter {
     pub(in crate::analysis) preserve_original: bool,
     /// Parts have offsets of their own.
     pub(in crate::analysis) adjust_offsets: bool,
-    /// Words that stemmers leave alone are left alone.
+    /// Whether tokens marked as keywords are left alone.
     pub(in crate::analysis) ignore_keywords: bool,
-    /// Parts span as many positions as they do: `word_delimiter_graph`.
+    /// Whether tokens get their true position lengths, as in `word_delimiter_graph`.
     pub(in crate::analysis) graph: bool,
 }
 
@@ -37,7 +37,7 @@ impl WordDelimiter {
     }
 }
 
-/// Neighbouring parts in one.
+/// A catenation of adjacent subwords.
 #[derive(Default)]
 struct Joined {
     text: String,
@@ -59,7 +59,7 @@ impl Joined {
     }
 }
 
-/// A part, ready to be given; units are counted within the word.
+/// A subword that is ready to be emitted. Its offsets are relative to the token.
 struct Part {
     text: String,
     from: usize,
@@ -93,7 +93,7 @@ impl GraphAtWork<'_> {
             if joined.count == 0 {
                 return;
             }
-            // Where no parts are given the joined word takes the place.
+            // If no subwords are emitted, the catenation takes up the position.
             if *position == joined.position {
                 *position += 1;
             }
@@ -138,10 +138,10 @@ impl GraphAtWork<'_> {
         if settings.preserve_original {
             position = position.max(1);
             let length = crate::analysis::chain::utf16_length(&word.text);
-            // Before what is as long and begins in the same place.
+            // The original comes before other tokens of the same position and length.
             parts.insert(0, Part { text: word.text.clone(), from: 0, to: position, start: 0, end: length });
         }
-        // The longer first; what is alike stays in order.
+        // Longer tokens come first, and ties keep their order.
         parts.sort_by(|a, b| a.from.cmp(&b.from).then(b.to.cmp(&a.to)).then(a.start.cmp(&b.start)));
         parts
     }
@@ -189,7 +189,7 @@ impl Expander for GraphAtWork<'_> {
 struct FlatAtWork<'a> {
     settings: &'a WordDelimiter,
     increment: usize,
-    /// Nothing has been given yet.
+    /// Whether no token has been emitted yet.
     first: bool,
     has_output: bool,
     after_original: bool,

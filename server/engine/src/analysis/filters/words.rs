@@ -1,4 +1,4 @@
-//! Filters that know lists of words or kinds: `stop`, `keep`, `keep_types`, `keyword_marker`, `stemmer_override`.
+//! Token filters that use a list of words or token types: `stop`, `keep`, `keep_types`, `keyword_marker`, `stemmer_override`.
 
 use crate::analysis::chain::{End, Expander, ExpanderFactory, Fate, Queue, WordFilter};
 use crate::analysis::charset::lowercase;
@@ -8,7 +8,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// A set of words, perhaps whatever their case.
+/// A set of words, optionally case-insensitive.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct WordSet {
     words: Arc<HashSet<String>>,
@@ -28,12 +28,12 @@ impl WordSet {
         if self.ignore_case {
             return self.words.contains(&word.chars().map(lowercase).collect::<String>());
         }
-        // Most words are longer than any stop word: those need no hash.
+        // Most tokens are longer than any stop word, so they need not be hashed.
         word.len() <= self.longest && self.words.contains(word)
     }
 }
 
-/// Leaves words out.
+/// Removes stop words.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Stop(pub(in crate::analysis) WordSet);
 
@@ -43,7 +43,7 @@ impl WordFilter for Stop {
     }
 }
 
-/// Leaves words out, but for a last one that ends the text: whoever is still typing may mean a longer one.
+/// Removes stop words, except one at the very end of the text: a user who is still typing may mean a longer word.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct StopBefore(pub(in crate::analysis) WordSet);
 
@@ -77,7 +77,7 @@ impl Expander for StopBeforeAtWork<'_> {
     }
 }
 
-/// Leaves all other words out.
+/// Removes the tokens that are not in the set.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Keep(pub(in crate::analysis) WordSet);
 
@@ -87,7 +87,7 @@ impl WordFilter for Keep {
     }
 }
 
-/// Keeps or leaves out words of some kinds.
+/// Keeps or removes tokens by their type.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct KeepTypes {
     pub(in crate::analysis) types: HashSet<String>,
@@ -100,11 +100,11 @@ impl WordFilter for KeepTypes {
     }
 }
 
-/// Marks words that stemmers leave alone.
+/// Marks tokens as keywords, which stemmers leave alone.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) enum KeywordMarker {
     Words(WordSet),
-    /// One for whole words.
+    /// A pattern that must match the whole token.
     Pattern(JavaRegex),
 }
 
@@ -118,17 +118,17 @@ impl WordFilter for KeywordMarker {
     }
 }
 
-/// Stems of some words, given by hand.
+/// Replaces listed tokens with the stems that the settings give.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct StemmerOverride {
     rules: HashMap<String, String>,
 }
 
 impl StemmerOverride {
-    /// Rules like `a, b => c`.
+    /// Parses rules like `a, b => c`.
     ///
     /// # Errors
-    /// A rule without an arrow, a word without a stem, more than one stem.
+    /// A rule has no arrow, no stem or more than one stem.
     pub(in crate::analysis) fn new(lines: &[String]) -> Result<StemmerOverride> {
         let mut rules = HashMap::new();
         for line in lines {

@@ -1,11 +1,11 @@
-//! Portuguese as it is spoken in Brazil.
+//! The stemmer for Brazilian Portuguese.
 
 use super::endings::{cut, cut_one, ends};
 
-/// How long a word of Brazil may be to be stemmed.
+/// The lengths of the words that are stemmed.
 const LENGTHS: std::ops::Range<usize> = 3..30;
 
-/// Endings that make words of words, and what takes their place. They go from behind the second syllable.
+/// Derivational suffixes and their replacements. They are removed only after the second syllable.
 const DERIVATIONS: &[(&str, &str)] = &[
     ("amentos", ""),
     ("imentos", ""),
@@ -57,7 +57,7 @@ const VERBS: &[&str] = &[
     "ias", "ida", "ido", "am", "ar", "as", "ei", "em", "er", "es", "eu", "ia", "ir", "is", "iu", "ou",
 ];
 
-/// Portuguese as it is spoken in Brazil: an early form of the algorithm of the Snowball project, for words without accents.
+/// Stems Brazilian Portuguese with an early form of the Snowball algorithm, for words without accents.
 pub(super) fn brazilian(word: &mut Vec<char>) {
     let is_mark = |letter: &char| matches!(letter, '!' | '"' | '\'' | ',' | '-' | '.' | ';' | '?');
     let from = usize::from(word.first().is_some_and(is_mark));
@@ -69,7 +69,7 @@ pub(super) fn brazilian(word: &mut Vec<char>) {
     }
 }
 
-/// Only the marks that are usual in Brazil.
+/// Removes only the diacritics that are common in Brazilian Portuguese.
 fn without_mark(letter: char) -> char {
     match letter {
         'á' | 'â' | 'ã' => 'a',
@@ -100,7 +100,7 @@ fn cut_endings(word: &mut Vec<char>) {
         cut(word, 2);
         true
     } else if ends(&region, "ira") {
-        // Others than `eira` stay as they are.
+        // Only `eira` is shortened.
         cut(word, usize::from(ends(word, "eira")));
         true
     } else {
@@ -115,13 +115,13 @@ fn cut_endings(word: &mut Vec<char>) {
     }
 }
 
-/// Where the letters behind the next vowel and consonant begin.
+/// Returns the index after the next vowel and consonant.
 fn behind_syllable(word: &[char], from: usize) -> usize {
     let pairs = word.iter().zip(word.iter().skip(1)).enumerate().skip(from);
     pairs.filter(|(_, (one, next))| is_vowel(**one) && !is_vowel(**next)).map(|(at, _)| at + 2).next().unwrap_or(word.len())
 }
 
-/// Where the letters begin that may be the ending of a verb.
+/// Returns the start of the region in which a verb suffix may lie.
 fn verb_region(word: &[char]) -> usize {
     let vowel_at = |at: usize| word.get(at).copied().is_some_and(is_vowel);
     let next = |vowel: bool| (2..word.len()).find(|at| vowel_at(*at) == vowel).map(|at| at + 1);

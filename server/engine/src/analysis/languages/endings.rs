@@ -1,18 +1,18 @@
-//! Helpers of the stemmers: a word as its letters.
+//! Helpers for the stemmers that work on a word as a slice of characters.
 
-/// Whether the word ends so.
+/// Whether the word has this suffix.
 pub(super) fn ends(word: &[char], ending: &str) -> bool {
     let mut letters = word.iter().rev();
     ending.chars().rev().all(|letter| letters.next() == Some(&letter))
 }
 
-/// Whether the word begins so.
+/// Whether the word has this prefix.
 pub(super) fn begins(word: &[char], beginning: &str) -> bool {
     let mut letters = word.iter();
     beginning.chars().all(|letter| letters.next() == Some(&letter))
 }
 
-/// The letter so far from the end: 1 is the last.
+/// Returns a letter counted from the end, where 1 is the last.
 pub(super) fn back(word: &[char], from_end: usize) -> char {
     word.len().checked_sub(from_end).and_then(|at| word.get(at)).copied().unwrap_or_default()
 }
@@ -22,14 +22,14 @@ pub(super) fn cut(word: &mut Vec<char>, letters: usize) {
     word.truncate(word.len().saturating_sub(letters));
 }
 
-/// Sets the letter so far from the end.
+/// Sets a letter counted from the end.
 pub(super) fn set(word: &mut [char], from_end: usize, letter: char) {
     if let Some(known) = word.len().checked_sub(from_end).and_then(|at| word.get_mut(at)) {
         *known = letter;
     }
 }
 
-/// Takes the first of these endings off that the word has, if so many letters are left. True if one was.
+/// Removes the first matching suffix that leaves at least `left_min` letters. Returns whether there was one.
 pub(super) fn cut_one(word: &mut Vec<char>, endings: &[&str], left_min: usize) -> bool {
     for ending in endings {
         let length = ending.chars().count();
@@ -41,7 +41,7 @@ pub(super) fn cut_one(word: &mut Vec<char>, endings: &[&str], left_min: usize) -
     false
 }
 
-/// Takes the first of these beginnings off that the word has, if so many letters are left. True if one was.
+/// Removes the first matching prefix that leaves at least `left_min` letters. Returns whether there was one.
 pub(super) fn cut_beginning(word: &mut Vec<char>, beginnings: &[&str], left_min: usize) -> bool {
     for beginning in beginnings {
         let length = beginning.chars().count();

@@ -1,11 +1,11 @@
-//! Greek: the algorithm of the Snowball project, which would take more off than OpenSearch does.
+//! The Greek stemmer: the Snowball algorithm, restricted to remove no more than OpenSearch does.
 
 use super::endings::{begins, cut, ends};
 
 /// The shortest word that is stemmed in Greek.
 const GREEK_LENGTH_MIN: usize = 4;
 
-/// Endings that make words of words. They stay, unlike in the usual form of the algorithm.
+/// Derivational suffixes. They are kept, unlike in the standard algorithm.
 const GREEK_DERIVATIONS: &[&str] = &["ιζ", "ισ", "ωθ", "αρακ", "ακ", "ιδ", "ιτσ"];
 
 /// Greek.
@@ -23,13 +23,13 @@ pub(super) fn greek(word: &mut Vec<char>) {
     let mut shown: Vec<char> =
         word.iter().map(|letter| if matches!(letter, 'α'..='ρ' | 'σ'..='ω') { *letter } else { hidden(*letter) }).collect();
     let mut left = greek_endings(&shown);
-    // The last letter of what made the word, whose first may have been left.
+    // Finds the last letter of a derivational suffix, whose first letter may have stayed in the stem.
     let derived = [left, left.saturating_sub(1)].into_iter().find_map(|from| {
         let gone = word.get(from..)?;
         let ending = GREEK_DERIVATIONS.iter().find(|ending| begins(gone, ending) && gone.len() > ending.chars().count())?;
         Some(from + ending.chars().count() - 1)
     });
-    // Some words are all endings.
+    // Some words consist only of suffixes.
     if let Some(letter) = derived.or((left == 0).then_some(1)).and_then(|at| shown.get_mut(at)) {
         *letter = hidden(*letter);
         left = greek_endings(&shown);
@@ -45,7 +45,7 @@ fn greek_endings(word: &[char]) -> usize {
     waken_snowball::stem(waken_snowball::Algorithm::Greek, &text).chars().count()
 }
 
-/// A letter that is part of no ending in the place of a Greek one.
+/// Replaces a Greek letter with a character that occurs in no suffix.
 fn hidden(letter: char) -> char {
     if matches!(letter, '\u{370}'..='\u{3FF}') { '\u{E000}' } else { letter }
 }

@@ -1,11 +1,11 @@
-//! The `kstem` filter: the stemmer of Robert Krovetz, which takes endings off a word only as far as a dictionary goes along.
+//! The `kstem` filter: Robert Krovetz's stemmer, which checks each suffix removal against a dictionary.
 //!
 //! A headword of the dictionary is left alone. From any other word the endings are taken in a fixed order, inflections first, and the work
 //! stops at the first result that is a headword: "tokenizers" becomes "tokenizer", "tokenize" and then "token". That makes stems that are
 //! words, unlike those of the Porter family.
 //!
-//! OpenSearch asks a dictionary of its own. Ours has other words in it, so that the stems of some words differ, while the endings, their
-//! order and what becomes of a word that no dictionary has are the same.
+//! OpenSearch uses a different dictionary, so the stems of some words differ. The suffixes, their order and the treatment of words that are
+//! in neither dictionary are the same.
 
 use std::collections::HashSet;
 use std::sync::LazyLock;
@@ -17,7 +17,7 @@ const STEMMED_LENGTHS: std::ops::RangeInclusive<usize> = 3..=49;
 static HEADWORDS: LazyLock<HashSet<&'static str>> =
     LazyLock::new(|| include_str!(concat!(env!("OUT_DIR"), "/headwords.txt")).lines().chain(FUNCTION_WORDS.iter().copied()).collect());
 
-/// Words that no thesaurus has, because they mean nothing by themselves, but that end as if they could be shortened.
+/// Function words, which a thesaurus does not list, that look as if they had a suffix.
 const FUNCTION_WORDS: &[&str] = &[
     "according",
     "anything",
@@ -37,7 +37,7 @@ const FUNCTION_WORDS: &[&str] = &[
     "yours",
 ];
 
-/// Forms that no rule explains, and peoples, which stand for their countries.
+/// Irregular forms, and nationalities, which are stemmed to their countries.
 const IRREGULAR: &[(&str, &str)] = &[
     ("does", "do"),
     ("goes", "go"),
@@ -71,10 +71,10 @@ const IRREGULAR: &[(&str, &str)] = &[
     ("turkish", "turkey"),
 ];
 
-/// Verbs that end in "e" although their stem is a headword as well: who pasted something did not past it.
+/// Verbs that end in "e" although the form without it is a headword too: "pasted" comes from "paste", not "past".
 const VERBS_IN_E: &[&str] = &["breath", "cloth", "past", "rout"];
 
-/// An ending and what may stand in its place.
+/// A suffix and its possible replacements.
 struct Ending {
     ending: &'static str,
     /// The first of these that makes a headword is taken.
@@ -117,17 +117,17 @@ const STEPS: &[Step] = &[
     Step::Derived(&[known("ance", &["", "e"]), known("ence", &["", "e"])]),
 ];
 
-/// An ending that goes only if that leaves a headword.
+/// A suffix that is removed only if that leaves a headword.
 const fn known(ending: &'static str, replacements: &'static [&'static str]) -> Ending {
     Ending { ending, replacements, otherwise: None }
 }
 
-/// An ending that goes in any case: the last replacement is also the one for unknown words.
+/// A suffix that is always removed. The last replacement also applies to unknown words.
 const fn always(ending: &'static str, replacements: &'static [&'static str]) -> Ending {
     Ending { ending, replacements, otherwise: replacements.last().copied() }
 }
 
-/// Makes a word in lower case its stem.
+/// Stems a lowercase word in place.
 pub(super) fn stem(word: &mut String) {
     if !STEMMED_LENGTHS.contains(&word.len()) || !word.bytes().all(|byte| byte.is_ascii_lowercase()) {
         return;
@@ -147,7 +147,7 @@ pub(super) fn stem(word: &mut String) {
 }
 
 impl Step {
-    /// What the step makes of a word, or `None` if it is not one for this step.
+    /// Applies the step to a word. Returns `None` if the step does not apply.
     fn apply(&self, word: &str) -> Option<String> {
         match self {
             Self::Plural => singular(word),
@@ -169,7 +169,7 @@ fn singular(word: &str) -> Option<String> {
         return Some(headword(stem, &["ie", "y"]).unwrap_or_else(|| format!("{stem}y")));
     }
     if let Some(stem) = word.strip_suffix("es") {
-        // Passes are not several passe.
+        // "passes" is the plural of "pass", not of "passe".
         let replacements = if stem.ends_with("ss") { ["", "e"] } else { ["e", ""] };
         return Some(headword(stem, &replacements).unwrap_or_else(|| format!("{stem}e")));
     }
@@ -187,12 +187,12 @@ fn infinitive(word: &str, ending: &str) -> Option<String> {
     if letters.len() < 2 || !vowels.contains(&true) {
         return None;
     }
-    // Hoping is what one does who hopes, since hop would have doubled its last letter.
+    // "hoping" comes from "hope", since "hop" would have doubled its last letter.
     let e_first = VERBS_IN_E.contains(&stem) || matches!(vowels[..], [true, false] | [.., false, true, false]);
     let known = headword(stem, if e_first { &["e", ""] } else { &["", "e"] });
     let doubled = letters.ends_with(&[letters[letters.len() - 2]]);
     let two_consonants = vowels.ends_with(&[false, false]);
-    // An unknown verb has an "e" unless its consonants speak against that, which they do sooner before "ing".
+    // An unknown verb gets an "e" unless it ends in two consonants that are doubled or come before "ing".
     let bare = two_consonants && (doubled || ending == "ing");
     Some(known.unwrap_or_else(|| if bare { stem.to_owned() } else { format!("{stem}e") }))
 }
@@ -210,7 +210,7 @@ fn headword(stem: &str, endings: &[&str]) -> Option<String> {
     })
 }
 
-/// Whether the letter at a place is a vowel, which a "y" is after a consonant.
+/// Whether the letter at an index is a vowel. A "y" is one after a consonant.
 fn is_vowel(letters: &[u8], at: usize) -> bool {
     match letters[at] {
         b'a' | b'e' | b'i' | b'o' | b'u' => true,

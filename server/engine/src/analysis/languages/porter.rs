@@ -1,6 +1,7 @@
 //! Porter's stemmer for English, in its first published form, which is what the `english` analyzer uses.
 
-/// Stems a lowercase word in place. Words shorter than three letters stay as they are; whatever is no vowel is a consonant.
+/// Stems a lowercase word in place. Words shorter than three letters stay as they are; every character that is not a vowel counts as a
+/// consonant.
 pub(super) fn stem(word: &mut String) {
     let letters: Vec<char> = word.chars().collect();
     if letters.len() < 3 {

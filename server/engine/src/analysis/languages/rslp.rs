@@ -92,7 +92,7 @@ static GALICIAN_SPELLING: LazyLock<Step> = LazyLock::new(|| {
     )
 });
 
-/// What makes things big or small in Galician.
+/// Galician augmentatives and diminutives.
 static GALICIAN_SIZE: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[
@@ -162,7 +162,7 @@ static GALICIAN_ENDINGS: LazyLock<Step> = LazyLock::new(|| {
     )
 });
 
-/// The vowel that is left behind Galician words.
+/// The final vowel of Galician words.
 static GALICIAN_VOWEL: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[(2, "gue>g que>c"), (3, "a e i o á ã é ê ó ô")],
@@ -203,7 +203,7 @@ static PORTUGUESE_FEMININE: LazyLock<Step> = LazyLock::new(|| {
     )
 });
 
-/// What makes things big or small in Portuguese.
+/// Portuguese augmentatives and diminutives.
 static PORTUGUESE_SIZE: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[
@@ -275,7 +275,7 @@ static PORTUGUESE_ENDINGS: LazyLock<Step> = LazyLock::new(|| {
     )
 });
 
-/// The vowel that is left behind Portuguese words that had no other ending.
+/// The final vowel of Portuguese words that had no other suffix.
 static PORTUGUESE_VOWEL: LazyLock<Step> = LazyLock::new(|| Step::new(&[(2, "gue>g"), (3, "a e i o á ê")], &[("o", "-ão"), ("ê", "bebê")]));
 
 #[cfg(test)]

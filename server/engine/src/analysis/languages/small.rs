@@ -1,22 +1,22 @@
-//! What some languages need besides a stemmer of the usual kind.
+//! Language-specific stop words, filters and stemmers that fit no other file.
 
 use super::endings::{begins, cut_beginning, cut_one, ends};
 use crate::analysis::chain::Filter;
 use crate::analysis::char_filters::{CharFilter, Corrections, Filtered};
 use crate::analysis::filters::cjk_bigrams;
 
-/// The words that the `cjk` analyzer leaves out.
+/// The stop words of the `cjk` analyzer.
 pub(super) const CJK_STOP_WORDS: &[&str] = &[
     "a", "and", "are", "as", "at", "be", "but", "by", "for", "if", "in", "into", "is", "it", "no", "not", "of", "on", "or", "s", "such",
     "t", "that", "the", "their", "then", "there", "these", "they", "this", "to", "was", "will", "with", "www",
 ];
 
-/// Pairs of every script.
+/// The `cjk_bigram` filter for all scripts.
 pub(super) fn cjk_bigram() -> Filter {
     cjk_bigrams()
 }
 
-/// Persian writes some endings behind a joint without width: it parts words.
+/// Treats the zero-width non-joiner, which Persian writes before some suffixes, as a token separator.
 #[derive(Debug)]
 pub(super) struct HalfSpaces;
 
@@ -26,7 +26,7 @@ impl CharFilter for HalfSpaces {
     }
 }
 
-/// Letters of a word that make syllables in Indonesian.
+/// Counts the syllables of an Indonesian word.
 fn syllables(word: &[char]) -> usize {
     word.iter().filter(|letter| is_vowel(**letter)).count()
 }
@@ -35,7 +35,7 @@ fn is_vowel(letter: char) -> bool {
     matches!(letter, 'a' | 'e' | 'i' | 'o' | 'u')
 }
 
-/// What an Indonesian word has lost, on which depends what it may lose yet.
+/// The affixes already removed from an Indonesian word, which determine what else may be removed.
 #[derive(Default)]
 struct Lost {
     ke: bool,
@@ -58,7 +58,7 @@ pub(super) fn light_indonesian(word: &mut Vec<char>) {
     }
 }
 
-/// Indonesian, with what makes words of words.
+/// Indonesian, including derivational affixes.
 pub(super) fn indonesian(word: &mut Vec<char>) {
     let mut count = syllables(word);
     if count > 2 && cut_one(word, &["kah", "lah", "pun"], 0) {
@@ -148,7 +148,7 @@ fn indonesian_suffix(word: &mut Vec<char>, lost: &Lost) -> bool {
     !ends(word, "si") && !lost.ber && !lost.ke && !lost.peng && cut_one(word, &["i"], 0)
 }
 
-/// Endings of Swedish that go where they stand behind the first syllable.
+/// The Swedish suffixes that are removed after the first syllable.
 const SWEDISH: &[&str] = &[
     "heterna", "hetens", "anden", "andet", "andes", "arnas", "ernas", "ornas", "arens", "heten", "heter", "arna", "erna", "orna", "ande",
     "arne", "aste", "aren", "ades", "erns", "ade", "are", "ern", "ens", "het", "ast", "ad", "en", "ar", "er", "or", "as", "es", "at", "a",
@@ -160,7 +160,7 @@ pub(super) fn swedish(word: &mut Vec<char>) {
     let is_vowel = |letter: &char| matches!(letter, 'a' | 'e' | 'i' | 'o' | 'u' | 'y' | 'ä' | 'å' | 'ö');
     let vowel = word.iter().position(is_vowel);
     let after = vowel.and_then(|from| word.iter().skip(from).position(|letter| !is_vowel(letter)).map(|at| from + at + 1));
-    // Endings stand behind the first consonant that follows a vowel, and behind three letters at the least.
+    // Suffixes must follow the first consonant after a vowel, and at least three letters.
     let region = after.map_or(word.len(), |at| at.max(3));
     let cut_in_region = |word: &mut Vec<char>, endings: &[&str]| {
         let left = word.len().saturating_sub(region);

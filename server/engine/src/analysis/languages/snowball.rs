@@ -1,14 +1,14 @@
 //! The stemmers of the Snowball project, under the names of their classes.
 //!
-//! OpenSearch has the algorithms as they were before the third release of the project. Where that release changed them, the words of
-//! `rust_stemmers` are nearer, which has older ones; what lies between the two is mended here.
+//! OpenSearch has the algorithms from before Snowball 3. Where that release changed them, the older ones in `rust_stemmers` are closer, and
+//! the remaining differences are patched here.
 
 use super::small;
 use super::stemmers::Stemmer;
 use rust_stemmers::Algorithm as Older;
 use waken_snowball::Algorithm;
 
-/// The stemmer of a class, whose first letter may be small.
+/// Returns the stemmer with a class name, whose first letter may be lowercase.
 pub(super) fn class(name: &str) -> Option<Stemmer> {
     let mut name = name.to_owned();
     name.get_mut(..1)?.make_ascii_lowercase();
@@ -69,7 +69,7 @@ pub(super) fn french(word: &mut String) {
     }
 }
 
-/// German. Two letters that stand for an umlaut count as one, and a system keeps its ending.
+/// German. A two-letter spelling of an umlaut counts as the umlaut, and "system" keeps its ending.
 fn german(word: &mut String) {
     let is_vowel = |letter: char| matches!(letter, 'a' | 'e' | 'i' | 'o' | 'u' | 'y' | 'ä' | 'ö' | 'ü');
     let mut umlauts = String::with_capacity(word.len());

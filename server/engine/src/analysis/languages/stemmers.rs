@@ -18,7 +18,7 @@ pub(super) enum Stemmer {
     Text(fn(&mut String)),
 }
 
-/// The longest word that is stemmed, in bytes: longer ones are no words of a language.
+/// The longest token that is stemmed, in bytes. Longer ones are not natural words.
 const STEMMED_BYTES_MAX: usize = 1_024;
 
 impl WordFilter for Stemmer {
@@ -117,7 +117,7 @@ fn unknown(name: &str) -> Error {
 /// The stemming filter that a section of settings describes; `None` for a type that does not exist.
 ///
 /// # Errors
-/// A stemmer that does not exist.
+/// The stemmer does not exist.
 pub(in crate::analysis) fn filter(type_name: &str, section: &Section<'_>) -> Result<Option<Filter>> {
     let stemmer = match type_name {
         "stemmer" => {

@@ -1,17 +1,16 @@
-//! One step of a stemmer, as a table: it takes the longest of its endings off, if enough letters are left and the word is none of those that
-//! only look so.
+//! One table-driven step of a stemmer. It removes the longest matching suffix, if enough letters remain and the word is not an exception.
 
 use std::collections::HashMap;
 
-/// What a step does with one ending.
+/// The rule for one suffix.
 struct Rule {
-    /// How many letters must stand before the ending.
+    /// The minimum length of the stem.
     left_min: usize,
-    /// What takes its place.
+    /// The replacement.
     instead: Vec<char>,
-    /// Words that keep it.
+    /// Words that are exceptions.
     kept: Vec<Vec<char>>,
-    /// Longer endings that keep it.
+    /// Longer suffixes that are exceptions.
     kept_endings: Vec<Vec<char>>,
 }
 
@@ -22,8 +21,8 @@ pub(super) struct Step {
 }
 
 impl Step {
-    /// `rules` are endings by the letters that must stand before them, `a>b` where `b` takes the place of `a`. `kept` has the exceptions to an
-    /// ending: words, and longer endings that begin with a hyphen.
+    /// `rules` groups suffixes by minimum stem length, and `a>b` replaces `a` with `b`. `kept` has the exceptions to a suffix: words, and
+    /// longer suffixes, which start with a hyphen.
     pub(super) fn new(rules: &[(usize, &str)], kept: &[(&str, &str)]) -> Step {
         let letters = |text: &str| text.chars().collect::<Vec<char>>();
         let mut step = Step { rules: HashMap::new(), longest: 0 };
@@ -45,7 +44,7 @@ impl Step {
         step
     }
 
-    /// Takes an ending off. True if there was one.
+    /// Removes a suffix. Returns whether there was one.
     pub(super) fn apply(&self, word: &mut Vec<char>) -> bool {
         for length in (1..=self.longest.min(word.len())).rev() {
             let left = word.len() - length;
@@ -60,7 +59,7 @@ impl Step {
     }
 }
 
-/// Whether a stemmer gives what the table says: words, each with its stem behind it, parted by commas.
+/// Checks a stemmer against a comma-separated table of words, each followed by its stem.
 #[cfg(test)]
 pub(super) fn assert_stems(stem: fn(&mut Vec<char>), table: &str) {
     for (word, expected) in table.split(", ").filter_map(|pair| pair.trim().split_once(' ')) {

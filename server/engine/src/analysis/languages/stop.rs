@@ -6,7 +6,7 @@ macro_rules! lists {
     };
 }
 
-/// The languages, with their words between blanks.
+/// The languages, each with its whitespace-separated stop words.
 const LISTS: &[(&str, &str)] = lists!(
     "arabic",
     "armenian",

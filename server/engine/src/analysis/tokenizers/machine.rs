@@ -1,5 +1,5 @@
-//! Tokenizers that are written as expressions and take the longest match at each place: `classic`, `uax_url_email`,
-//! `simple_pattern`, `simple_pattern_split`.
+//! Tokenizers that are defined by regular expressions and take the longest match: `classic`, `uax_url_email`, `simple_pattern`,
+//! `simple_pattern_split`.
 
 use super::standard::next_word;
 use crate::analysis::chain::{Cut, Tokenizer, utf16_length};
@@ -9,10 +9,10 @@ use regex_automata::{Anchored, Input, MatchKind};
 use std::sync::LazyLock;
 use tandem_common::{Error, Result};
 
-/// The largest machine, in bytes.
+/// The maximum size of a DFA, in bytes.
 const MACHINE_BYTES_MAX: usize = 4 << 20;
 
-/// Expressions that are looked for together.
+/// Several regular expressions in one DFA.
 #[derive(Debug)]
 struct Machine(DFA);
 
@@ -23,7 +23,7 @@ impl Machine {
         DFA::builder().configure(config).thompson(thompson).build_many(patterns).map(Machine).map_err(|error| error.to_string())
     }
 
-    /// The end of the longest match that begins here, and the first expression that matches so far.
+    /// Returns the end of the longest match that starts here, and the first expression with a match of that length.
     fn longest(&self, cache: &mut Cache, text: &str, at: usize) -> Option<(usize, usize)> {
         let input = Input::new(text).range(at..).anchored(Anchored::Yes);
         let found = self.0.try_search_fwd(cache, &input).ok().flatten()?;
@@ -34,7 +34,7 @@ impl Machine {
 /// The `classic` tokenizer: words, numbers, hosts, addresses and acronyms of western languages.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Classic {
-    /// Longer words are left out.
+    /// Longer tokens are dropped.
     pub(in crate::analysis) token_length_max: usize,
 }
 
@@ -62,7 +62,7 @@ static CLASSIC: LazyLock<Machine> = LazyLock::new(|| {
              {word}{point}{digits}(?:{point}{word}{point}{digits})+|{digits}{point}{word}(?:{point}{digits}{point}{word})+"
         ),
         CHINESE_OR_JAPANESE.to_owned(),
-        // An acronym by mistake, as the grammar has it: a host with a dot behind.
+        // The grammar's deprecated acronym rule, which really matches a host name with a trailing dot.
         format!("{word}\\.(?:{word}\\.)+"),
     ];
     let patterns: Vec<&str> = patterns.iter().map(String::as_str).collect();
@@ -110,7 +110,7 @@ impl Cut for ClassicCut {
             let kind = CLASSIC_KINDS.get(pattern).copied().unwrap_or(TokenKind::ALPHANUM);
             word.set(piece, start, end, kind);
             if pattern == CLASSIC_KINDS.len() - 1 {
-                // The dot behind is not part of the host.
+                // The trailing dot is not part of the host name.
                 word.text.truncate(piece.len() - 1);
                 word.end = end - 1;
             }
@@ -121,10 +121,10 @@ impl Cut for ClassicCut {
     }
 }
 
-/// The `uax_url_email` tokenizer: as `standard`, with addresses of the web and of mail in one.
+/// The `uax_url_email` tokenizer: as `standard`, but URLs and email addresses are single tokens.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct UrlEmail {
-    /// Longer words are cut in pieces.
+    /// Longer tokens are split.
     pub(in crate::analysis) token_length_max: usize,
 }
 
@@ -160,7 +160,7 @@ struct UrlEmailCut {
     length_max: usize,
     cache: Cache,
     at: usize,
-    /// The next word of the standard tokenizer, which is looked for once.
+    /// The next token of the standard tokenizer, cached so that it is scanned once.
     ahead: Option<(usize, usize, TokenKind)>,
     finished: bool,
 }
@@ -195,7 +195,7 @@ impl UrlEmailCut {
                 self.finished = self.ahead.is_none();
             }
             let word = self.ahead.filter(|(start, ..)| *start >= self.at);
-            // An address begins at a word or before it.
+            // An address begins at a token or before it.
             let limit = word.map_or(text.len(), |(start, ..)| start + 1);
             let bytes = text.as_bytes();
             let mut address = None;
@@ -240,7 +240,7 @@ impl SimplePattern {
     /// Compiles an expression; the empty one matches nothing.
     ///
     /// # Errors
-    /// An expression that is none, or too large.
+    /// The expression is invalid or too large.
     pub(in crate::analysis) fn new(pattern: &str, split: bool) -> Result<SimplePattern> {
         let machine = if pattern.is_empty() {
             None

@@ -1,9 +1,9 @@
-//! Tokenizers: where words begin and end in a text.
+//! Tokenizers, which split a text into tokens.
 //!
-//! *What it is*: a catalogue, one file per family. · *Types to know*: [`super::chain::Tokenizer`], [`super::chain::Cut`]. ·
-//! **Invariants**: a tokenizer holds no more of a text than a place in it; it takes time linear in the text and in what it
-//! gives; words come in the order in which they begin. · *How it fails*: bad settings when the index is made. · *How it is
-//! tested*: tables beside the code, compared with what OpenSearch answers.
+//! *What it is*: a catalogue, one file per family. · *Types to know*: [`super::chain::Tokenizer`], [`super::chain::Cut`]. · **Invariants**:
+//! a tokenizer keeps only an offset into the text; it takes time linear in the text and in its output; tokens come in the order of their
+//! start offsets. · *How it fails*: bad settings when the index is created. · *How it is tested*: tables beside the code, compared with
+//! what OpenSearch answers.
 
 mod grams;
 mod machine;
@@ -26,7 +26,7 @@ use tandem_common::{Error, Result};
 /// The longest limit that may be set for a token, in UTF-16 units.
 const TOKEN_LENGTH_LIMIT: i32 = 1 << 20;
 
-/// What settings make of a tokenizer: it, and the filter that belongs to it.
+/// A tokenizer and the token filter that it implies, if any.
 pub(super) type Made = (Arc<dyn Tokenizer>, Option<Filter>);
 
 /// The tokenizer that a section of settings describes; `None` for a type that does not exist.
@@ -83,7 +83,7 @@ fn run_length(section: &Section<'_>) -> Result<usize> {
     }
 }
 
-/// The groups that `token_chars` may name, in the order in which the refusal lists them.
+/// The character classes that `token_chars` accepts, in the order in which the error message lists them.
 const TOKEN_CHARS: &str = "symbol, private_use, paragraph_separator, start_punctuation, unassigned, enclosing_mark, connector_punctuation, \
      letter_number, other_number, math_symbol, lowercase_letter, space_separator, surrogate, initial_quote_punctuation, \
      decimal_digit_number, digit, other_punctuation, dash_punctuation, currency_symbol, non_spacing_mark, custom, format, modifier_letter, \

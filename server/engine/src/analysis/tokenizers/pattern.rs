@@ -1,14 +1,14 @@
-//! `pattern`: what an expression matches, or what lies between.
+//! The `pattern` tokenizer: tokens are the matches of a regular expression, or the text between them.
 
 use crate::analysis::chain::{Cut, Tokenizer};
 use crate::analysis::token::{TokenKind, Word};
 use crate::script::java_regex::JavaRegex;
 
-/// Cuts by an expression.
+/// Tokenizes with a regular expression.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Pattern {
     pub(in crate::analysis) regex: JavaRegex,
-    /// The group that is a word; `None` for what lies between matches.
+    /// The capture group that becomes a token; `None` to split at the matches.
     pub(in crate::analysis) group: Option<usize>,
 }
 
@@ -20,9 +20,9 @@ impl Tokenizer for Pattern {
 
 struct PatternCut<'a> {
     pattern: &'a Pattern,
-    /// The end of the match before.
+    /// The end of the previous match.
     at: usize,
-    /// Where the next look begins.
+    /// Where the next search starts.
     look: usize,
     finished: bool,
 }

@@ -1,7 +1,7 @@
-//! The `standard` tokenizer: words by the word-boundary rules of Unicode (UAX #29), the longest at each place.
+//! The `standard` tokenizer: the longest matches under the word boundary rules of Unicode (UAX #29).
 //!
-//! Every character has a class. ASCII, where most words are, goes by a table of 128 bytes; the other characters by a table
-//! made from Unicode's properties. A word longer than the limit is cut in pieces.
+//! Every character has a class. ASCII, the common case, uses a table of 128 bytes, and other characters use a table built from Unicode's
+//! properties. A token longer than the limit is split.
 
 use super::unicode_classes::{Class, class_of, joins_nothing};
 use crate::analysis::chain::{Cut, Tokenizer};
@@ -10,10 +10,10 @@ use crate::analysis::token::{TokenKind, Word};
 /// The longest token of the tokenizers that have a limit, in UTF-16 units.
 pub(in crate::analysis) const TOKEN_LENGTH_MAX: usize = 255;
 
-/// Words by UAX #29.
+/// Tokenizes by UAX #29.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Standard {
-    /// Longer words are cut in pieces, in UTF-16 units.
+    /// Tokens of more UTF-16 units than this are split.
     pub(in crate::analysis) token_length_max: usize,
 }
 
@@ -25,7 +25,7 @@ impl Tokenizer for Standard {
 
 struct StandardCut {
     length_max: usize,
-    /// Where the next look begins.
+    /// Where the next scan starts.
     at: usize,
 }
 
@@ -38,26 +38,26 @@ impl Cut for StandardCut {
     }
 }
 
-/// The byte at which a text has had as many units as the limit, or one less where a character would be torn; `None` if it
-/// is shorter.
+/// Returns the byte offset after `units_max` UTF-16 units, or one unit earlier to keep a surrogate pair whole; `None` if the text is
+/// shorter.
 pub(super) fn unit_boundary(text: &str, units_max: usize) -> Option<usize> {
     let mut units = 0;
     for (byte, letter) in text.char_indices() {
         units += letter.len_utf16();
         if units > units_max {
-            // A limit of one unit must still get over a character of two.
+            // A limit of one unit must still advance over a surrogate pair.
             return Some(if byte == 0 { letter.len_utf8() } else { byte }).filter(|end| *end < text.len());
         }
     }
     None
 }
 
-/// First byte, byte after the last and kind of the next word from `at` on, of at most so many units: no word is seen in more
-/// of the text than that, so that a longer one goes on as if it began there.
+/// Returns the start, end and type of the next token from byte `at` on. Only `length_max` UTF-16 units are scanned, so the rest of a longer
+/// token is scanned as if it started there.
 pub(super) fn next_word(text: &str, mut at: usize, length_max: usize) -> Option<(usize, usize, TokenKind)> {
     let bytes = text.as_bytes();
     loop {
-        // ASCII that begins no word is passed over byte by byte.
+        // ASCII that cannot start a token is skipped byte by byte.
         while bytes.get(at).is_some_and(|byte| joins_nothing(*byte)) {
             at += 1;
         }
@@ -69,7 +69,7 @@ pub(super) fn next_word(text: &str, mut at: usize, length_max: usize) -> Option<
         let (class, after) = look(text, at)?;
         let seen = window(text, at, length_max);
         let mut found = word_at(seen, at, class, after);
-        // A unit is at least a byte, so that the bytes alone tell that most words are short enough.
+        // A UTF-16 unit takes at least one byte, so the byte length shows that most tokens are short enough.
         if let Some((end, _)) = found
             && end - at > length_max
             && let Some(length) = unit_boundary(text.get(at..end).unwrap_or_default(), length_max)
@@ -83,7 +83,7 @@ pub(super) fn next_word(text: &str, mut at: usize, length_max: usize) -> Option<
     }
 }
 
-/// What an ASCII byte is in a word: letter, digit, underscore, or something that may join or belong to a word.
+/// The roles of an ASCII byte in a token: letter, digit, underscore, or a character that may join or extend a token.
 const LETTER: u8 = 1;
 const DIGIT: u8 = 2;
 const UNDERSCORE: u8 = 4;
@@ -109,14 +109,14 @@ static ASCII: [u8; 256] = {
     table
 };
 
-/// The word that begins here, where ASCII letters and digits are all of it: so are most. `None` where the rules must be asked.
+/// The fast path for a token of only ASCII letters and digits. Returns `None` if the full rules are needed.
 fn ascii_word(bytes: &[u8], at: usize) -> Option<(usize, TokenKind)> {
     let sort = |at: usize| bytes.get(at).and_then(|byte| ASCII.get(usize::from(*byte))).copied().unwrap_or(0);
     let (mut seen, mut end) = (0, at);
     loop {
         let next = sort(end);
         if next & (LETTER | DIGIT | UNDERSCORE) == 0 {
-            // What joins does so only before another letter or digit.
+            // A joining character joins only if a letter or digit follows.
             let ends_here = next == 0 || next == JOINER && sort(end + 1) & (LETTER | DIGIT | UNDERSCORE | NOT_ASCII) == 0;
             if !ends_here {
                 return None;
@@ -135,7 +135,7 @@ fn ascii_word(bytes: &[u8], at: usize) -> Option<(usize, TokenKind)> {
     }
 }
 
-/// The text up to where a word that begins at `at` must have ended: no unit is more than three bytes.
+/// Returns the text up to the latest possible end of a token that starts at `at`. A UTF-16 unit takes at most three bytes.
 fn window(text: &str, at: usize, length_max: usize) -> &str {
     let mut end = at.saturating_add(length_max.saturating_mul(3)).saturating_add(4);
     if end >= text.len() {
@@ -158,7 +158,7 @@ fn look(text: &str, at: usize) -> Option<(Class, usize)> {
     }
 }
 
-/// The same past the marks that belong to the character.
+/// As [`look`], but also skips the combining marks of the character.
 fn look_with_marks(text: &str, at: usize) -> Option<(Class, usize)> {
     let (class, mut after) = look(text, at)?;
     loop {
@@ -173,13 +173,13 @@ fn look_with_marks(text: &str, at: usize) -> Option<(Class, usize)> {
     }
 }
 
-/// The longest word that begins here, and what it is.
+/// Returns the end and the type of the longest token that starts here.
 fn word_at(text: &str, at: usize, class: Class, after: usize) -> Option<(usize, TokenKind)> {
     match class {
         Class::ALetter | Class::Hebrew | Class::Numeric | Class::Katakana | Class::Hangul | Class::ExtendNumLet => {
             let word = run(text, at);
             if class == Class::Numeric {
-                // A digit with a keycap on it is a picture.
+                // A digit followed by a keycap is an emoji.
                 return longer(keycap(text, at, after), word);
             }
             word
@@ -225,7 +225,7 @@ fn longer(first: Option<(usize, TokenKind)>, second: Option<(usize, TokenKind)>)
     }
 }
 
-/// `1️⃣`: a digit or sign, perhaps the sign for pictures, a keycap.
+/// `1️⃣`: a digit or symbol, an optional emoji presentation selector, and a keycap.
 fn keycap(text: &str, _at: usize, after: usize) -> Option<(usize, TokenKind)> {
     match look(text, after)? {
         (Class::Keycap, end) => Some((end, TokenKind::EMOJI)),
@@ -237,7 +237,7 @@ fn keycap(text: &str, _at: usize, after: usize) -> Option<(usize, TokenKind)> {
     }
 }
 
-/// A picture with its skin tone, presentation, tags, and further pictures joined to it.
+/// Matches an emoji with its skin tone, presentation selector and tags, and the emoji joined to it.
 fn picture(text: &str, at: usize) -> Option<(usize, TokenKind)> {
     let mut end = at;
     loop {
@@ -257,7 +257,7 @@ fn picture(text: &str, at: usize) -> Option<(usize, TokenKind)> {
             joined = (class == Class::Joiner).then_some(after);
             end = after;
         }
-        // Only a joiner that stands last joins what follows.
+        // Only a trailing zero-width joiner joins the next emoji.
         let Some(next) = joined else { return Some((end, TokenKind::EMOJI)) };
         match look(text, next) {
             Some((Class::Pictographic | Class::SkinTone | Class::PictureLetter, _)) => end = next,
@@ -266,7 +266,7 @@ fn picture(text: &str, at: usize) -> Option<(usize, TokenKind)> {
     }
 }
 
-/// A run of letters, digits and what holds them together.
+/// Matches a run of letters, digits and the characters that join them.
 fn run(text: &str, at: usize) -> Option<(usize, TokenKind)> {
     let (mut letters, mut digits, mut katakana, mut hangul, mut joiners) = (false, false, false, false, false);
     let mut previous = Class::Other;

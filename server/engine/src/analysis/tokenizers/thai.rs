@@ -1,8 +1,8 @@
-//! `thai`: the words of a script that puts no blanks between them, and of the others as Java's break iterator has them.
+//! The `thai` tokenizer. It segments Thai with a dictionary, and other scripts as Java's `BreakIterator` does.
 //!
-//! A run of Thai letters is cut so that it consists of known words, the longest first, going back where the rest would not. Where no way
-//! leads through, the one that comes farthest counts, and letters that belong to no word go to the word after them. The words are those
-//! of ICU; `thai_words.txt` has frequent ones that Java knows besides (`+`) and that it takes for several words (`-`).
+//! A run of Thai letters is split into dictionary words by longest match, with backtracking. If no segmentation covers the run, the one
+//! that reaches farthest wins, and letters outside any word join the next word. The dictionary is ICU's; `thai_words.txt` lists frequent
+//! words that Java has in addition (`+`) or splits into several (`-`).
 
 use super::standard::unit_boundary;
 use crate::analysis::chain::{Cut, Tokenizer};
@@ -15,10 +15,10 @@ use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::ops::Range;
 use std::sync::LazyLock;
 
-/// How many UTF-16 units are looked at together, as in Lucene: a text is cut there, or at the last end of a line before.
+/// The buffer size in UTF-16 units, as in Lucene. A longer text is split there, or at the last line break before.
 const PART_UNITS: usize = 1_024;
 
-/// What can be a word. Thai comes as a whole run; numbers with a sign before them are matched too, and left out later.
+/// Matches candidate tokens. Thai matches as a whole run. Numbers with a symbol before them match too, and are dropped later.
 static PIECES: LazyLock<Regex> = LazyLock::new(|| {
     let thai = r"\x{E01}-\x{E3A}\x{E40}-\x{E4E}";
     let letter = format!(r"[[\p{{L}}\p{{Nl}}\p{{No}}]--[{thai}ー々\p{{Han}}\p{{Hiragana}}\p{{Katakana}}]]");
@@ -30,7 +30,7 @@ static PIECES: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&pattern).expect("the pattern is written above")
 });
 
-/// The words, in order.
+/// The sorted dictionary.
 static WORDS: LazyLock<Vec<Box<str>>> = LazyLock::new(|| {
     let id = DataIdentifierBorrowed::for_marker_attributes(DataMarkerAttributes::from_str_or_panic("thaidict"));
     let loaded: Result<DataResponse<SegmenterDictionaryExtendedV2>, _> = Baked.load(DataRequest { id, ..DataRequest::default() });
@@ -53,7 +53,7 @@ static WORDS: LazyLock<Vec<Box<str>>> = LazyLock::new(|| {
     words.into_iter().map(String::into_boxed_str).collect()
 });
 
-/// Where the words end that `text` begins with, and how far it is the beginning of a word.
+/// Returns the ends of the dictionary words that `text` starts with, and the length of its longest prefix of any word.
 fn known(text: &str) -> (Vec<usize>, usize) {
     let (mut words, mut ends, mut reached) = (WORDS.as_slice(), Vec::new(), 0);
     for (at, letter) in text.char_indices() {
@@ -70,11 +70,11 @@ fn known(text: &str) -> (Vec<usize>, usize) {
     (ends, reached)
 }
 
-/// The way to a place in a run.
+/// How the segmentation reached an offset in a run.
 #[derive(Clone, Copy)]
 struct Way {
     from: usize,
-    /// Whether a word ends here: letters that belong to none are only passed.
+    /// Whether a word ends here. It is false if an unknown letter was skipped.
     is_end: bool,
 }
 
@@ -85,11 +85,11 @@ fn ends_of_words(run: &str) -> Vec<usize> {
     let (mut farthest, mut best) = (0, 0);
     let mut last = loop {
         let Some((at, way)) = open.pop() else {
-            // No way leads through: the next letter is passed.
+            // No segmentation continues, so the next letter is skipped.
             let letter = run.get(farthest..).and_then(|rest| rest.chars().next());
             let next = farthest + letter.map_or(0, char::len_utf8);
             if next >= run.len() {
-                // The last word is not told from the letters behind it.
+                // Trailing unknown letters join the last word.
                 while let Some(way) = ways.get(&best).filter(|way| !way.is_end && best > 0) {
                     best = way.from;
                 }
@@ -122,13 +122,13 @@ fn ends_of_words(run: &str) -> Vec<usize> {
     ends
 }
 
-/// Cuts Thai.
+/// The `thai` tokenizer.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::analysis) struct Thai;
 
 #[derive(Default)]
 struct ThaiCut {
-    /// The end of the part that was looked at.
+    /// The end of the part that has been scanned.
     at: usize,
     words: VecDeque<Range<usize>>,
 }
@@ -194,7 +194,7 @@ mod tests {
         for expected in [
             "การ|ที่|ได้|ต้อง|แสดง|ว่า|งาน|ดี",
             "ไม่|มี|คำสั่ง|ให้|ทำ|งาน",
-            // Letters of no word belong to the next one, or to the last word where nothing follows.
+            // Unknown letters join the next word, or the last word at the end of the text.
             "เมา|นท์แฟ้ม|นี้|ได้",
             "กฃก",
             "ยืนยัน|ตัว|บุคคล|สำหรับเมล",

@@ -1,9 +1,9 @@
-//! The classes of characters that decide where words end: Unicode's `Word_Break` with the scripts and pictures told apart.
+//! The character classes for word boundaries: Unicode's `Word_Break`, with extra classes for scripts and emoji.
 
 use regex_syntax::hir::{Class as RegexClass, HirKind};
 use std::sync::LazyLock;
 
-/// What a character does at a word boundary.
+/// The role of a character at a word boundary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(super) enum Class {
@@ -23,7 +23,7 @@ pub(super) enum Class {
     Mark,
     /// The zero-width joiner, a mark as well.
     Joiner,
-    /// The sign for pictures, a mark as well.
+    /// The emoji presentation selector, a mark as well.
     Presentation,
     /// The keycap, a mark as well.
     Keycap,
@@ -31,17 +31,17 @@ pub(super) enum Class {
     Tag,
     Han,
     Hiragana,
-    /// Of a script that puts no blanks between words.
+    /// A character of a script that has no spaces between words.
     Complex,
-    /// Half a flag.
+    /// A regional indicator, which is half of a flag.
     Regional,
     Pictographic,
     SkinTone,
-    /// A sign that a keycap makes a picture.
+    /// A symbol that becomes an emoji when a keycap follows.
     KeycapBase,
-    /// A mark of a script that puts no blanks between words: alone it counts as of that script.
+    /// A mark of a script that has no spaces between words. On its own it counts as a character of that script.
     ComplexMark,
-    /// A letter that is a picture when it stands alone.
+    /// A letter that is an emoji on its own.
     PictureLetter,
 }
 
@@ -69,7 +69,7 @@ impl Class {
     }
 }
 
-/// Whether no word begins at an ASCII character, for each of them and for the bytes of others.
+/// For each byte, whether it is an ASCII character that cannot start a token.
 static JOINS_NOTHING: [bool; 256] = {
     let mut table = [false; 256];
     let mut byte = 0;
@@ -82,7 +82,7 @@ static JOINS_NOTHING: [bool; 256] = {
     table
 };
 
-/// Whether a byte is an ASCII character at which no word begins.
+/// Whether a byte is an ASCII character that cannot start a token.
 pub(super) fn joins_nothing(byte: u8) -> bool {
     JOINS_NOTHING.get(usize::from(byte)).copied().unwrap_or(false)
 }
@@ -98,8 +98,8 @@ struct Table {
     rows: Vec<[Class; ROW]>,
 }
 
-/// The properties, each with the class it gives; later ones win. They are those of Unicode 12.1, which OpenSearch knows: what
-/// came later is no letter and no mark to it.
+/// The properties, each with its class; later ones win. They are those of Unicode 12.1, as in OpenSearch, so newer characters are neither
+/// letters nor marks.
 const PROPERTIES: &[(&str, Class)] = &[
     (r"[\p{script=Han}&&\p{age=12.1}]", Class::Han),
     (r"[\p{wb=ALetter}--[\x{2E5}-\x{2EB}\x{55A}\x{58A}\x{A708}-\x{A716}]&&\p{age=12.1}]", Class::ALetter),

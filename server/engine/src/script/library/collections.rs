@@ -99,7 +99,7 @@ fn list<'c>(call: &Call<'c, '_>) -> Flow<&'c Value> {
     Some(&call.args[0]).filter(|list| list.is(ANY_LIST)).ok_or_else(|| call.args[0].is_no("java.util.List"))
 }
 
-/// The positions that the arguments of `subList` stand for.
+/// The index range that the arguments of `subList` denote.
 fn range(call: &Call<'_, '_>) -> Flow<std::ops::Range<usize>> {
     match (call.int(0)?, call.int(1)?) {
         (from, _) if from < 0 => throw!(IndexOutOfBounds, "fromIndex = {from}"),
@@ -117,7 +117,7 @@ fn reversed(collection: &Value) -> Flow<Vec<Value>> {
     Ok(collection.elements()?.into_iter().rev().collect())
 }
 
-/// The first or the last item, as the name of the method says.
+/// Returns the first or the last item, depending on the method name.
 pub(super) fn end(method: &str, mut items: Vec<Value>) -> Flow<Value> {
     let item = if method.to_lowercase().contains("last") { items.pop() } else { items.into_iter().next() };
     item.ok_or_else(|| fault!(NoSuchElement, ""))

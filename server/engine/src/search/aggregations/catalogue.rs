@@ -1,4 +1,4 @@
-//! The list of aggregations: what stands behind each name.
+//! The catalogue of aggregations: the parser for each type name.
 
 use super::bucketing::{
     AdjacencyMatrixAggregation, AutoDateHistogramAggregation, CompositeAggregation, DateHistogramAggregation, FiltersAggregation,
@@ -19,7 +19,7 @@ use tandem_common::json::Node;
 use tandem_common::settings::nearest;
 use tandem_common::{Error, Result};
 
-/// What was read.
+/// A parsed aggregation.
 pub(super) enum Read {
     Aggregation(Box<dyn Aggregation>),
     Pipeline(Box<dyn Pipeline>),
@@ -90,7 +90,7 @@ const NAMES: [&str; 59] = [
 /// Reads the aggregation `kind` that is called `name`.
 ///
 /// # Errors
-/// One that does not exist, and what its parameters say.
+/// The type is unknown, or its parameters are invalid.
 pub(super) fn read(name: &str, kind: &str, node: &Node<'_>) -> Result<Read> {
     let params = Params::new(name, kind, node);
     let aggregation: Box<dyn Aggregation> = match kind {

@@ -1,20 +1,20 @@
-//! Java's patterns of numbers: `0.00`, `#,##0.###`, `$0`, `0%`, `0.##E0`.
+//! Java's `DecimalFormat` patterns: `0.00`, `#,##0.###`, `$0`, `0%`, `0.##E0`.
 
 use tandem_common::{Error, Result};
 
-/// A pattern, read once.
+/// A parsed pattern.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::search) struct DecimalFormat {
     positive: (String, String),
-    /// What stands around negative numbers, if the pattern says.
+    /// The prefix and suffix of negative numbers, if the pattern has them.
     negative: Option<(String, String)>,
-    /// What a number is multiplied with: 100 for percents, 1,000 for permilles.
+    /// The multiplier: 100 for percent, 1,000 for per mille.
     factor: f64,
     integers: (usize, usize),
     fractions: (usize, usize),
-    /// How many digits stand between two commas.
+    /// The grouping size.
     group: Option<usize>,
-    /// How many digits an exponent has at least.
+    /// The minimum number of exponent digits.
     exponent: Option<usize>,
     shows_point: bool,
 }
@@ -27,7 +27,7 @@ impl DecimalFormat {
     /// Reads a pattern.
     ///
     /// # Errors
-    /// One that means nothing.
+    /// The pattern is malformed.
     pub(in crate::search) fn new(pattern: &str) -> Result<Self> {
         let (positive, negative) = split_unquoted(pattern);
         let (prefix, number, suffix, factor) = affixes(&positive);
@@ -60,7 +60,7 @@ impl DecimalFormat {
             return None;
         }
         let digits: String = whole.replace(',', "");
-        // Optional digits stand outside, required ones inside.
+        // Optional digits must be further from the decimal point than required ones.
         if digits.trim_start_matches('#').contains('#') || fraction.trim_start_matches('0').contains('0') {
             return None;
         }
@@ -78,10 +78,10 @@ impl DecimalFormat {
         })
     }
 
-    /// Reads a number that is written like this.
+    /// Parses a number in this format.
     ///
     /// # Errors
-    /// A text that is none.
+    /// The text is not a number in this format.
     pub(super) fn read(&self, text: &str) -> Result<f64> {
         let inner = text.strip_prefix(self.positive.0.as_str()).unwrap_or(text);
         let inner = inner.strip_suffix(self.positive.1.as_str()).unwrap_or(inner).replace(',', "");
@@ -129,7 +129,7 @@ impl DecimalFormat {
     fn scientific(&self, size: f64, exponent_digits: usize) -> String {
         let (least, most) = self.integers;
         let power = if size == 0.0 { 0 } else { size.log10().floor() as i32 };
-        // More optional digits than required ones: the exponent is a multiple of all of them.
+        // With more optional than required integer digits, the exponent is a multiple of the maximum number of integer digits.
         let step = i32::try_from(most.max(1)).unwrap_or(1);
         let whole = i32::try_from(least.max(1)).unwrap_or(1);
         let exponent = if most > least && most > 1 { power.div_euclid(step) * step } else { power - (whole - 1) };
@@ -165,7 +165,7 @@ fn split_unquoted(pattern: &str) -> (String, Option<String>) {
     (pattern.to_owned(), None)
 }
 
-/// What stands before the digits, the digits, what stands behind, and the factor that a sign among them asks for.
+/// Splits a pattern into prefix, digits and suffix, and returns the multiplier that a percent or per mille sign implies.
 fn affixes(pattern: &str) -> (String, String, String, f64) {
     let (mut parts, mut at, mut factor, mut quoted) = ([String::new(), String::new(), String::new()], 0, 1.0, false);
     let mut letters = pattern.chars().peekable();

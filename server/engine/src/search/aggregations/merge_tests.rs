@@ -1,4 +1,4 @@
-//! Partial results of several shards, merged in any order and grouping, say what one shard with all the documents says.
+//! Merging the partial results of several shards, in any order and grouping, gives the result of one shard with all the documents.
 
 use super::Limits;
 use super::{Partial, from_wire, to_wire};

@@ -1,4 +1,4 @@
-//! What one shard found, or several together, before it is shown.
+//! The partial result of an aggregation, from one shard or merged from several.
 
 use super::format::Format;
 use super::metrics::{Digest, Distinct, Hits, Matrix, Moments, Places, Weighted};
@@ -9,10 +9,10 @@ use std::cmp::Ordering;
 use std::net::Ipv6Addr;
 use tandem_common::{Error, Result};
 
-/// A partial result. Merging is associative and commutative, but for the last bits of sums.
+/// A partial result. Merging is associative and commutative, except for floating-point rounding in sums.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Partial {
-    /// Nothing was there to look at: the field is not mapped, or no document came.
+    /// The field is unmapped, or no document was collected.
     Empty,
     /// One bucket.
     Single(Single),
@@ -20,17 +20,17 @@ pub enum Partial {
     Buckets(Buckets),
     /// Count, sum and the like.
     Moments(Moments),
-    /// How many different values.
+    /// The state of `cardinality`.
     Distinct(Distinct),
-    /// How values are distributed.
+    /// A sketch of the distribution of values.
     Digest(Digest),
-    /// A mean with weights.
+    /// A weighted average.
     Weighted(Weighted),
-    /// Where places are.
+    /// The state of the geo metrics.
     Places(Places),
-    /// How several fields depend on each other.
+    /// The state of `matrix_stats`.
     Matrix(Matrix),
-    /// The best documents.
+    /// The top hits.
     Hits(Hits),
     /// What the combine script of a `scripted_metric` returned on each shard.
     States(Vec<WireValue>),
@@ -41,7 +41,7 @@ pub enum Partial {
 pub struct Single {
     /// How many documents are in it.
     pub(super) doc_count: u64,
-    /// What the sub-aggregations found in it.
+    /// The results of its sub-aggregations.
     pub(super) subs: Vec<Partial>,
 }
 
@@ -50,19 +50,19 @@ pub struct Single {
 pub struct Buckets {
     /// In ascending order of their keys, each key once.
     pub(super) list: Vec<Bucket>,
-    /// How the keys are shown.
+    /// The format of the keys.
     pub(super) format: Format,
-    /// How many documents are in buckets that were left out.
+    /// The number of documents in buckets that were cut off (`sum_other_doc_count`).
     pub(super) others: u64,
-    /// How many documents a key may have at most that is in none of the lists merged here; `None` where nothing can be said.
+    /// The upper bound on the doc count of a key that is in none of the merged lists; `None` if it is unknown.
     pub(super) error: Option<u64>,
     /// How many lists were merged here.
     pub(super) lists: u32,
-    /// Numbers of the whole that an aggregation needs beside its buckets, merged by adding them up.
+    /// Totals that an aggregation needs besides its buckets. Merging adds them up.
     pub(super) totals: Vec<u64>,
     /// The bounds of a date histogram, which only shards can read.
     pub(super) bounds: Vec<Option<i64>>,
-    /// Whether each of them is shown without documents, too.
+    /// Whether every bucket is returned even if it is empty.
     pub(super) are_fixed: bool,
 }
 
@@ -76,23 +76,23 @@ pub(super) struct Bucket {
     pub(super) subs: Vec<Partial>,
 }
 
-/// What an allocation takes more than was asked for, on average.
+/// The average overhead of an allocation.
 pub(super) const ALLOCATION_BYTES: usize = 8;
 
-/// What a bucket stands for.
+/// The key of a bucket.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::search) enum Key {
     /// No value.
     Null,
-    /// A whole number, a date in milliseconds, a boolean as 0 or 1.
+    /// An integer, a date in milliseconds, or a boolean as 0 or 1.
     Long(i64),
-    /// A whole number beyond those with a sign.
+    /// An `unsigned_long`.
     Unsigned(u64),
-    /// A number.
+    /// A floating-point number.
     Double(f64),
-    /// A text.
+    /// A string.
     Text(String),
-    /// An address.
+    /// An IP address.
     Ip(Ipv6Addr),
     /// One value for each source.
     Several(Vec<Key>),
@@ -123,7 +123,7 @@ impl Key {
         }
     }
 
-    /// About how much memory it takes beside its own size.
+    /// Estimates its heap memory.
     pub(super) fn bytes(&self) -> usize {
         match self {
             Key::Text(text) => text.len() + ALLOCATION_BYTES,
@@ -151,7 +151,7 @@ impl Ord for Key {
             (Key::Text(a), Key::Text(b)) => a.cmp(b),
             (Key::Ip(a), Key::Ip(b)) => a.cmp(b),
             (Key::Several(a), Key::Several(b)) => a.cmp(b),
-            // A field may be whole in one index and not in another.
+            // A field may be an integer in one index and a float in another.
             _ => match (self.number(), other.number()) {
                 (Some(a), Some(b)) => a.total_cmp(&b),
                 _ => self.rank().cmp(&other.rank()),
@@ -228,7 +228,7 @@ impl Partial {
                     subs: bucket.subs.iter().map(Partial::emptied).collect(),
                 };
                 let list = if *are_fixed { list.iter().map(emptied).collect() } else { Vec::new() };
-                // The first is of the documents in the bucket, the others of the whole index.
+                // The first total counts the documents in the bucket, and the others cover the whole index.
                 let totals = totals.iter().enumerate().map(|(at, total)| if at == 0 { 0 } else { *total }).collect();
                 Partial::Buckets(Buckets {
                     list,
@@ -246,7 +246,7 @@ impl Partial {
     }
 }
 
-/// A field that is of one type in one index and of another in the next.
+/// The error for a field whose type differs between indices.
 pub(super) fn different_types(name: &str) -> Error {
     let reason = format!(
         "Merging/Reducing the aggregations failed when computing the aggregation [{name}] because the field you gave in the aggregation \

@@ -1,4 +1,4 @@
-//! The terms of a field without a column, by document: made from the inverted index of a segment.
+//! Fielddata: the terms of each document in a field without doc values, uninverted from the postings of a segment.
 
 use super::memory::Memory;
 use super::reading::Read;
@@ -8,22 +8,22 @@ use tandem_common::Result;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, InvertedIndexReader, SegmentReader, TERMINATED};
 
-/// The terms of the documents of one segment, as their places in its dictionary.
+/// The term ordinals of each document in one segment.
 pub(super) struct Words {
     index: Arc<InvertedIndexReader>,
-    /// Where the terms of each document begin, and behind the last one where they end.
+    /// Where the ordinals of each document start, followed by the end of the last.
     starts: Vec<u32>,
     terms: Vec<u32>,
 }
 
 impl Words {
     /// # Errors
-    /// An index that cannot be read, more memory than is allowed.
+    /// The index cannot be read, or the memory limit is exceeded.
     pub(super) fn read(segment: &SegmentReader, field: Field, memory: &Memory) -> Result<Words> {
         let index = segment.inverted_index(field).map_err(index_error)?;
         let documents = segment.max_doc() as usize;
         memory.take((documents + 1) * size_of::<u32>())?;
-        // First how many each document has, then which.
+        // The first pass counts the terms of each document, and the second fills them in.
         let mut starts = vec![0_u32; documents + 1];
         each(&index, &mut |doc, _| {
             if let Some(count) = starts.get_mut(doc as usize + 1) {
@@ -48,7 +48,7 @@ impl Words {
         Ok(Words { index, starts, terms })
     }
 
-    /// The places of the terms of documents, in their order.
+    /// Reads the term ordinals of the documents, in order.
     pub(super) fn of(&self, docs: &[DocId], read: &mut Read<u64>) {
         read.at.clear();
         read.values.clear();
@@ -66,7 +66,7 @@ impl Words {
         self.index.terms().num_terms()
     }
 
-    /// The term at a place.
+    /// Returns the term with an ordinal.
     ///
     /// # Errors
     /// An index that cannot be read.
@@ -77,7 +77,7 @@ impl Words {
     }
 }
 
-/// Gives every pair of a document and the place of one of its terms, term by term.
+/// Calls `take` with every pair of a document and a term ordinal, term by term.
 fn each(index: &InvertedIndexReader, take: &mut dyn FnMut(DocId, u32)) -> Result<()> {
     let mut stream = index.terms().stream()?;
     while stream.advance() {

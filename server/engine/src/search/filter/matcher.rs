@@ -10,7 +10,7 @@ use tantivy::{COLLECT_BLOCK_BUFFER_LEN, DocId, TERMINATED};
 /// No more blocks.
 pub(in crate::search) const NO_BLOCK: usize = usize::MAX;
 
-/// Tells which documents match. Blocks may be asked for in any order; from the first to the last is cheapest.
+/// Computes the matches of a block. Blocks may be requested in any order, but ascending order is cheapest.
 pub(super) trait Matcher {
     /// Unsets the bits of those documents of a block that do not match.
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()>;
@@ -20,21 +20,21 @@ pub(super) trait Matcher {
         block
     }
 
-    /// Not many more documents than this match.
+    /// An approximate upper bound on the number of matches.
     fn most(&self) -> u32;
 
-    /// No fewer documents than this match, deleted ones included.
+    /// A lower bound on the number of matches, deleted documents included.
     fn least(&self) -> u32 {
         0
     }
 
-    /// Whether all is known already.
+    /// Whether the matches come from the cache.
     fn is_kept(&self) -> bool {
         false
     }
 }
 
-/// What was found in one go.
+/// Matches that were computed all at once.
 pub(super) struct Found {
     blocks: Vec<BlockBits>,
     count: u32,
@@ -67,7 +67,7 @@ impl Matcher for Found {
     }
 }
 
-/// What was found for searches before.
+/// Matches that were cached by earlier searches.
 pub(super) struct Kept(pub(super) Arc<KeptMatches>);
 
 impl Matcher for Kept {
@@ -135,7 +135,7 @@ impl Matcher for Same {
     }
 }
 
-/// What all of them match.
+/// A conjunction.
 pub(super) struct Every<'s>(Vec<Box<dyn Matcher + 's>>);
 
 impl<'s> Every<'s> {
@@ -171,7 +171,7 @@ impl Matcher for Every<'_> {
     }
 }
 
-/// What any of them matches.
+/// A disjunction.
 pub(super) struct Any<'s>(pub(super) Vec<Box<dyn Matcher + 's>>);
 
 impl Matcher for Any<'_> {
@@ -202,7 +202,7 @@ impl Matcher for Any<'_> {
     }
 }
 
-/// What it does not match.
+/// A negation.
 pub(super) struct Not<'s> {
     pub(super) inner: Box<dyn Matcher + 's>,
     pub(super) documents: u32,
@@ -221,7 +221,7 @@ impl Matcher for Not<'_> {
     }
 }
 
-/// What the index library finds. It runs once, and what it found is kept for whoever asks again.
+/// The matches of a tantivy scorer. It runs once, and its matches are kept for repeated requests.
 pub(super) struct Scanned {
     scorer: Box<dyn Scorer>,
     buffer: [DocId; COLLECT_BLOCK_BUFFER_LEN],
@@ -233,7 +233,7 @@ pub(super) struct Scanned {
 
 impl Scanned {
     pub(super) fn new(scorer: Box<dyn Scorer>) -> Self {
-        // It is an estimate, and may be none where there are some.
+        // The size hint is an estimate, and may be 0 even if there are matches.
         let most = scorer.size_hint().max(1);
         Scanned { scorer, buffer: [0; COLLECT_BLOCK_BUFFER_LEN], pending: 0..0, found: Vec::new(), most }
     }

@@ -8,14 +8,14 @@ use tantivy::postings::{BlockSegmentPostings, TermInfo};
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocId, InvertedIndexReader};
 
-/// How many documents a full block of postings has. Behind one that is not full there are no more.
+/// The number of documents in a full block of postings. Only the last block can be partial.
 const POSTINGS: usize = 128;
 
 pub(super) struct Postings {
     index: Arc<InvertedIndexReader>,
     term: TermInfo,
     cursor: BlockSegmentPostings,
-    /// Documents before this were passed.
+    /// Documents before this one have been skipped.
     start: DocId,
 }
 
@@ -25,7 +25,7 @@ impl Postings {
         Ok(Postings { index, term, cursor, start: 0 })
     }
 
-    /// Goes to the first document from `doc` on; returns its place in the postings that are loaded.
+    /// Seeks to the first document at or after `doc`, and returns its index in the loaded postings.
     fn seek(&mut self, doc: DocId) -> Result<usize> {
         if doc < self.start {
             self.index.reset_block_postings_from_terminfo(&self.term, &mut self.cursor)?;
@@ -71,7 +71,7 @@ impl Matcher for Postings {
         let Ok(first) = u32::try_from(block * BLOCK) else { return NO_BLOCK };
         match self.seek(first) {
             Ok(at) => block_of(self.cursor.doc(at)),
-            // Reading the block says what is wrong.
+            // The error is reported when the block is read.
             Err(_) => block,
         }
     }

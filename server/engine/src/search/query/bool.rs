@@ -58,13 +58,13 @@ fn clauses(key: &str, value: &Node<'_>, depth: usize, into: &mut Vec<Query>) -> 
     Ok(())
 }
 
-/// The index library leaves what matches everything out of the score.
+/// tantivy leaves a match-all clause out of the score, so this wraps it in a constant score.
 fn counted_in(query: Built) -> Built {
     if query.is::<AllQuery>() { super::constant(query) } else { query }
 }
 
 impl BoolQuery {
-    /// All that is asked for or excluded.
+    /// Returns the clauses of all four kinds.
     pub(super) fn clauses(&self) -> impl Iterator<Item = &Query> {
         self.must.iter().chain(&self.must_not).chain(&self.should).chain(&self.filter)
     }
@@ -74,7 +74,7 @@ impl BoolQuery {
         let must: Vec<Result<Built>> = self.must.iter().map(|query| query.build(context)).collect();
         let filter: Vec<Result<Built>> = self.filter.iter().map(|query| query.build(context)).collect();
         if must.iter().chain(&filter).any(|built| built.as_ref().is_ok_and(|built| built.is::<EmptyQuery>())) {
-            // What the other clauses lack in the mapping does not matter then.
+            // It then does not matter whether the other clauses use unmapped fields.
             return Ok(super::nothing());
         }
         let must = must.into_iter().collect::<Result<Vec<Built>>>()?;
@@ -92,14 +92,14 @@ impl BoolQuery {
         }
         let has_required = !self.must.is_empty() || !self.filter.is_empty();
         if !has_required && self.should.is_empty() {
-            // What is not excluded matches, and scores nothing.
+            // Every document that is not excluded matches, with a score of 0.
             clauses.push((Occur::Must, Constant::of(everything(), 0.0)));
         }
         let wanted = match &self.minimum_should_match {
             Some(minimum) => minimum.of(self.should.len())?,
             None => 0,
         };
-        // Without anything required, one of the optional clauses must match.
+        // Without a required clause, at least one `should` clause must match.
         let wanted = if !has_required && !self.should.is_empty() { wanted.max(1) } else { wanted };
         if wanted > self.should.len() {
             return Ok(super::nothing());

@@ -1,12 +1,12 @@
-//! What must not match. The index library asks an excluded phrase about documents before its first, which a phrase does not
-//! allow; this stands in between and answers with what it knows.
+//! A wrapper for `must_not` clauses. tantivy seeks an excluded scorer to documents before its current one, which its phrase scorer does not
+//! allow. The wrapper prevents that.
 
 use super::Built;
 use std::sync::Arc;
 use tantivy::query::{EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
 use tantivy::{DocId, DocSet, Score, SegmentReader};
 
-/// A query that may stand as what must not match.
+/// Wraps a query so that it is safe as a `must_not` clause.
 pub(super) fn excluded(query: Built) -> Built {
     Box::new(Excluded(Arc::from(query)))
 }
@@ -32,7 +32,7 @@ impl Weight for ExcludedWeight {
     }
 }
 
-/// Keeps to the plain ways of moving, which are right from any position.
+/// Forwards only `advance` and `seek`, which are correct from any document.
 struct ExcludedScorer(Box<dyn Scorer>);
 
 impl DocSet for ExcludedScorer {

@@ -49,7 +49,7 @@ impl ExistsQuery {
         let schema = &context.shard.schema;
         match self.field.as_str() {
             "_id" | "_index" | "_source" | "_seq_no" | "_version" | "_field_names" => return everything(),
-            // Stored terms without a column: whoever has one has a term.
+            // These fields have no doc values, so a document has a value if it has any term.
             "_routing" | "_ignored" => {
                 let field = if self.field == "_routing" { schema.routing() } else { schema.ignored() };
                 return match tantivy::query::RegexQuery::from_pattern("(.|\n)*", field) {
@@ -89,8 +89,8 @@ impl ExistsQuery {
     }
 }
 
-/// Documents with a value in a leaf, scored as its term in OpenSearch's `_field_names`, which names the fields that have neither doc
-/// values nor norms. That is what `*` on a `wildcard` field comes to.
+/// Documents with a value in a leaf, scored as its term in OpenSearch's `_field_names`, which names the fields that have neither doc values
+/// nor norms. The pattern `*` on a `wildcard` field is rewritten to this.
 ///
 /// # Errors
 /// An index that cannot be read.

@@ -1,4 +1,4 @@
-//! What a field name in a query leads to, and the query for one exact value of it.
+//! Resolves the field names of queries, and builds term queries.
 
 use super::flat_object::FlatPath;
 use super::range::RangeQuery as BetweenQuery;
@@ -18,20 +18,20 @@ use tantivy::query::TermQuery;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::tokenizer::TokenizerManager;
 
-/// What a name leads to.
+/// What a field name resolves to.
 #[derive(Clone, Copy)]
 pub(super) enum FieldTarget<'m> {
     /// A mapped field.
     Leaf(u32, &'m LeafField),
     /// A path below a flat object.
     Flat(FlatPath<'m>),
-    /// A metadata field of untouched terms.
+    /// A metadata field whose terms are not analyzed.
     Raw(Field),
     /// A metadata field that is a column of numbers.
     Column(Field),
     /// `_index`
     IndexName,
-    /// Nothing that has values.
+    /// The name is not that of a field with values.
     Unmapped,
 }
 
@@ -62,7 +62,7 @@ pub(super) fn unmapped<'m>(context: &QueryContext<'_>, name: &str) -> FieldTarge
     FieldTarget::Unmapped
 }
 
-/// The field that ids are found in; those of nested objects are the ids of the documents around them.
+/// The field that holds ids. A nested document has the id of its root document.
 pub(super) fn id_field(context: &QueryContext<'_>) -> Field {
     let schema = &context.shard.schema;
     match schema.nested() {
@@ -71,12 +71,12 @@ pub(super) fn id_field(context: &QueryContext<'_>) -> Field {
     }
 }
 
-/// The term of an untouched metadata field.
+/// The term of a metadata field that is not analyzed.
 pub(super) fn raw_text_term(field: Field, value: &Value) -> Term {
     Term::from_field_text(field, &text_of(value))
 }
 
-/// What a keyword field makes of a value before it is compared.
+/// Applies the normalizer of a keyword field to a value.
 pub(super) fn normalized(context: &QueryContext<'_>, leaf: &LeafField, text: &str) -> String {
     normalized_by(context.shard.searcher.index().tokenizers(), leaf, text)
 }
@@ -99,7 +99,7 @@ pub(super) fn bool_of(value: &Value) -> Result<bool> {
         .map_err(|_| Error::illegal_argument(format!("Can't parse boolean value [{}], expected [true] or [false]", text_of(value))))
 }
 
-/// The term of the inverted index that stands for a value; `None` where there is no such index or no such term.
+/// Returns the indexed term for a value, or `None` if the field is not indexed or the value is not a single term.
 pub(super) fn exact_term(context: &QueryContext<'_>, number: u32, leaf: &LeafField, value: &Value) -> Result<Option<Term>> {
     let Some(field) = context.shard.schema.leaf_field(number) else { return Ok(None) };
     if !context.shard.schema.tantivy().get_field_entry(field).is_indexed() {
@@ -121,7 +121,7 @@ pub(super) fn exact_term(context: &QueryContext<'_>, number: u32, leaf: &LeafFie
         },
         FieldType::Boolean => Some(Term::from_field_bool(field, bool_of(value)?)),
         FieldType::Ip => match text_of(value) {
-            // A block is more than a term.
+            // A CIDR block is a range, not a term.
             block if block.contains('/') => None,
             address => Some(Term::from_field_ip_addr(field, parse_ip(&address)?)),
         },
@@ -136,7 +136,7 @@ pub(super) fn exact_term(context: &QueryContext<'_>, number: u32, leaf: &LeafFie
     })
 }
 
-/// One exact value of one field.
+/// Builds the query for one exact value of a field.
 pub(super) fn term_query(context: &QueryContext<'_>, name: &str, value: &Value) -> Result<Built> {
     Ok(match FieldTarget::find(context, name) {
         FieldTarget::Flat(flat) => flat.value(&text_of(value)),
@@ -233,12 +233,12 @@ fn leaf_query(context: &QueryContext<'_>, number: u32, leaf: &LeafField, value: 
     })
 }
 
-/// One word of a field with the score that it has there.
+/// Builds a term query that scores with the field's similarity.
 pub(super) fn word_query(context: &QueryContext<'_>, leaf: &LeafField, term: &Term) -> Built {
     by_similarity(context, leaf, std::slice::from_ref(term), text_term(term))
 }
 
-/// A term with its frequencies, for scores.
+/// Builds a term query that reads frequencies, for scoring.
 pub(super) fn text_term(term: &Term) -> Built {
     Box::new(TermQuery::new(term.clone(), IndexRecordOption::WithFreqs))
 }
@@ -251,7 +251,7 @@ pub(super) fn not_searchable(leaf: &LeafField) -> Error {
     Error::illegal_argument(format!("Cannot search on field [{path}] since it is both not indexed, and does not have doc_values enabled."))
 }
 
-/// A date stands for all the moments that it leaves open.
+/// A partial date matches the whole range of instants that it covers.
 fn date_query(context: &QueryContext<'_>, field: Field, leaf: &LeafField, value: &Value) -> Result<Built> {
     let format = &leaf.options().date_format;
     let text = text_of(value);
@@ -260,7 +260,7 @@ fn date_query(context: &QueryContext<'_>, field: Field, leaf: &LeafField, value:
         _ => parse_date_math(&text, format, context.now_millis, rounding, None),
     };
     let bound = |rounding| -> Result<Bound<Term>> {
-        // Here, unlike in a range, a date that cannot be read is an error of the query's making.
+        // Unlike in a `range` query, an unparsable date is reported as a failure to create the query.
         let moment = read(rounding).map_err(|cause| context.failed_to_create(cause))?;
         Ok(Bound::Included(Term::from_field_i64(field, moment)))
     };
@@ -293,7 +293,7 @@ pub(in crate::search) enum ColumnType {
     Long,
     Unsigned,
     Double,
-    /// Whole numbers that are divided by a factor.
+    /// Integers that are divided by a scaling factor.
     Scaled,
     Bool,
     Ip,

@@ -1,4 +1,4 @@
-//! `geo_distance`, `geo_bounding_box` and `geo_polygon`: places near a point, in a box, within an outline.
+//! `geo_distance`, `geo_bounding_box` and `geo_polygon`: points within a distance, a box or a polygon.
 
 use super::field::FieldTarget;
 use super::{Built, Common, Kind, Query, QueryContext, constant, flag, nothing, number, parsing_at, shapes, text, unsupported};
@@ -23,27 +23,27 @@ pub(super) struct GeoQuery {
     pub(super) ignore_unmapped: bool,
 }
 
-/// Where places are looked for.
+/// The area to search.
 #[derive(Clone, Debug)]
 pub(super) enum Shape {
-    /// Around a point, by meters.
+    /// A circle with a radius in meters.
     Circle { center: GeoPoint, meters: f64 },
-    /// Between two parallels and two meridians; a left beyond the right reaches around the date line.
+    /// A bounding box. It crosses the date line if `left` is greater than `right`.
     Box { top: f64, left: f64, bottom: f64, right: f64 },
-    /// Within straight lines from point to point.
+    /// A polygon with straight edges.
     Outline(Vec<GeoPoint>),
 }
 
-/// What becomes of points that are not on earth.
+/// `validation_method`: how coordinates that are out of range are treated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Validation {
     Strict,
-    /// They come around it.
+    /// They are wrapped into range.
     Coerce,
     IgnoreMalformed,
 }
 
-/// What all three queries take beside their field.
+/// The options that all three queries share.
 struct Options {
     common: Common,
     field: Option<String>,
@@ -56,7 +56,7 @@ impl Options {
         Options { common: Common::new(), field: None, validation: Validation::Strict, ignore_unmapped: false }
     }
 
-    /// Whether the key was one of them.
+    /// Reads a shared option. Returns false if the key is not one.
     fn take(&mut self, key: &str, value: &Node<'_>) -> Result<bool> {
         match key {
             "validation_method" => {
@@ -140,7 +140,7 @@ fn parse_distance(body: &Node<'_>) -> Result<Query> {
                 }
                 _ => {
                     options.set_field("geo_distance", key, value)?;
-                    // A number alone is read as what its text says.
+                    // A single number is read as a string.
                     let value = if value.is_array() { value.to_value()? } else { Value::from(text(value)?) };
                     if value.as_array().is_some_and(|items| items.len() < 2) {
                         return Err(Error::parse("[geo_point] field type should have at least two dimensions"));
@@ -158,7 +158,7 @@ fn parse_distance(body: &Node<'_>) -> Result<Query> {
     options.query("geo_distance", Shape::Circle { center, meters })
 }
 
-/// A place as an object of a distance: what is not given is found to be missing when the query is made.
+/// Reads the center of a `geo_distance` query from an object. A missing coordinate is reported when the query is built.
 fn read_center(field: &str, object: &Node<'_>, center: &mut GeoPoint) -> Result<()> {
     for part in object.fields() {
         let (part, value) = part?;
@@ -172,7 +172,7 @@ fn read_center(field: &str, object: &Node<'_>, center: &mut GeoPoint) -> Result<
     Ok(())
 }
 
-/// The corner of a box: of a geohash, which is a box itself, the corner of the same name.
+/// Reads a corner of a box. For a geohash, it is the same corner of the geohash cell.
 fn corner(value: &Node<'_>, is_top: bool, is_right: bool) -> Result<(f64, f64)> {
     let at = point(value)?;
     let (height, width) = value.as_str().and_then(geohash_size).unwrap_or((0.0, 0.0));
@@ -280,7 +280,7 @@ fn parse_polygon(body: &Node<'_>) -> Result<Query> {
     if points.is_empty() {
         return Err(Error::illegal_argument("polygon must not be null or empty"));
     }
-    // An outline ends where it begins.
+    // A closed polygon repeats its first point, so it needs one more.
     let minimum = if points.first() == points.last() { 4 } else { 3 };
     if points.len() < minimum {
         return Err(Error::illegal_argument("too few points defined for geo_polygon query"));
@@ -323,7 +323,7 @@ impl GeoQuery {
         Ok(constant(Box::new(DocPredicateQuery::from(FunctionPredicate::from(predicate)))))
     }
 
-    /// The type of field that is looked for, as its absence is told.
+    /// The field type that the error for a missing field names.
     fn wanted_type(&self) -> &'static str {
         if self.name == "geo_polygon" { "geo_point" } else { "geo" }
     }
@@ -372,7 +372,7 @@ impl GeoQuery {
             (false, Validation::Coerce, Shape::Outline(points)) => {
                 Ok(Shape::Outline(points.iter().map(|point| point.normalized()).collect()))
             }
-            // It is not looked at here, and found where the shape is made.
+            // Validation is skipped, but building the shape still fails.
             (false, Validation::IgnoreMalformed, _) => Err(Error::illegal_argument(first.unwrap_or_default())),
             _ => {
                 let cause = Error::Validation { reasons: wrong };
@@ -381,7 +381,7 @@ impl GeoQuery {
         }
     }
 
-    /// What [`parse`] reads as this.
+    /// Returns JSON that [`parse`] reads back as this query.
     pub(super) fn to_json(&self) -> Value {
         let pair = |point: &GeoPoint| json!([point.longitude, point.latitude]);
         match &self.shape {
@@ -402,7 +402,7 @@ impl GeoQuery {
 }
 
 impl Shape {
-    /// What it is to a `geo_shape` field, which takes no outline.
+    /// Returns the geometry for a `geo_shape` field, or `None` for `geo_polygon`, which such a field does not support.
     fn geometry(&self) -> Option<Geometry> {
         match *self {
             Shape::Circle { center, meters } => Some(Geometry::Circle(center.into(), meters)),
@@ -429,7 +429,7 @@ impl Shape {
     }
 }
 
-/// Whether an odd number of lines of the outline lies to one side of a place.
+/// Whether a point is in a polygon, by the even-odd rule.
 fn is_within(points: &[GeoPoint], place: GeoPoint) -> bool {
     let mut inside = false;
     let next = points.iter().cycle().skip(1);

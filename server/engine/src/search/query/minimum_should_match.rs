@@ -14,7 +14,7 @@ impl MinimumShouldMatch {
     /// Reads it for the query called `query`.
     ///
     /// # Errors
-    /// A list or an object.
+    /// The value is an array or an object.
     pub(super) fn read(query: &str, value: &Node<'_>) -> Result<Self> {
         if value.is_object() || value.is_array() {
             return Err(wrong_kind(query, "minimum_should_match", value));
@@ -22,10 +22,10 @@ impl MinimumShouldMatch {
         text(value).map(MinimumShouldMatch)
     }
 
-    /// Holds a boolean query to this minimum; any other query stays as it is.
+    /// Applies this minimum to a boolean query, and leaves any other query unchanged.
     ///
     /// # Errors
-    /// A text that says no number.
+    /// The specification contains an invalid number.
     pub(super) fn apply(&self, query: Built) -> Result<Built> {
         let Some(clauses) = boolean_clauses(&*query) else { return Ok(query) };
         let optional = clauses.iter().filter(|(occur, _)| *occur == Occur::Should).count();
@@ -36,10 +36,10 @@ impl MinimumShouldMatch {
         })
     }
 
-    /// How many of `clauses` must match; more than there are means that none can.
+    /// Returns how many of `clauses` must match. If that is more than there are, no document matches.
     ///
     /// # Errors
-    /// A text that says no number.
+    /// The specification contains an invalid number.
     pub(super) fn of(&self, clauses: usize) -> Result<usize> {
         let count = i64::try_from(clauses).unwrap_or(i64::MAX);
         let wanted = calculate(self.0.trim(), count)?;

@@ -3,19 +3,19 @@
 /// How deep parentheses may nest, which bounds recursion.
 const DEPTH_MAX: usize = 50;
 
-/// A part of a query with how it must match.
+/// A clause of a query and its occurrence type.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Clause {
     pub(super) occurs: Occurs,
-    /// Whether `+`, `-` or `NOT` stands before it.
+    /// Whether `+`, `-` or `NOT` precedes it.
     pub(super) has_modifier: bool,
-    /// What the `AND` or `OR` before it makes of the clause before that.
+    /// How the `AND` or `OR` before it changes the occurrence of the previous clause.
     previous_occurs: Option<Occurs>,
     pub(super) node: Node,
 }
 
 impl Clause {
-    /// Adds the queries that were made of it to those before. Its operator counts even if there are none, as of a stop word.
+    /// Appends the queries built from this clause. Its operator applies even if there are none, as for a stop word.
     pub(super) fn add_to<Q>(&self, clauses: &mut Vec<(Occurs, Q)>, queries: impl IntoIterator<Item = Q>) {
         if let (Some(occurs), Some((previous @ (Occurs::May | Occurs::Must), _))) = (self.previous_occurs, clauses.last_mut()) {
             *previous = occurs;
@@ -31,12 +31,12 @@ pub(super) enum Occurs {
     Not,
 }
 
-/// What a part of a query looks for.
+/// A node of the syntax tree.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Node {
     /// `*:*`
     All,
-    /// Words, analyzed together.
+    /// Adjacent terms, which are analyzed together.
     Words(String),
     /// `"…"~slop`
     Phrase(String, Option<u32>),
@@ -44,9 +44,9 @@ pub(super) enum Node {
     Pattern(String),
     /// `/wor.d+/`, without the slashes.
     Regexp(String),
-    /// `word~`, with the number of changes.
+    /// `word~`, with the edit distance.
     Fuzzy(String, Option<u8>),
-    /// `[a TO b}`: the text and whether it is inside; `None` for `*`.
+    /// `[a TO b}`: each bound and whether it is inclusive; `None` for `*`.
     Range { lower: Option<(String, bool)>, upper: Option<(String, bool)> },
     /// `_exists_:field`, `field:*`
     Exists(String),
@@ -58,11 +58,11 @@ pub(super) enum Node {
     Boosted(Box<Node>, f32),
 }
 
-/// Why a text is no query.
+/// A syntax error.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Syntax(pub(super) String);
 
-/// Reads a query; `all_words` makes parts required that nothing is said of.
+/// Parses a query. With `all_words`, the default operator is `AND`.
 pub(super) fn parse_syntax(text: &str, all_words: bool) -> Result<Vec<Clause>, Syntax> {
     let mut parser = Parser { letters: text.chars().collect(), at: 0, all_words, text };
     let clauses = parser.clauses(0)?;
@@ -77,7 +77,7 @@ pub(super) fn escaped(text: &str) -> String {
     text.chars().flat_map(|letter| r#"\+-!():^[]"{}~*?|&/"#.contains(letter).then_some('\\').into_iter().chain([letter])).collect()
 }
 
-/// What stands before the star of a pattern such as `wor*`, without escapes; `None` for other patterns.
+/// Returns the unescaped prefix of a pattern such as `wor*`, or `None` for other patterns.
 pub(super) fn prefix_of(pattern: &str) -> Option<String> {
     let (mut letters, mut prefix) = (pattern.strip_suffix('*')?.chars(), String::new());
     while let Some(letter) = letters.next() {
@@ -126,7 +126,7 @@ impl Parser<'_> {
         }
     }
 
-    /// A word with a meaning, standing alone.
+    /// Consumes an operator such as `AND`, unless it is the start of a longer term.
     fn take_word(&mut self, word: &str) -> bool {
         let end = self.at + word.chars().count();
         let found = self.letters.get(self.at..end).is_some_and(|letters| letters.iter().copied().eq(word.chars()));
@@ -143,7 +143,7 @@ impl Parser<'_> {
             return Err(self.error());
         }
         let mut clauses: Vec<Clause> = Vec::new();
-        // Whether the last clause is words that nothing was said of, which more words may join.
+        // Whether the last clause consists of terms without an operator, so that more terms can be appended.
         let mut may_join = false;
         loop {
             self.skip_blanks();
@@ -171,7 +171,7 @@ impl Parser<'_> {
             self.skip_blanks();
             let node = self.clause(depth)?;
             let is_plain = joined == Joined::Plainly && modifier.is_none() && matches!(node, Node::Words(_));
-            // A word that is joined to what follows stands for itself.
+            // A term that is followed by an operator is a clause of its own.
             let stands_alone = is_plain && !self.is_joined_next();
             if let (true, true, Node::Words(word), Some(Clause { node: Node::Words(words), .. })) =
                 (stands_alone, may_join, &node, clauses.last_mut())
@@ -221,7 +221,7 @@ impl Parser<'_> {
         self.value(depth)
     }
 
-    /// A name before a colon.
+    /// Reads a field name and its colon.
     fn field_name(&mut self) -> Option<String> {
         let back = self.at;
         let mut name = String::new();
@@ -321,7 +321,7 @@ impl Parser<'_> {
         Ok(Node::Regexp(pattern))
     }
 
-    /// A word up to what ends it; the second is the word with its backslashes.
+    /// Reads a term. Returns it without and with its backslashes.
     fn word(&mut self) -> Result<(String, String), Syntax> {
         let (mut word, mut raw) = (String::new(), String::new());
         while let Some(letter) = self.peek() {

@@ -1,4 +1,4 @@
-//! Searches on fields that hold ranges: which of a document's ranges meet, hold or lie within the one that was asked for.
+//! Queries on range fields: documents with a range that intersects, contains or lies within that of the query.
 
 use super::Built;
 use crate::shard::schema::upper_name;
@@ -9,14 +9,14 @@ use tantivy::columnar::Column;
 
 use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
 
-/// How a range of a document and that of a query must lie to each other.
+/// The required `relation` between a document's range and the query's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Relation {
-    /// They have something in common.
+    /// The ranges overlap.
     Intersects,
-    /// The document's holds all of the query's.
+    /// The document's range contains the query's.
     Contains,
-    /// The query's holds all of the document's.
+    /// The query's range contains the document's.
     Within,
 }
 
@@ -47,7 +47,7 @@ impl Relation {
     }
 }
 
-/// Documents with at least one range that lies so to the one that was asked for.
+/// Matches documents with at least one range in this relation to the query's.
 pub(super) fn range_field_query(leaf: &LeafField, asked: RangeBounds, relation: Relation) -> Built {
     let (lower, upper) = (leaf.path.to_string(), upper_name(&leaf.path));
     match asked {

@@ -1,7 +1,7 @@
 //! Scores of fields that have a similarity of their own.
 //!
-//! The index library knows one set of parameters for BM25. From its score follows how often the word is in the text, since
-//! everything else in the formula is known; and from that the score by another formula.
+//! tantivy has only BM25 with fixed parameters. The term frequency is recovered from its score, since everything else in the formula is
+//! known, and is then fed into the field's similarity.
 
 use super::text::term_counts;
 use super::transparent::Boosted;
@@ -15,14 +15,14 @@ use tantivy::query::{EnableScoring, Explanation, Query as IndexQuery, Scorer, We
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, Score, Searcher, SegmentReader, TERMINATED, Term};
 
-/// The parameters of the index library.
+/// tantivy's BM25 parameters.
 const K1: Score = 1.2;
 const B: Score = 0.75;
 
-/// Its formula has a factor k1 + 1 that OpenSearch 3 dropped.
+/// tantivy's BM25 has a factor of k1 + 1, which OpenSearch 3 dropped.
 pub(in crate::search) const WITHOUT_K1_PLUS_1: Score = 1.0 / 2.2;
 
-/// Whether a word of this field counts 1 wherever it is.
+/// Whether every matching term of this field scores 1.
 pub(super) fn is_constant(context: &QueryContext<'_>, leaf: &LeafField) -> bool {
     let options = leaf.options();
     match leaf.field_type {
@@ -32,7 +32,7 @@ pub(super) fn is_constant(context: &QueryContext<'_>, leaf: &LeafField) -> bool 
     }
 }
 
-/// One word or phrase, scored as its field asks for.
+/// Scores a term or phrase query with the similarity of its field.
 pub(super) fn by_similarity(context: &QueryContext<'_>, leaf: &LeafField, terms: &[Term], inner: Built) -> Built {
     if is_constant(context, leaf) {
         return constant(inner);
@@ -46,17 +46,17 @@ pub(super) fn by_similarity(context: &QueryContext<'_>, leaf: &LeafField, terms:
     }
 }
 
-/// A word or phrase with the score that most fields give it.
+/// Scores a term or phrase query with the default BM25.
 pub(super) fn by_bm25(inner: Built) -> Built {
     Boosted::of(inner, WITHOUT_K1_PLUS_1)
 }
 
-/// What the index library adds to the frequency below the line; `length` is that of the text as a part of the average.
+/// The value that tantivy's BM25 adds to the frequency in the denominator. `length` is the field length divided by the average.
 fn damping(length: Score) -> Score {
     K1 * (1.0 - B + B * length)
 }
 
-/// How often a term is in all documents together. The index does not keep the sum.
+/// Returns the total term frequency, which the index does not store.
 pub(super) fn occurrences(searcher: &Searcher, term: &Term) -> tantivy::Result<u64> {
     let mut sum = 0;
     for segment in searcher.segment_readers() {
@@ -70,7 +70,7 @@ pub(super) fn occurrences(searcher: &Searcher, term: &Term) -> tantivy::Result<u
     Ok(sum)
 }
 
-/// The lengths of a field; 1 for each document where it keeps none.
+/// Returns the norms of a field, or a length of 1 for every document if it has none.
 pub(super) fn norms(reader: &SegmentReader, field: Field) -> tantivy::Result<FieldNormReader> {
     Ok(reader.fieldnorms_readers().get_field(field)?.unwrap_or_else(|| FieldNormReader::constant(reader.max_doc(), 1)))
 }
@@ -78,7 +78,7 @@ pub(super) fn norms(reader: &SegmentReader, field: Field) -> tantivy::Result<Fie
 #[derive(Clone, Debug)]
 pub(in crate::search) struct Rescored {
     pub(in crate::search) inner: Arc<dyn IndexQuery>,
-    /// Each with the number of its occurrences, if the model needs that.
+    /// Each term with its total term frequency, if the similarity needs that.
     terms: Arc<[(Term, u64)]>,
     pub(in crate::search) model: Model,
 }
@@ -134,7 +134,7 @@ struct RescoredScorer {
     inner: Box<dyn Scorer>,
     lengths: FieldNormReader,
     average_length: Score,
-    /// What the score of the index library comes near to when a text is nothing but the word.
+    /// The limit of the BM25 score as the term frequency grows.
     rarity: Score,
     words: Arc<[WordStatistics]>,
     boost: Score,
@@ -165,7 +165,7 @@ impl Scorer for RescoredScorer {
         // The share is frequency / (frequency + damping).
         let share = self.inner.score() * WITHOUT_K1_PLUS_1 / self.rarity;
         let frequency = damping(length / self.average_length) * share / (1.0 - share).max(Score::EPSILON);
-        // It is a whole number, and what is equal must stay equal.
+        // The frequency is an integer. Rounding keeps equal scores equal.
         let (frequency, length) = (f64::from(frequency.round().max(1.0)), f64::from(length));
         let score: f64 = self.words.iter().map(|word| self.model.score(word, frequency, length)).sum();
         self.boost * score as Score

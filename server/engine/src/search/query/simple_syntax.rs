@@ -1,20 +1,19 @@
-//! The small query syntax that refuses nothing: `quick + (brown | fox) -dog "lazy cat"~2 wor* fuzy~1`.
+//! The lenient syntax of `simple_query_string`: `quick + (brown | fox) -dog "lazy cat"~2 wor* fuzy~1`.
 //!
-//! What makes no sense is overlooked or taken for words. Operators group from the left: a change of operator wraps what
-//! stands before it.
+//! Invalid syntax is ignored or read as terms. Operators are left-associative: a change of operator groups everything before it.
 
 use tandem_common::{Error, Result};
 
 /// How deep parentheses may nest, which bounds recursion.
 const DEPTH_MAX: usize = 50;
 
-/// How deep the query may nest that a text makes: each change of operator adds a level.
+/// How deep the resulting query may nest. Each change of operator adds a level.
 const LEVELS_MAX: usize = 250;
 
-/// The most changes of a fuzzy word.
+/// The maximum edit distance of a fuzzy term.
 const EDITS_MAX: u32 = 2;
 
-/// Which marks mean something.
+/// `flags`: the enabled operators.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Flags(pub(super) i64);
 
@@ -46,7 +45,7 @@ impl Flags {
     const FUZZY: i64 = 256;
     const NEAR: i64 = 512;
 
-    /// Reads `AND|OR|PREFIX`; the name that is none as the error.
+    /// Parses `AND|OR|PREFIX`. The error is the unknown name.
     pub(super) fn parse(text: &str) -> Result<Flags, String> {
         if text.is_empty() {
             return Ok(Self::ALL);
@@ -75,10 +74,10 @@ pub(super) enum Join {
     Any,
 }
 
-/// What is looked for.
+/// A leaf of the query.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Token {
-    /// Words, analyzed together.
+    /// Terms that are analyzed together.
     Words(String),
     /// `wor*`
     Prefix(String),
@@ -88,11 +87,11 @@ pub(super) enum Token {
     Phrase(String, u32),
 }
 
-/// What was made of tokens, as the operators join it.
+/// The tree of leaf queries and operators.
 #[derive(Debug)]
 pub(super) enum Part<L> {
     Leaf(L),
-    /// Everything that this is not.
+    /// A negation.
     Not(Box<Part<L>>),
     /// Parts with how each is joined, and how many levels that makes.
     Group(Vec<(Join, Part<L>)>, usize),
@@ -111,10 +110,10 @@ impl<L> Part<L> {
 /// Makes a query of a token; `None` for one without terms, which is read as if it were not there.
 type MakeLeaf<'m, L> = &'m dyn Fn(Token) -> Result<Option<L>>;
 
-/// Reads a text; `None` when nothing is looked for.
+/// Parses a text. Returns `None` if it has no terms.
 ///
 /// # Errors
-/// Parentheses or operators that nest too deep, and what `leaf` says.
+/// Parentheses or operators nest too deep, or `leaf` fails.
 pub(super) fn parse_simple<L>(text: &str, flags: Flags, usual: Join, leaf: MakeLeaf<'_, L>) -> Result<Option<Part<L>>> {
     let letters: Vec<char> = text.chars().collect();
     let closing = closing(&letters, flags);
@@ -122,7 +121,7 @@ pub(super) fn parse_simple<L>(text: &str, flags: Flags, usual: Join, leaf: MakeL
     reader.read(0, letters.len(), 0)
 }
 
-/// Where the parenthesis that is opened at a place is closed.
+/// Returns the index of the matching closing parenthesis for each opening one.
 fn closing(letters: &[char], flags: Flags) -> Vec<Option<usize>> {
     let mut found = vec![None; letters.len()];
     let mut open = Vec::new();
@@ -154,7 +153,7 @@ struct Reader<'r, L> {
     leaf: MakeLeaf<'r, L>,
 }
 
-/// What was read of one level.
+/// The parser's state for one level of parentheses.
 struct Level<L> {
     at: usize,
     end: usize,
@@ -228,7 +227,7 @@ impl<L> Reader<'_, L> {
         if level.at < level.end { self.letters.get(level.at).copied() } else { None }
     }
 
-    /// An operator before the first part, or behind another operator, means nothing.
+    /// An operator is ignored before the first part or after another operator.
     fn operator(level: &mut Level<L>, join: Join) {
         if level.top.is_some() {
             level.join.get_or_insert(join);
@@ -243,7 +242,7 @@ impl<L> Reader<'_, L> {
             Some(close) => {
                 level.at = close + 1;
                 if close == start {
-                    // Before nothing an operator means nothing.
+                    // An operator before empty parentheses is ignored.
                     level.join = None;
                 }
                 level.add(self.read(start, close, depth + 1)?, self.usual);
@@ -273,7 +272,7 @@ impl<L> Reader<'_, L> {
             level.at += 1;
         }
         if level.at >= level.end {
-            // It is not closed: its words stand for themselves.
+            // The quote is not closed, so its content is read as ordinary terms.
             level.at = start;
             return None;
         }
@@ -285,7 +284,7 @@ impl<L> Reader<'_, L> {
         }
         let slop = match self.peek(level) {
             Some('~') if self.flags.has(Flags::NEAR) && level.at + 1 < level.end => self.number(level),
-            // At the end of the text it says nothing.
+            // A `~` at the end of the text means a slop of 0.
             Some('~') if self.flags.has(Flags::NEAR) => {
                 level.at += 1;
                 0
@@ -295,7 +294,7 @@ impl<L> Reader<'_, L> {
         Some(Token::Phrase(text, slop))
     }
 
-    /// The number behind `~`: two where there is none, nothing where it is none.
+    /// Reads the number after `~`: 2 if it is absent, and 0 if it is invalid.
     fn number(&self, level: &mut Level<L>) -> u32 {
         level.at += 1;
         let mut text = String::new();

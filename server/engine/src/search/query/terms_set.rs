@@ -1,4 +1,4 @@
-//! `terms_set`: at least as many of several exact values as a field of the document or a script says.
+//! `terms_set`: matches documents with a minimum number of the given terms. A field of the document or a script gives the minimum.
 
 use super::field::{FieldTarget, term_query};
 use super::scoring::{Formula, FormulaQuery, Numeric};
@@ -18,9 +18,9 @@ use tantivy::query::{BooleanQuery, Scorer};
 pub(super) struct TermsSetQuery {
     pub(super) field: String,
     pub(super) values: Vec<Value>,
-    /// The field that says how many.
+    /// `minimum_should_match_field`.
     pub(super) minimum: Option<String>,
-    /// The script that says how many.
+    /// `minimum_should_match_script`.
     script: Option<Box<Script>>,
 }
 
@@ -100,7 +100,7 @@ enum Minimum {
 }
 
 impl Minimum {
-    /// Of several values the lowest counts. Without a value, no number of terms is enough.
+    /// The lowest value of a multi-valued field counts. A document without a value never matches.
     fn required(&self, segment: &SegmentReader) -> Result<Evaluate> {
         match self {
             Minimum::Field { shard, path, numeric } => {

@@ -1,4 +1,4 @@
-//! The values of a parsed document that need the analyzers before they are indexed.
+//! Analyzes the values of a parsed document that cannot be handed to tantivy as they are.
 
 use super::ShardSchema;
 use crate::analysis::AnalyzerRegistry;
@@ -8,13 +8,12 @@ use tandem_common::mapping::field_types::completion_entry;
 use tandem_common::mapping::{FieldType, FieldValue, IndexOptions, LeafField, LeafOptions, ParsedDocument, PlacedWord};
 use tantivy::tokenizer::TokenizerManager;
 
-/// The last place of a word in a text.
+/// The highest position that a token can have.
 const POSITION_MAX: usize = 0x7fff_ffff;
 
 impl ShardSchema {
-    /// What of a parsed document needs the analyzers before it is indexed: texts whose words are only counted become their
-    /// counts, suggestions get the terms that they are found by, and the values of a text that has several are put one
-    /// behind the other, with the places between them that its mapping asks for.
+    /// Replaces `token_count` texts with their counts, computes the terms of `completion` inputs, and joins the values of a multi-valued
+    /// text field into one token stream, with the `position_increment_gap` between them.
     pub(in crate::shard) fn analyze_values(&self, parsed: &mut ParsedDocument, tokenizers: &TokenizerManager, analysis: &AnalyzerRegistry) {
         let documents = parsed.nested.iter_mut().map(|document| &mut document.values);
         for values in documents.chain(std::iter::once(&mut parsed.values)) {
@@ -37,8 +36,8 @@ impl ShardSchema {
 
     fn join_texts(&self, values: &mut Vec<(u32, FieldValue)>, tokenizers: &TokenizerManager, analysis: &AnalyzerRegistry) {
         let is_text = |number: u32| self.mapping.leaf(number).is_some_and(|leaf| leaf.field_type.is_text());
-        // A text may have words and still be too short for a run of them, which only its analyzer can tell; and of one without
-        // frequencies each word counts once, also for its length.
+        // Two kinds of field are analyzed here even with one value. A text may be too short for a shingle, which only the analyzer can
+        // tell. In a field without frequencies each term counts once, also towards the field length.
         let is_read_here = |number: u32| {
             let counts_once = |leaf: &LeafField| {
                 leaf.field_type == FieldType::Shingle
@@ -46,7 +45,7 @@ impl ShardSchema {
             };
             self.mapping.leaf(number).is_some_and(counts_once)
         };
-        // Most documents have one value of each text, and nothing to be done.
+        // Most documents have one value per text field and need no work.
         let mut seen: SmallVec<[u32; 32]> = SmallVec::new();
         let concerned = values.iter().filter(|(_, value)| matches!(value, FieldValue::Text(_))).any(|(number, _)| {
             let again = seen.contains(number);
@@ -84,7 +83,7 @@ impl ShardSchema {
             if !matches!(value, FieldValue::Text(_)) || !counts.contains_key(number) {
                 return true;
             }
-            // The first of the values stands for all.
+            // The first value is replaced with the tokens of all values, and the others are removed.
             match joined.remove(number) {
                 Some((words, _)) => *value = FieldValue::Words(self.kept_words(*number, words)),
                 None => return false,
@@ -93,7 +92,7 @@ impl ShardSchema {
         });
     }
 
-    /// The words of a text that the index is told of.
+    /// Returns the tokens to index: only the first of each term if the field has no frequencies.
     fn kept_words(&self, number: u32, mut words: Vec<PlacedWord>) -> Vec<PlacedWord> {
         if self.mapping.leaf(number).is_some_and(|leaf| leaf.options().index_options == IndexOptions::Documents) {
             let mut seen = HashSet::new();
@@ -102,7 +101,7 @@ impl ShardSchema {
         words
     }
 
-    /// Returns the terms that a suggestion is found by; none if it has no tokens.
+    /// Returns the terms to index for a completion input; none if it has no tokens.
     fn suggestion_entries(&self, number: u32, input: &str, weight: u32, tokenizers: &TokenizerManager) -> Vec<String> {
         let Some(leaf) = self.mapping.leaf(number) else { return Vec::new() };
         let (options, mut units) = (leaf.options(), 0);
@@ -116,7 +115,7 @@ impl ShardSchema {
     }
 }
 
-/// The words of a text, by an analyzer's name; none without the analyzer.
+/// Analyzes a text with the named analyzer. Returns no tokens if there is no such analyzer.
 fn words_of(tokenizers: &TokenizerManager, analyzer: &str, text: &str) -> Vec<PlacedWord> {
     let Some(mut tokenizer) = tokenizers.get(&AnalyzerRegistry::tokenizer_name(analyzer)) else { return Vec::new() };
     let mut stream = tokenizer.token_stream(text);
@@ -128,10 +127,10 @@ fn words_of(tokenizers: &TokenizerManager, analyzer: &str, text: &str) -> Vec<Pl
     words
 }
 
-/// How many words a text has, as a leaf counts them.
+/// Returns the value of a `token_count` field for a text.
 pub(crate) fn count_words(tokenizers: &TokenizerManager, options: &LeafOptions, text: &str) -> i64 {
     let words = words_of(tokenizers, &options.analyzer, text);
-    // Words that the analyzer leaves out keep their places.
+    // Tokens that the analyzer removes still take up positions.
     let places = words.last().map_or(0, |word| word.position + 1);
     i64::try_from(if options.counts_places { places } else { words.len() }).unwrap_or(i64::MAX)
 }

@@ -1,4 +1,4 @@
-//! Which searches take less time than a change of threads. Those run on the thread that has read the request.
+//! Predicts which searches take less time than a hand-off to another thread. These light searches run on the thread that read the request.
 
 use serde_json::Value;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
@@ -7,13 +7,13 @@ use std::time::Duration;
 use tandem_common::ShardId;
 use tandem_engine::search::SearchSource;
 
-/// So long a search may take on a thread that serves the network. Then it begins again on another.
+/// The time limit of a search on a network thread. After it, the search restarts on another thread.
 pub(super) const LIMIT: Duration = Duration::from_millis(2);
-/// A search that takes less is a light one.
+/// A search that takes less than this is light.
 const LIGHT: Duration = Duration::from_micros(500);
-/// After so many light ones in a row the next one is expected to be light, too.
+/// After this many light searches in a row, the next one of their kind is expected to be light too.
 const IN_A_ROW: u8 = 5;
-/// Of how many kinds of searches something is known. Kinds that share a place only make each other look heavier.
+/// The number of slots for kinds of searches. A collision only makes a kind look heavier.
 const KINDS: usize = 4_096;
 
 /// The queries and options whose cost depends on their values, and which may do all their work before they check the time.
@@ -53,7 +53,7 @@ fn has_unbounded(json: &Value) -> bool {
     }
 }
 
-/// The kind of a search on a shard.
+/// Returns the hash that identifies the kind of a search on a shard.
 pub(super) fn kind_of(shard: &ShardId, source: &SearchSource) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one((shard, source.shape))
 }
@@ -61,7 +61,7 @@ pub(super) fn kind_of(shard: &ShardId, source: &SearchSource) -> u64 {
 /// How long the last searches of each kind took.
 #[derive(Debug)]
 pub struct LightSearches {
-    /// How many of a kind were light since the last one that was not.
+    /// For each kind, the number of consecutive light searches.
     in_a_row: Box<[AtomicU8]>,
 }
 
@@ -76,7 +76,7 @@ impl LightSearches {
         self.in_a_row.get((kind % KINDS as u64) as usize)
     }
 
-    /// Whether the next search of a kind will be a light one, most likely.
+    /// Whether the next search of a kind is likely to be light.
     pub(super) fn expects(&self, kind: u64) -> bool {
         self.of(kind).is_some_and(|known| known.load(Ordering::Relaxed) >= IN_A_ROW)
     }
@@ -84,7 +84,7 @@ impl LightSearches {
     /// Notes how long a search took.
     pub(super) fn took(&self, kind: u64, duration: Duration) {
         let Some(known) = self.of(kind) else { return };
-        // A count that is lost to another thread does not matter.
+        // An update that is lost in a race does not matter.
         let in_a_row = if duration < LIGHT { known.load(Ordering::Relaxed).saturating_add(1) } else { 0 };
         known.store(in_a_row, Ordering::Relaxed);
     }

@@ -1,4 +1,4 @@
-//! `indices:admin/shards/search_shards`: which shards a search would ask.
+//! `indices:admin/shards/search_shards`: the shards that a search would run on.
 
 use super::copies::{self, Preference};
 use super::shards::{self, alias_filter};
@@ -12,7 +12,7 @@ use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::{Context, Result, pattern};
 use tandem_engine::search::{SearchSource, Slice};
 
-/// One shard and its copies that serve.
+/// One shard and its active copies.
 #[derive(Clone, Debug)]
 pub struct SearchedShard {
     /// Its index.
@@ -32,7 +32,7 @@ pub struct SearchedIndex {
     pub filter: Option<Value>,
 }
 
-/// What a search would ask.
+/// The indices and shards that a search would run on.
 #[derive(Clone, Debug)]
 pub struct SearchShardsResponse {
     /// The state from which it was read.
@@ -43,7 +43,7 @@ pub struct SearchShardsResponse {
     pub shards: Vec<SearchedShard>,
 }
 
-/// Which shards a search of `indices` with this routing would ask.
+/// Returns the shards that a search of `indices` with this routing would run on.
 ///
 /// # Errors
 /// No such index.

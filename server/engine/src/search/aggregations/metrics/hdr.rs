@@ -1,9 +1,9 @@
-//! How values are distributed, in buckets whose width is a share of their values (HdrHistogram, for doubles).
+//! An HdrHistogram for doubles: the width of a bucket is proportional to its values.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Values that are not negative, each known to so many digits.
+/// A histogram of non-negative values, with a given number of significant digits.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(in crate::search::aggregations) struct Hdr {
     /// How many buckets there are between one power of two and the next.
@@ -28,7 +28,7 @@ impl Hdr {
         (exponent, step)
     }
 
-    /// Adds a value, which must not be negative; whether it took memory.
+    /// Adds a value, which must not be negative. Returns whether that allocated memory.
     pub(super) fn add(&mut self, value: f64) -> bool {
         if value <= 0.0 {
             self.zeros += 1;
@@ -50,7 +50,7 @@ impl Hdr {
         self.zeros + self.counts.values().sum::<u64>()
     }
 
-    /// The value below which a share of all lies; not a number for nothing.
+    /// Returns a quantile, or NaN if the histogram is empty.
     pub(super) fn quantile(&self, share: f64) -> f64 {
         let total = self.total();
         let Some(((lowest, _), _)) = self.counts.first_key_value() else { return if total > 0 { 0.0 } else { f64::NAN } };
@@ -64,14 +64,14 @@ impl Hdr {
             seen += count;
             if seen >= wanted {
                 let low = f64::from(*step) * unit(*exponent);
-                // The last value that is not told from these, in the units of the lowest ones.
+                // The highest equivalent value of the bucket, at the resolution of the lowest bucket.
                 return if share == 0.0 { low } else { low + unit(*exponent) - unit(*lowest) };
             }
         }
         f64::NAN
     }
 
-    /// The share of values up to a value; not a number for nothing.
+    /// Returns the fraction of values up to a value, or NaN if the histogram is empty.
     pub(super) fn rank(&self, value: f64) -> f64 {
         let place = if value > 0.0 { Some(self.place(value)) } else { None };
         let below: u64 =

@@ -1,23 +1,23 @@
-//! How values are distributed, in about a hundred centroids: Ted Dunning's merging digest, with the parameters that OpenSearch
-//! gives it, so that what few values have in common with a sorted list they have here too.
+//! Ted Dunning's merging t-digest, with about a hundred centroids. It uses OpenSearch's parameters, so that small inputs give the same
+//! percentiles as there.
 
 use serde::{Deserialize, Serialize};
 
-/// A centroid: a mean, and how many values it stands for.
+/// A centroid: its mean and its weight.
 type Centroid = (f64, f64);
 
 /// The digest of values.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(in crate::search::aggregations) struct TDigest {
-    /// What was asked for.
+    /// The requested compression.
     compression: f64,
-    /// By their means.
+    /// Sorted by mean.
     centroids: Vec<Centroid>,
     /// Values that were not merged yet.
     waiting: Vec<Centroid>,
     min: f64,
     max: f64,
-    /// Every other merge runs backwards, so that none of the ends is preferred.
+    /// Every other merge runs backwards, so that neither tail is favoured.
     backwards: bool,
 }
 
@@ -38,7 +38,7 @@ impl TDigest {
             self.waiting.reserve(16);
         }
         if self.waiting.len() + self.centroids.len() + 1 >= 5 * self.size() {
-            // While values come, twice as many centroids are kept.
+            // While values are being added, twice as many centroids are kept.
             self.merge_waiting(2.0 * self.compression);
         }
         self.waiting.push((value, weight));
@@ -59,12 +59,12 @@ impl TDigest {
         self.max = self.max.max(other.max);
     }
 
-    /// Merges what waits, into fewer centroids.
+    /// Merges the buffered values and compresses the centroids.
     pub(super) fn compress(&mut self) {
         self.merge_waiting(2.0 * self.compression);
     }
 
-    /// How far the values are from one of them.
+    /// Returns the digest of the absolute deviations from a value.
     pub(super) fn deviations(&self, from: f64) -> TDigest {
         let mut deviations = TDigest::new(self.compression);
         self.centroids.iter().for_each(|(mean, weight)| deviations.add((mean - from).abs(), *weight));
@@ -113,7 +113,7 @@ impl TDigest {
         self.centroids = merged;
     }
 
-    /// The value below which a share of all lies; not a number for nothing.
+    /// Returns a quantile, or NaN if the digest is empty.
     pub(super) fn quantile(&mut self, share: f64) -> f64 {
         self.compress();
         let total = self.weight();
@@ -138,7 +138,7 @@ impl TDigest {
         for (left, right) in self.centroids.iter().zip(self.centroids.iter().skip(1)) {
             let between = (left.1 + right.1) / 2.0;
             if before + between > index {
-                // A value that stands alone is where it is, and nothing is between it and itself.
+                // A centroid of weight 1 is an exact value, so there is no interpolation around it.
                 if left.1 == 1.0 && index - before < 0.5 {
                     return left.0;
                 }
@@ -155,7 +155,7 @@ impl TDigest {
         self.max
     }
 
-    /// The share of values up to a value; not a number for nothing.
+    /// Returns the fraction of values up to a value, or NaN if the digest is empty.
     pub(super) fn rank(&mut self, value: f64) -> f64 {
         self.compress();
         let total = self.weight();

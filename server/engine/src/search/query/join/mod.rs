@@ -1,4 +1,4 @@
-//! What the joining queries share, and those that join parent and child documents.
+//! The joining queries between parent and child documents, and the code that all joining queries share.
 
 mod inner_hits;
 mod levels;

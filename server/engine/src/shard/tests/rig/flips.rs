@@ -1,24 +1,23 @@
-//! A bit flips in a store that is closed: it is found, or it changes nothing.
+//! Flips bits in a closed store. Each flip must be detected or have no effect.
 
 use super::scripts::{Script, script};
 use super::share::Share;
 use super::*;
 use tandem_common::env::disk::Variant;
 
-/// How many of the flips may go unnoticed: only what nobody reads, such as the version of the library in a footer.
+/// The share of flips that may go undetected: only those in bytes that are never read, such as the library version in a footer.
 const HARMLESS_SHARE_MAX: usize = 5;
 
-/// What the flips of one store came to.
+/// The outcomes of the flips in one store.
 #[derive(Debug, Default)]
 pub(in crate::shard) struct Flips {
     pub(in crate::shard) found: usize,
     pub(in crate::shard) harmless: usize,
-    /// Harmless as well: in the room that is reserved behind the end of a log, or in a file that opening removes because
-    /// nothing names it.
+    /// Harmless flips in the preallocated space after the end of the translog, or in an unreferenced file that opening removes.
     pub(in crate::shard) unused: usize,
 }
 
-/// Flips one bit in each byte of `share`, over all files; the first wrong answer, if there is one.
+/// Flips one bit in each byte of `share`, over all files. Returns the first wrong result, if any.
 pub(in crate::shard) async fn flip_every_byte(script: &Script, share: Share) -> Result<Flips, String> {
     let mut rig = Rig::new(script.settings);
     script.run(&mut rig).await.map_err(|error| error.to_string())?;
@@ -78,7 +77,7 @@ pub(in crate::shard) async fn flip_every_byte(script: &Script, share: Share) -> 
 #[tokio::test]
 async fn a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless() {
     let share = Share::draw("flips", 5);
-    // The one has leases and deletions, the other a log with operations in it.
+    // The first has retention leases and deletions, and the second has operations in its translog.
     for name in ["leases", "flushes"] {
         let flips = flip_every_byte(script(name), share).await.unwrap_or_else(|difference| panic!("{name}: {difference}"));
         eprintln!("{name}: {flips:?}");
