@@ -60,7 +60,7 @@ pub enum Error {
         /// The compile error.
         cause: Box<Error>,
     },
-    /// An exception that no code tells from others, such as the Java exceptions of scripts.
+    /// An exception that no code needs to distinguish from others, such as the Java exceptions of scripts.
     #[error("{reason}")]
     Named {
         /// Its `type` in a response.
@@ -72,7 +72,7 @@ pub enum Error {
         /// The underlying error.
         cause: Option<Box<Error>>,
     },
-    /// A script that failed, with the place in its source.
+    /// A script that failed, with the position of the error in its source.
     #[error("{}", .0.reason)]
     ScriptFailed(Box<crate::script_failure::ScriptFailure>),
     /// An exception thrown in a script.

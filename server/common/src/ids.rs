@@ -85,8 +85,8 @@ pub fn next_document_id() -> String {
     base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(bytes)
 }
 
-/// An id for an operation, or for the first of several that take the numbers that follow: the milliseconds since 1970, then 22
-/// random bits. It only has to be rare: ids that collide are told apart by the documents that they are about.
+/// An id for an operation, or for the first of several that take the numbers that follow: the epoch milliseconds, then 22 random bits. It
+/// only has to be rare: ids that collide are told apart by the documents that they are about.
 pub fn operation_id() -> u64 {
     (u64::try_from(clock::wall_millis()).unwrap_or_default() << 22) | (rng::next_u64() >> 42)
 }

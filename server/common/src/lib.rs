@@ -1,5 +1,5 @@
-//! The language of the house: ids, errors, settings, units, the context of a call, what a document means, and the
-//! one place ([`mod@env`]) where sockets, files, time and randomness are reached.
+//! The shared types: ids, errors, settings, units, the context of a call and mappings. Sockets, files, time and randomness are accessed
+//! only through [`mod@env`].
 //!
 //! Nothing enters this floor unless two floors above use it.
 #![warn(missing_docs)]
@@ -24,8 +24,8 @@ pub mod sync_queue;
 pub mod tasks;
 pub mod units;
 
-/// Puts the future of an `async fn` into a box. The body of one without is compiled by every crate that awaits it, so each
-/// `pub async fn` of the floors above carries this: it takes a third off a build, and costs an allocation a call.
+/// Boxes the future of an `async fn`. An unboxed body is compiled by every crate that awaits it, so each `pub async fn` of the higher
+/// floors has this attribute. It cuts the build time by a third, and costs one allocation per call.
 pub use async_recursion::async_recursion as boxed;
 pub use backoff::Backoff;
 pub use config::Config;

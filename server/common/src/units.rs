@@ -119,7 +119,7 @@ fn one_decimal(value: f64) -> String {
     text.strip_suffix(".0").map_or(text.clone(), str::to_owned)
 }
 
-/// Milliseconds since 1970 as `2026-11-24T06:08:43.400Z`.
+/// Epoch milliseconds as `2026-11-24T06:08:43.400Z`.
 pub fn iso_time(millis: i64) -> String {
     let (days, rest) = (millis.div_euclid(86_400_000), millis.rem_euclid(86_400_000));
     let (year, month, day) = civil_from_days(days);

@@ -1,4 +1,4 @@
-//! `_explain` and `_validate/query`: what a query does, without searching.
+//! `_explain` and `_validate/query`: explain or validate a query without running a search.
 
 use super::call::{INDICES, SOURCE};
 use super::respond::Answer;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tandem_common::settings::{edit_distance, parse_bool};
 use tandem_common::{Error, Result, units};
 
-/// What every route takes.
+/// The parameters that every route accepts.
 pub(crate) const COMMON: &[&str] = &["pretty", "human", "error_trace", "filter_path", "format", "source", "source_content_type"];
 
 /// The parameters of a request. Of a parameter that was given twice the last value counts.
@@ -60,12 +60,12 @@ impl Params {
         }
     }
 
-    /// A whole number.
+    /// An integer.
     pub(crate) fn long(&self, name: &str) -> Result<Option<i64>> {
         self.number(name, "long")
     }
 
-    /// A whole number of 32 bits.
+    /// An integer of 32 bits.
     pub(crate) fn int(&self, name: &str) -> Result<Option<i32>> {
         self.number(name, "int")
     }
@@ -88,7 +88,7 @@ impl Params {
         split_list(self.get(name).unwrap_or_default())
     }
 
-    /// Refuses what is neither in `accepted` nor taken by every route, in OpenSearch's words.
+    /// Rejects a parameter that is neither in `accepted` nor common to all routes, with OpenSearch's message.
     pub(crate) fn check(&self, path: &str, accepted: &[&[&str]]) -> Result<()> {
         let known = || accepted.iter().copied().chain([COMMON]).flatten().copied();
         let mut unknown: Vec<&str> =
@@ -97,7 +97,7 @@ impl Params {
             return Ok(());
         }
         unknown.sort_unstable();
-        // A body in the query string is known everywhere and meant by nobody who mistypes.
+        // The `source` parameters are accepted everywhere, but never suggested for a typo.
         let meant = || known().filter(|name| !name.starts_with("source"));
         let plural = if unknown.len() > 1 { "s" } else { "" };
         let named: Vec<String> = unknown.iter().map(|name| format!("[{name}]{}", did_you_mean(name, meant()))).collect();
@@ -132,7 +132,7 @@ pub(super) fn did_you_mean<'a>(name: &str, known: impl Iterator<Item = &'a str>)
 /// Decodes `%41`, and `+` as a blank where `plus_is_blank`.
 ///
 /// # Errors
-/// An escape that is none, or bytes that are not UTF-8.
+/// An escape is malformed, or the bytes are not UTF-8.
 pub(crate) fn decode(text: &str, plus_is_blank: bool) -> Result<String> {
     let broken = |at: usize, escape: &str| Error::illegal_argument(format!("invalid escape sequence `{escape}' at index {at} of: {text}"));
     for (at, _) in text.match_indices('%') {

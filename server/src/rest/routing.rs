@@ -1,4 +1,4 @@
-//! Where things are: `_search_shards`, `_resolve/index`.
+//! `_search_shards` and `_resolve/index`: the shards and indices that an expression resolves to.
 
 use super::call::INDICES;
 use super::cluster_state::{copy_json, node_json};

@@ -17,7 +17,7 @@ pub struct CreateIndex {
     pub name: String,
     /// Its identity, made by the submitter.
     pub uuid: IndexUuid,
-    /// Milliseconds since 1970.
+    /// Epoch milliseconds.
     pub creation_date: i64,
     /// Its settings, complete.
     pub settings: Settings,

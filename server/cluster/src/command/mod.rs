@@ -138,7 +138,7 @@ impl Command {
             .map_err(|error| Error::illegal_argument(format!("a change of the cluster state cannot be read: {error}")))
     }
 
-    /// Returns the priority and source of the command as OpenSearch words them. For display only.
+    /// Returns the priority and source of the command in OpenSearch's wording. For display only.
     pub fn source(&self) -> (&'static str, String) {
         match self {
             Command::CreateIndex(command) => ("URGENT", format!("create-index [{}], cause [api]", command.name)),

@@ -15,7 +15,7 @@ pub struct IndexMetadata {
     pub name: String,
     /// The index UUID.
     pub uuid: IndexUuid,
-    /// Milliseconds since 1970.
+    /// Epoch milliseconds.
     pub creation_date: i64,
     /// Open or closed.
     pub state: IndexState,

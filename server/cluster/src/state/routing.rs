@@ -40,7 +40,7 @@ pub struct ShardRouting {
 pub struct Unassigned {
     /// What happened.
     pub reason: UnassignedReason,
-    /// When, milliseconds since 1970.
+    /// When, epoch milliseconds.
     pub at_millis: i64,
     /// More about it, for people.
     pub details: String,
@@ -48,7 +48,7 @@ pub struct Unassigned {
     pub last_node: Option<NodeId>,
     /// How often in a row it could not be brought up.
     pub failed_attempts: u32,
-    /// Until when its old node is waited for, milliseconds since 1970.
+    /// Until when its old node is waited for, epoch milliseconds.
     pub delayed_until: Option<i64>,
     /// What came of the last attempt to give it a node.
     #[serde(default)]

@@ -1,8 +1,8 @@
-//! The other nodes of this cluster: where each is reached, and calls to it.
+//! The addresses of the other nodes of this cluster, and the clients that call them.
 //!
-//! Raft, the calls that hold a lease or watch a process, and the documents each have a connection of their own, so that a
-//! large batch does not stand in the way of a heartbeat. A node is known by its number; where it is reached may change, and
-//! what it says of itself counts more than what was agreed on once.
+//! Raft, lease and liveness calls, and document traffic each have a connection of their own, so that a large batch does not delay a
+//! heartbeat. A node is identified by its Raft id. Its address may change, and the address that it announces overrides the one that was
+//! committed earlier.
 
 use super::channels::{Identity, connect_when_called, request_of, unary};
 use super::history_calls::HistoryCalls;
@@ -64,7 +64,7 @@ impl Peers {
         peers
     }
 
-    /// The cluster that this node belongs to is known now.
+    /// Sets the cluster UUID once it is known.
     pub(crate) fn set_cluster_uuid(&self, uuid: &str) {
         let mut inner = self.inner.lock();
         if inner.identity.cluster_uuid != uuid {
@@ -77,12 +77,12 @@ impl Peers {
         self.inner.lock().identity.cluster_uuid.clone()
     }
 
-    /// A node has said where it is.
+    /// Records the address that a node has announced.
     pub(crate) fn note_address(&self, raft_id: u64, address: &str) {
         self.inner.lock().addresses.insert(raft_id, address.to_owned());
     }
 
-    /// Where a node is, if it has said so.
+    /// The address that a node has announced, if any.
     pub(crate) fn address_of(&self, raft_id: u64) -> Option<String> {
         self.inner.lock().addresses.get(&raft_id).cloned()
     }
@@ -138,7 +138,7 @@ impl Peers {
         self.cluster(address, purpose, limit, request, async |mut client, request| client.raft(request).await).await
     }
 
-    /// The beats of a process, for as long as it lives.
+    /// Opens the heartbeat stream of a node, which lasts as long as its process.
     pub(crate) async fn watch(&self, address: &str) -> Result<tonic::Streaming<wire::Beat>> {
         let (channel, identity) = self.channel(address, Purpose::Control)?;
         let request = request_of(wire::WatchRequest {}, &identity, None);
@@ -151,7 +151,7 @@ impl Peers {
     /// The history service of a node.
     ///
     /// # Errors
-    /// An address that is none.
+    /// The address is invalid.
     pub fn history(&self, address: &str) -> Result<HistoryCalls> {
         let (channel, identity) = self.channel(address, Purpose::Documents)?;
         Ok(HistoryCalls::new(address.to_owned(), channel, identity))
@@ -186,29 +186,29 @@ macro_rules! shard_call {
 }
 
 impl ShardCalls {
-    /// Where the node is.
+    /// The address of the node.
     pub fn address(&self) -> &str {
         &self.address
     }
 
     shard_call!(
-        /// Documents for a primary.
+        /// Sends writes to a primary.
         write, WriteRequest, WriteResponse
     );
     shard_call!(
-        /// The last operation that a copy shares with the primary.
+        /// Finds the last operation that a copy shares with the primary.
         r#match, MatchRequest, MatchResponse
     );
     shard_call!(
-        /// The next operations for a copy.
+        /// Sends the next operations to a replica.
         replicate, ReplicateRequest, ReplicateResponse
     );
     shard_call!(
-        /// How a copy can be brought up.
+        /// Asks how a copy can be recovered.
         plan_recovery, PlanRecoveryRequest, PlanRecoveryResponse
     );
     shard_call!(
-        /// Shows what is acknowledged.
+        /// Makes the acknowledged writes searchable.
         refresh, RefreshRequest, RefreshResponse
     );
     shard_call!(
@@ -232,11 +232,11 @@ impl ShardCalls {
         fetch, FetchRequest, FetchResponse
     );
     shard_call!(
-        /// What a node tells of its part in following other clusters.
+        /// Asks a node about its part in cross-cluster replication.
         ask_replication, AskRequest, AskResponse
     );
     shard_call!(
-        /// What a node tells of its own copies, or does to them.
+        /// Asks a node about its shard copies, or runs an action on them.
         ask, AskRequest, AskResponse
     );
 }

@@ -9,7 +9,7 @@ pub fn now() -> Instant {
     Instant::now()
 }
 
-/// Milliseconds since 1970 by the wall clock; never used to decide what is safe.
+/// Epoch milliseconds by the wall clock; never used to decide what is safe.
 pub fn wall_millis() -> i64 {
     if let Some(world) = super::simulation::world() {
         return world.wall_millis();

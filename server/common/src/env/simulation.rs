@@ -48,7 +48,7 @@ pub trait World: Send + Sync {
     /// A host that is not there.
     fn resolve(&self, address: &str) -> io::Result<SocketAddr>;
 
-    /// Milliseconds since 1970.
+    /// Epoch milliseconds.
     fn wall_millis(&self) -> i64;
 
     /// Fills `bytes` with what only looks random.

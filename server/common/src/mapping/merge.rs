@@ -1,4 +1,4 @@
-//! From one version of a mapping to the next: fields are added, a few parameters change, nothing is taken away.
+//! Merges mappings. An update can add fields and change a few parameters, but never removes anything.
 
 use super::definition::{Definition, FieldDefinition, NodeDefinition, ObjectDefinition};
 use super::field_types::{Relations, Update, parameters, parent_id_path};
@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 
 impl Mapping {
-    /// Reads the `mappings` of a new index. The version is 1, or 0 for a body that says nothing.
+    /// Reads the `mappings` of a new index. The version is 1, or 0 for an empty body.
     ///
     /// # Errors
     /// `mapper_parsing_exception` for a body of the wrong shape, `illegal_argument_exception` for one beyond a limit.
@@ -32,8 +32,8 @@ impl Mapping {
     /// This mapping with what `body` adds. The version rises by one if anything changed.
     ///
     /// # Errors
-    /// `mapper_parsing_exception` for a body of the wrong shape, `illegal_argument_exception` for one that contradicts what
-    /// is there or goes beyond a limit.
+    /// `mapper_parsing_exception` for a malformed body, `illegal_argument_exception` for one that conflicts with the mapping or exceeds a
+    /// limit.
     pub fn merge(&self, body: &Value, rules: &MappingRules) -> Result<Mapping> {
         let definition = Definition::parse(body, rules)?;
         self.merge_definition(definition, rules, false)
@@ -125,7 +125,7 @@ impl Mapping {
         Ok(())
     }
 
-    /// Aliases lead to fields, and copies do not go to objects.
+    /// Checks that aliases point to fields, and that no `copy_to` target is an object.
     fn check_references(&self) -> Result<()> {
         for leaf in &self.leaves {
             if leaf.field_type == FieldType::Completion {
@@ -193,7 +193,7 @@ impl Mapping {
             check_name(&name, rules)?;
         }
         let nested_max = rules.nested_fields_max;
-        // Only few mappings have as many objects as may be nested.
+        // Few mappings have more objects than the limit on nested ones, so the cheap check comes first.
         if objects > nested_max && self.nested_paths().len() > nested_max {
             return Err(Error::illegal_argument(format!("Limit of nested fields [{nested_max}] has been exceeded")));
         }
@@ -206,18 +206,18 @@ impl Mapping {
 
 fn check_name(name: &str, rules: &MappingRules) -> Result<()> {
     let limit = rules.field_name_length_max;
-    // Characters are never more than bytes.
+    // A name never has more characters than bytes.
     if name.len() > limit && name.chars().count() > limit {
         return Err(Error::illegal_argument(format!("Field name [{name}] is longer than the limit of [{limit}] characters")));
     }
     Ok(())
 }
 
-/// What there is of objects.
+/// The counts that the limits are checked against.
 #[derive(Default)]
 struct Counted {
     objects: usize,
-    /// The first that lies too deep.
+    /// The first object that is too deep.
     too_deep: Option<String>,
     /// The first name that is too long.
     too_long: Option<String>,
@@ -455,7 +455,7 @@ mod tests {
         assert_eq!(after.version, 2);
         assert_eq!(after.field("o.y").unwrap().1.since_version, 2);
         assert_eq!(after.field("l").unwrap().1.since_version, 1);
-        // Numbers stay as they are.
+        // Leaf numbers do not change.
         assert_eq!(after.leaves()[..before.leaves().len()], before.leaves()[..]);
         assert_eq!(Mapping::parse(&json!({}), &rules()).unwrap().version, 0);
     }

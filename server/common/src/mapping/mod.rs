@@ -203,7 +203,7 @@ pub struct Suggestion {
     pub weight: u32,
     /// The indexed terms, one for each combination of synonyms; empty until the input has been analyzed.
     pub entries: Vec<String>,
-    /// Its encoded context values. Each term is indexed once behind each of them.
+    /// Its encoded context values. Each term is indexed once per context value, with that value as its prefix.
     pub contexts: Vec<String>,
 }
 

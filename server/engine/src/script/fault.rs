@@ -44,7 +44,7 @@ impl Fault {
         Box::new(Fault { class, reason: reason.to_string(), at: None, explained: None })
     }
 
-    /// Sets the place, unless an inner expression has.
+    /// Sets the source offset, unless an inner expression has set it.
     #[cold]
     pub(super) fn at(mut self: Box<Self>, at: usize) -> Box<Fault> {
         self.at.get_or_insert(at);

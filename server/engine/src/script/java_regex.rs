@@ -1,12 +1,12 @@
 //! Regular expressions in Java's dialect.
 //!
-//! Most expressions run in linear time. Those that look around or refer back are run by backtracking with a limit of
-//! steps; past it a text counts as not matching.
+//! Most expressions run in linear time. Those with lookaround or backreferences use backtracking with a step limit, beyond which a text
+//! counts as not matching.
 
 use regex::RegexBuilder;
 use tandem_common::{Error, Result};
 
-/// Steps of backtracking at one place of a text.
+/// The limit on backtracking steps at one offset of a text.
 const BACKTRACK_STEPS_MAX: usize = 100_000;
 /// The largest compiled expression, in bytes.
 const SIZE_BYTES_MAX: usize = 10 << 20;
@@ -16,7 +16,7 @@ const SIZE_BYTES_MAX: usize = 10 << 20;
 pub(crate) enum JavaRegex {
     /// Runs in linear time.
     Linear(regex::Regex),
-    /// Looks around or refers back.
+    /// Uses lookaround or backreferences.
     Backtracking(Box<fancy_regex::Regex>),
 }
 
@@ -30,7 +30,7 @@ impl Groups {
         self.0.get(group).copied().flatten()
     }
 
-    /// How many groups there are, the whole match among them.
+    /// The number of groups, including the whole match.
     pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
@@ -40,7 +40,7 @@ impl JavaRegex {
     /// Compiles an expression; `flags` are Java's names with `|` between them.
     ///
     /// # Errors
-    /// An expression that is none, or that is too large.
+    /// The expression is invalid or too large.
     pub(crate) fn new(pattern: &str, flags: &str) -> Result<JavaRegex> {
         let flags = Flags::parse(flags)?;
         let body = if flags.literal { regex::escape(pattern) } else { translate(pattern, flags.unicode_classes) };
@@ -61,12 +61,12 @@ impl JavaRegex {
         }
     }
 
-    /// Compiles an expression that finds whole texts only.
+    /// Compiles an expression that must match the whole text.
     ///
     /// # Errors
     /// See [`JavaRegex::new`].
     pub(crate) fn whole(pattern: &str) -> Result<JavaRegex> {
-        // Alone first: a bracket too many could find its partner in what is put around it.
+        // It is compiled alone first, because an unbalanced parenthesis could pair with the wrapping group.
         JavaRegex::new(pattern, "").and_then(|_| JavaRegex::new(&format!(r"\A(?:{pattern})\z"), ""))
     }
 
@@ -122,7 +122,7 @@ impl JavaRegex {
         }
     }
 
-    /// Where the next look begins after a match that ended here: past a character where the match was empty.
+    /// Returns where the next search starts after a match: one character further if the match was empty.
     pub(crate) fn after(text: &str, (start, end): (usize, usize)) -> usize {
         if end > start {
             return end;
@@ -130,7 +130,7 @@ impl JavaRegex {
         end + text.get(end..).and_then(|rest| rest.chars().next()).map_or(1, char::len_utf8)
     }
 
-    /// What a replacement stands for: `$1`, `${name}`, `\$`.
+    /// Expands `$1`, `${name}` and `\$` in a replacement.
     pub(crate) fn expand(&self, replacement: &str, text: &str, groups: &Groups, out: &mut String) {
         let group = |number: usize| groups.get(number).and_then(|(start, end)| text.get(start..end)).unwrap_or_default();
         let mut letters = replacement.chars().peekable();
@@ -198,7 +198,7 @@ impl Flags {
     }
 }
 
-/// Java's short classes know ASCII only, and some have other names.
+/// Translates Java's syntax. Its predefined classes are ASCII-only, and some have other names.
 fn translate(pattern: &str, unicode_classes: bool) -> String {
     let mut out = String::with_capacity(pattern.len() + 16);
     let mut letters = pattern.chars().peekable();

@@ -43,7 +43,7 @@ fn coefficient(settings: &mut Map<String, Value>, name: &str, usual: f64) -> Res
     }
 }
 
-/// What Java calls the type of a value.
+/// Returns Java's name for the type of a value.
 fn type_name(value: &Value) -> &'static str {
     match value {
         Value::Null => "null",
@@ -91,7 +91,7 @@ impl Seasons {
 }
 
 impl Model {
-    /// Reads the model of this name; `None` where there is none.
+    /// Reads the model with this name. Returns `None` if the name is unknown.
     ///
     /// # Errors
     /// Settings that it does not have.

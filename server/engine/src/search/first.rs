@@ -16,7 +16,7 @@ use tantivy::DocId;
 /// The first `limit` matches, in no order.
 ///
 /// # Errors
-/// An index that cannot be read.
+/// The index cannot be read.
 pub(super) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, patience: &Patience<'_>) -> Result<Vec<Candidate>> {
     let mut runs: Vec<(Run, bool, usize)> = Vec::new();
     for (at, segment) in segments.iter().enumerate() {
@@ -68,7 +68,7 @@ pub(super) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, patien
 /// page of a scroll costs the same wherever it is.
 ///
 /// # Errors
-/// An index that cannot be read.
+/// The index cannot be read.
 pub(super) fn sequenced_after(segments: &mut [Segment<'_>], after: i64, limit: usize, patience: &Patience<'_>) -> Result<Vec<Candidate>> {
     let after = tantivy::i64_to_u64(after);
     let lowest = |(bounds, _): (Option<(u64, u64)>, bool)| bounds.filter(|(_, high)| *high > after).map(|(low, _)| low);

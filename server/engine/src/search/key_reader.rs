@@ -191,7 +191,7 @@ impl KeyReader {
         }
     }
 
-    /// Returns the script, if one computes strings. Their keys have several words, of which [`Self::key`] returns the first.
+    /// Returns the script, if one computes strings. Their keys have several `u64` values, of which [`Self::key`] returns the first.
     pub(super) fn text_script(&self) -> Option<&ScriptKeys> {
         match self {
             KeyReader::Script(script) if script.is_text => Some(script),

@@ -70,7 +70,7 @@ impl Resolved {
     /// Returns the source of a document, or `None` if it does not exist.
     ///
     /// # Errors
-    /// The query runs in a place where documents are not looked up.
+    /// The query runs in a request that does not look documents up.
     pub(super) fn document(&self, lookup: &Lookup) -> Result<Option<&Value>> {
         let found = self.documents.iter().find(|(known, _)| known == lookup).map(|(_, source)| source.as_ref());
         found.ok_or_else(|| Error::illegal_argument(format!("a query cannot refer to the document [{}] here", lookup.id)))

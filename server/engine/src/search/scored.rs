@@ -99,7 +99,7 @@ impl<'p> Scored<'p> {
     /// Scores every match of the segment, with the filter leading.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn among(&mut self, segment: &mut Segment<'_>) -> Result<()> {
         let place = segment.place;
         let sequence = Sequence::open(place)?;
@@ -121,7 +121,7 @@ impl<'p> Scored<'p> {
     /// Lets the scoring part lead: finds competitive documents, then checks them against the filter.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn leading(&mut self, place: SegmentContext<'_>) -> Result<()> {
         let mut admitted = Admitted::new(place, self.split.filter.as_ref())?;
         let mut sequence = Sequence::open(place)?;
@@ -200,7 +200,7 @@ impl<'s> Admitted<'s> {
     }
 
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn has(&mut self, doc: DocId) -> Result<bool> {
         let Some(matches) = &mut self.matches else { return Ok(self.alive.is_none_or(|alive| alive.is_alive(doc))) };
         let (block, at) = (doc as usize / BLOCK, doc as usize % BLOCK);

@@ -9,7 +9,7 @@ use tandem_common::Result;
 /// The keys up to which documents were on earlier pages; `None` where none of the segment can have been.
 ///
 /// # Errors
-/// A value that is none of its field's.
+/// A value is not valid for its field.
 pub(super) fn keys_after(keys: &[SortKey<'_>], readers: &[KeyReader], values: Option<&[Value]>) -> Result<Option<SmallVec<[u64; 2]>>> {
     let Some(values) = values else { return Ok(None) };
     let (mut after, mut remaining) = (SmallVec::new(), keys.len());
@@ -24,7 +24,7 @@ pub(super) fn keys_after(keys: &[SortKey<'_>], readers: &[KeyReader], values: Op
             after.push(key.key_after(reader, value)?);
             continue;
         };
-        // No document equals it, so the values behind it decide nothing: the pages have reached the integer before it.
+        // No document equals a fraction, so the later sort values do not matter. The search continues after the preceding integer.
         let before = if key.is_ascending() { number.floor() } else { number.ceil() };
         if before.abs() > i64::MAX as f64 && (before < 0.0) == key.is_ascending() {
             // There is none, and the beginning of a document's keys is lower than all of them.

@@ -12,7 +12,7 @@ use tandem_common::mapping::FieldType;
 /// Returns a shard's best value of the primary sort field, or `None` if that field does not order shards.
 ///
 /// # Errors
-/// An index that cannot be read.
+/// The index cannot be read.
 pub(super) fn best_value(context: &QueryContext<'_>, specs: &[SortSpec]) -> Result<Option<SortValue>> {
     let Some(spec) = specs.first() else { return Ok(None) };
     let Some((_, leaf)) = context.shard.schema.mapping().field(&spec.field) else { return Ok(None) };

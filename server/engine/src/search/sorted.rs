@@ -1,8 +1,7 @@
-//! The best documents by a sort, without looking at most of the others.
+//! Collects the top docs of a sorted search, skipping non-competitive blocks.
 //!
-//! Between which keys the documents of a block lie is known without reading it. So the block that may have the best one comes first,
-//! and once the best of those that are left cannot beat the worst that is kept, nothing else can. Blocks are queued by groups first, so
-//! that most of them are never seen one by one.
+//! The range of sort keys in a block is known without reading it. Blocks are visited in the order of their best key, and the search stops
+//! when no remaining block can beat the worst top doc. Blocks are queued in groups first, so most are never examined individually.
 
 use super::collect::{Best, Candidate};
 use super::filter::{self, NO_BLOCK};
@@ -20,14 +19,14 @@ use std::sync::Arc;
 use tandem_common::Result;
 use tantivy::DocId;
 
-/// With fewer matches than one in so many documents, nearly each block has one that may be the best, and few have two.
+/// If fewer than one in this many documents match, nearly every block is competitive but has at most one match.
 const RARE: u64 = 100;
 
 /// One segment that is searched.
 struct Segment<'m, 's> {
     found: &'m mut filter::Segment<'s>,
     readers: Vec<KeyReader>,
-    /// The keys of what the search goes on after.
+    /// The keys of `search_after`.
     after: Option<SmallVec<[u64; 2]>>,
     seq_nos: Option<Arc<NumberColumn>>,
 }
@@ -48,7 +47,7 @@ enum Level {
     Block,
 }
 
-/// A block, or the group that begins with it, that is still to be looked at.
+/// A block that is still to be visited, or the group that starts with it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Promise {
     /// No document of it has a lower key.
@@ -58,19 +57,19 @@ struct Promise {
     level: Level,
 }
 
-/// What hits are ordered by.
+/// The sort of a search.
 pub(super) struct Sorting<'k, 's> {
     pub(super) keys: &'k [SortKey<'s>],
-    /// The values that the search goes on after.
+    /// The values of `search_after`.
     pub(super) after: Option<&'k [Value]>,
     pub(super) limit: usize,
 }
 
 impl Sorting<'_, '_> {
-    /// The best matches, in no order; more than `limit` where keys of different segments do not compare.
+    /// Returns the top docs, unordered. There may be more than `limit` if keys are not comparable across segments.
     ///
     /// # Errors
-    /// An index that cannot be read, and values to go on after that are none of the fields'.
+    /// The index cannot be read, or a `search_after` value is not valid for its field.
     pub(super) fn find(
         &self,
         context: &QueryContext<'_>,
@@ -174,7 +173,8 @@ impl Sorting<'_, '_> {
 
     fn look_at(&self, segment: &mut Segment<'_, '_>, promise: &Promise, keys: &mut [u64; BLOCK], best: &mut Best) -> Result<()> {
         let block = promise.block as usize;
-        // Of equal documents the first one wins, and no document of the block may have come before those that are kept.
+        // Ties go to the lower sequence number, so a block whose best key equals that of the worst top doc can be skipped if it has only
+        // later documents.
         if self.keys.len() == 1 && best.equals_worst(promise.low) {
             let first = segment.seq_nos.as_ref().map_or(i64::MIN, |numbers| tantivy::u64_to_i64(numbers.bounds(block).0));
             if best.refuses_from(promise.low, first) {
@@ -205,7 +205,7 @@ impl Sorting<'_, '_> {
             return;
         }
         let keys = keys_from(first_key, self.keys, &segment.readers, doc, 0.0);
-        // What equals the values to start after was shown before.
+        // A document that equals `search_after` was already returned.
         if segment.after.as_ref().is_some_and(|after| keys <= *after) {
             return;
         }

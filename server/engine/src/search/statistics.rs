@@ -64,7 +64,7 @@ fn key_of(term: &Term) -> Cow<'_, str> {
 /// Collects the statistics that a search would be scored with on one shard.
 ///
 /// # Errors
-/// A query that does not fit the mapping.
+/// The query does not fit the mapping.
 pub fn dfs_phase(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, settings: &Settings) -> Result<Statistics> {
     let collected = Rc::new(RefCell::new(Statistics::default()));
     let mut failure = None;

@@ -28,7 +28,7 @@ const RARER: u32 = 64;
 /// How many postings a full block has.
 const POSTINGS: usize = 128;
 
-/// With `dis_max`, windows pay off once there is a posting for so many documents.
+/// With `dis_max`, windows pay off once there is a posting per this many documents.
 const DOCUMENTS_PER_POSTING: u64 = 64;
 
 /// A disjunction of terms with positive scores.
@@ -42,7 +42,7 @@ impl Words {
     /// Returns `None` unless `query` is such a disjunction.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn of(shard: &ShardSearcher, query: &dyn IndexQuery) -> Result<Option<Words>> {
         if matching(query).is::<TermQuery>() { Ok(None) } else { Self::within(shard, query, None, 1.0) }
     }
@@ -87,7 +87,7 @@ impl Words {
     /// Opens the postings of the terms in a segment. Returns `None` if tantivy's scorer would be faster.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn open(&self, segment: &SegmentReader) -> Result<Option<WordLists>> {
         let mut sum = WordLists::default();
         let postings = self.open_into(segment, &mut sum)?;
@@ -183,7 +183,7 @@ impl WordLists {
     }
 
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn find(
         &mut self,
         place: SegmentContext<'_>,

@@ -91,7 +91,7 @@ impl FieldDataCache {
     /// The words of a field in a segment of `searcher`. Blocking.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub fn get(&self, searcher: &Searcher, segment: &SegmentReader, field: Field) -> Result<Arc<FieldData>> {
         let key = (segment.segment_id(), field);
         if let Some(known) = self.kept.lock().get(&key) {
@@ -121,7 +121,7 @@ impl FieldDataCache {
     /// How many bytes the terms of a field have in all segments. Blocking where a segment was not measured before.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub fn dictionary_bytes(&self, searcher: &Searcher, field: Field) -> Result<u64> {
         let mut sum = 0;
         for segment in searcher.segment_readers() {

@@ -1,5 +1,5 @@
-//! A document on its way into the index, read in place: the index library asks for its values one by one, and each is handed
-//! over as it lies here, never copied into a form of the library's own.
+//! A document on its way into the index, read in place: tantivy asks for its values one by one, and each is handed over as it lies here,
+//! never copied into a form of the library's own.
 
 use bytes::Bytes;
 use std::iter::Empty;

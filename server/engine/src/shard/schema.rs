@@ -1,15 +1,14 @@
-//! From a mapping to the fields of the index, and from a parsed document to an index document.
+//! Derives the tantivy schema from a mapping, and builds tantivy documents from parsed documents.
 //!
 //! The schema is append-only: it depends on the mapping and on the schema before it, so that an index can be reopened
 //! with more fields while its old segments stay as they are.
 //!
-//! Every leaf is a field of its own, named by its path. Text has frequencies, positions and lengths; a keyword is one term and
-//! a column; whole numbers and booleans are terms and a column; floats and dates are a column alone, which ranges and terms
-//! search as quickly. Ranges have two columns, one for each end, flat objects two fields: the values, and the values with
-//! their paths; what may be suggested stands a second time, behind what its analyzer made of it. The second is named after the
-//! first with `..` and a word: no path of a mapping has an empty part. `exists` and the number of documents that scores are
-//! computed with come from the column of a leaf. For leaves without one, `_field_names` holds the path of every leaf that a
-//! document has a value in.
+//! Every leaf is a field of its own, named by its path. A text field has frequencies, positions and norms. Keywords, integers and booleans
+//! have terms and doc values. Floats and dates have only doc values, on which range and term queries are as fast. Some leaves have a second
+//! field: the upper bounds of a range, the values of a flat object with their paths, and the suggestions of a completion field, prefixed
+//! with their analyzed form. Its name is that of the first plus `..` and a suffix, which no path of a mapping can contain. `exists` and the
+//! document count for scoring come from the doc values of a leaf. For leaves without them, `_field_names` holds the path of every leaf in
+//! which a document has a value.
 
 mod analyze;
 mod fields;
@@ -29,13 +28,13 @@ use tandem_common::{PrimaryTerm, SeqNo};
 use tantivy::schema::{FAST, Field, FieldEntry, FieldType as TypeOfField, NumericOptions, STORED, Schema};
 use tantivy::tokenizer::{PreTokenizedString, Token};
 
-/// How many text fields keep lengths: each costs a byte per document, whether or not a document has the field.
+/// The maximum number of text fields with norms. Each costs a byte per document, whether or not the document has the field.
 const NORMED_FIELDS_MAX: usize = 256;
 
 /// About how many values a document has beside those of its leaves.
 const SYSTEM_VALUES: usize = 12;
 
-/// The fields of one index. Field numbers are never used again.
+/// The fields of one index. Field numbers are never reused.
 pub struct ShardSchema {
     schema: Schema,
     mapping: Arc<Mapping>,
@@ -45,7 +44,7 @@ pub struct ShardSchema {
     second_fields: HashMap<u32, Field>,
     /// Whether a leaf is named in `_field_names`, by the leaf's number.
     named_leaves: Vec<bool>,
-    /// The leaves whose values are made of words, by number.
+    /// The numbers of the leaves whose values are computed from their tokens: token counts and suggestions.
     analyzed_values: Vec<u32>,
     id: Field,
     source: Field,
@@ -55,30 +54,30 @@ pub struct ShardSchema {
     routing: Field,
     field_names: Field,
     ignored: Field,
-    /// `_doc_count`: for how many documents one stands in aggregations, where it says so.
+    /// `_doc_count`: how many documents this one counts as in aggregations, if given.
     doc_count: Field,
     nested: Option<NestedFields>,
 }
 
-/// What the documents of nested objects have; only indices that have such objects have these fields.
+/// The metadata fields of nested documents. Only indices with nested objects have them.
 #[derive(Clone, Copy, Debug)]
 pub struct NestedFields {
-    /// `_nested_path`: the path of the object. Documents without it are those that clients know.
+    /// `_nested_path`: the path of the object. Root documents do not have it.
     pub path: Field,
-    /// `_root`: the id of the outermost document around it, which goes with it when that is replaced.
+    /// `_root`: the id of the root document. Replacing that document deletes its nested documents by this term.
     pub root: Field,
 }
 
-/// What the index keeps of an operation beside its fields.
+/// The metadata of an operation that is indexed with its document.
 #[derive(Clone, Debug)]
 pub struct DocumentMeta<'a> {
     /// The document's id.
     pub id: &'a str,
     /// Its routing, if it was given.
     pub routing: Option<&'a str>,
-    /// The position of the operation in the log.
+    /// The sequence number of the operation.
     pub seq_no: SeqNo,
-    /// The term under which it was sequenced.
+    /// The primary term under which it was first sequenced.
     pub op_term: PrimaryTerm,
     /// The document's version.
     pub version: i64,
@@ -86,12 +85,12 @@ pub struct DocumentMeta<'a> {
     pub source: Bytes,
 }
 
-/// The term in `_field_names` of a text without a single word: it exists, and does not count for scores.
+/// The `_field_names` term for a text without tokens. The field exists, but does not count in the statistics for scoring.
 fn wordless(path: &str) -> String {
     format!("\u{0}{path}")
 }
 
-/// The name of the column of upper ends of a range.
+/// The name of the column with the upper bounds of a range field.
 pub(crate) fn upper_name(path: &str) -> String {
     format!("{path}..upper")
 }
@@ -101,7 +100,7 @@ pub(crate) fn entries_name(path: &str) -> String {
     format!("{path}..entries")
 }
 
-/// The name of the field of what may be suggested, by what it is found by.
+/// The name of the field with the suggestions of a completion field.
 pub(crate) fn suggestions_name(path: &str) -> String {
     format!("{path}..suggestions")
 }
@@ -110,7 +109,7 @@ fn token_of(word: PlacedWord) -> Token {
     Token { text: word.text, position: word.position, position_length: word.length, ..Token::default() }
 }
 
-/// Whether the column of a field has a value for every document that has one. A normalizer may make nothing of a text.
+/// Whether every document with a value in the field has a doc value. A normalizer may produce no token for a value.
 fn is_counted(entry: &FieldEntry) -> bool {
     match entry.field_type() {
         TypeOfField::Str(options) => options.get_fast_field_tokenizer_name() == Some("raw"),
@@ -174,12 +173,12 @@ impl ShardSchema {
         }
     }
 
-    /// The index library's schema.
+    /// The tantivy schema.
     pub fn tantivy(&self) -> &Schema {
         &self.schema
     }
 
-    /// The mapping behind it.
+    /// The mapping that it was derived from.
     pub fn mapping(&self) -> &Arc<Mapping> {
         &self.mapping
     }
@@ -194,7 +193,7 @@ impl ShardSchema {
         self.second_fields.get(&leaf).copied()
     }
 
-    /// `_id`: one untouched term, stored.
+    /// `_id`: one unanalyzed term, stored.
     pub fn id(&self) -> Field {
         self.id
     }
@@ -219,7 +218,7 @@ impl ShardSchema {
         self.version
     }
 
-    /// `_routing`: one untouched term, stored.
+    /// `_routing`: one unanalyzed term, stored.
     pub fn routing(&self) -> Field {
         self.routing
     }
@@ -239,12 +238,12 @@ impl ShardSchema {
         self.schema.get_field(path).is_ok_and(|field| is_counted(self.schema.get_field_entry(field)))
     }
 
-    /// The terms of `_field_names` for a path without a column: that it exists, and that it exists without a word.
+    /// The `_field_names` terms for a path without doc values: one for a value, and one for a value without tokens.
     pub fn field_name_terms(&self, path: &str) -> (tantivy::Term, tantivy::Term) {
         (tantivy::Term::from_field_text(self.field_names, path), tantivy::Term::from_field_text(self.field_names, &wordless(path)))
     }
 
-    /// What nested documents have, if there can be any.
+    /// The fields of nested documents, if the mapping has nested objects.
     pub fn nested(&self) -> Option<NestedFields> {
         self.nested
     }
@@ -376,7 +375,7 @@ mod tests {
         for (field, entry) in first.tantivy().fields() {
             assert_eq!(second.tantivy().get_field_entry(field), entry);
         }
-        // A schema read back from disk leads to the same.
+        // A schema that is read back from disk gives the same result.
         let text = serde_json::to_string(second.tantivy()).unwrap();
         let read: Schema = serde_json::from_str(&text).unwrap();
         assert_eq!(ShardSchema::derive(Arc::clone(second.mapping()), Some(&read)).tantivy(), second.tantivy());

@@ -54,7 +54,7 @@ struct Running {
 #[derive(Debug, Default)]
 struct Described {
     description: String,
-    /// Why it was cancelled, and when, in milliseconds since 1970.
+    /// Why it was cancelled, and when, in epoch milliseconds.
     cancelled: Option<(String, i64)>,
 }
 
@@ -67,13 +67,13 @@ pub struct TaskInfo {
     pub action: String,
     /// On what; empty when there is nothing to say.
     pub description: String,
-    /// When it began, in milliseconds since 1970.
+    /// When it began, in epoch milliseconds.
     pub start_millis: i64,
     /// How long it has run.
     pub running: Duration,
     /// Whether it can be cancelled.
     pub cancellable: bool,
-    /// When it was cancelled, in milliseconds since 1970.
+    /// When it was cancelled, in epoch milliseconds.
     pub cancelled_millis: Option<i64>,
     /// The `X-Opaque-Id` that it came with.
     pub opaque_id: Option<String>,

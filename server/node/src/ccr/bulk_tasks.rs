@@ -19,7 +19,7 @@ pub struct BulkStatus {
     pub operation_type: String,
     /// The requested index pattern.
     pub pattern: String,
-    /// Milliseconds since 1970.
+    /// Epoch milliseconds.
     pub start_time: i64,
     /// The number of indices that succeeded.
     pub succeeded: u64,

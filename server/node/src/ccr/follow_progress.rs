@@ -38,7 +38,7 @@ pub(super) struct Progress {
     pub(super) write_millis: u64,
     /// The approximate lag in bytes, as last reported by the leader.
     pub(super) bytes_behind: u64,
-    /// When the leader last answered, in milliseconds since 1970.
+    /// When the leader last answered, in epoch milliseconds.
     pub(super) answered_millis: Option<i64>,
     /// The time of the last response, on the monotonic clock.
     answered: Option<Instant>,

@@ -1,6 +1,6 @@
-//! The columns of what shards did, which several tables share: each stands next to how its value is found.
+//! The statistics columns that several `_cat` tables share, each with the function that computes its value.
 //!
-//! What Tandem does not have, such as caches of queries, is zero.
+//! Figures of things that Tandem does not have are zero.
 
 use super::{Cell, Column, number, on_demand};
 use std::time::Duration;
@@ -23,7 +23,7 @@ pub(super) fn columns(figures: &[Figure]) -> Vec<Column> {
     figures.iter().map(|figure| figure.column).collect()
 }
 
-/// The values of a list of figures; nothing where there are none.
+/// The values of a list of figures; empty cells if there are no statistics.
 pub(super) fn cells<'a>(figures: &'a [Figure], stats: Option<&'a ShardStats>) -> impl Iterator<Item = Cell> + 'a {
     figures.iter().map(move |figure| stats.map_or(Cell::None, figure.value))
 }
@@ -49,7 +49,7 @@ fn no_time(_: &ShardStats) -> Cell {
     Cell::Time(Duration::ZERO)
 }
 
-/// What caches hold.
+/// Cache sizes.
 pub(super) const CACHES: [Figure; 5] = [
     figure("completion.size", &["cs", "completionSize"], "size of completion", |stats| Cell::Bytes(stats.completion.values().sum())),
     figure("fielddata.memory_size", &["fm", "fielddataMemory"], "used fielddata cache", |stats| {
@@ -82,7 +82,7 @@ pub(super) const REQUEST_CACHE: [Figure; 4] = [
     }),
 ];
 
-/// Flushes, reads by id, writes, merges and refreshes.
+/// Flushes, gets, indexing, merges and refreshes.
 pub(super) const WORK: [Figure; 28] = [
     figure("flush.total", &["ft", "flushTotal"], "number of flushes", |stats| count(stats.flush.count)),
     figure("flush.total_time", &["ftt", "flushTotalTime"], "time spent in flush", |stats| took(stats.flush)),
@@ -163,7 +163,7 @@ pub(super) const POINTS_OF_NODE: [Figure; 3] = [
     }),
 ];
 
-/// Points in time, as shards show them, and how often one was woken.
+/// Points in time as shards show them, and how often an idle shard was reactivated.
 pub(super) const POINTS_OF_SHARD: [Figure; 4] = [
     figure("search.point_in_time_current", &["spc", "searchPointInTimeCurrent"], "open point in time contexts", |stats| {
         count(stats.points_in_time.current)
@@ -203,7 +203,7 @@ pub(super) const SUGGESTIONS: [Figure; 3] = [
     figure("suggest.total", &["suto", "suggestTotal"], "number of suggest ops", no_count),
 ];
 
-/// Where a shard stands, which only shards show.
+/// The sequence numbers and checkpoints of a shard copy, which only shards show.
 pub(super) const POSITIONS: [Figure; 3] = [
     figure("seq_no.max", &["sqm", "maxSeqNo"], "max sequence number", |stats| Cell::Number(stats.max_seq_no)),
     figure("seq_no.local_checkpoint", &["sql", "localCheckpoint"], "local checkpoint", |stats| Cell::Number(stats.local_checkpoint)),

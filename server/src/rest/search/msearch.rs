@@ -1,4 +1,4 @@
-//! `_msearch`: pairs of a header line and a body line. Each pair is parsed as the `_search` call that it stands for.
+//! `_msearch`: pairs of a header line and a body line. Each pair is parsed as the equivalent `_search` call.
 
 use super::request;
 use super::response::{Rendered, ResponseFormat, millis};

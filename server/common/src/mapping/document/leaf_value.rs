@@ -1,4 +1,4 @@
-//! One value of one leaf, by the leaf's type.
+//! Parses one value of a leaf according to its type.
 
 use super::Reader;
 use crate::error::{Error, Result};
@@ -14,7 +14,7 @@ use crate::mapping::{FieldValue, LeafField, ParseMode};
 const TERM_BYTES_MAX: usize = 32_766;
 
 impl Reader<'_> {
-    /// A float beyond its type is shown as what it was read as.
+    /// The error for a float that is out of range shows the parsed value.
     pub(super) fn as_read<'v>(&self, leaf: &LeafField, value: &Json<'v>) -> Json<'v> {
         let infinite = |text: &str| match leaf.field_type {
             FieldType::RankFeature | FieldType::Float => text.parse().is_ok_and(|number: f64| round_to_float(number).is_infinite()),
@@ -94,7 +94,7 @@ impl Reader<'_> {
                 // Half floats are only rounded for the index.
                 let is_kept_whole = leaf.field_type == FieldType::HalfFloat && self.mode == ParseMode::Stored;
                 let read_as = if is_kept_whole { FieldType::Float } else { leaf.field_type };
-                // An empty text is no number, like null.
+                // An empty string is treated like null.
                 read_number(value, read_as, coerce, source)?.map(number_value).or_else(|| options.null_value.clone())
             }
             FieldType::UnsignedLong => {
@@ -104,7 +104,7 @@ impl Reader<'_> {
                 read_scaled(value, options.scaling_factor, coerce, source)?.map(FieldValue::Long).or_else(|| options.null_value.clone())
             }
             FieldType::Ip => Some(FieldValue::Ip(parse_ip(&read_text(value, source)?)?)),
-            // What is kept nowhere is not looked at.
+            // A value that is neither stored nor has doc values is not validated.
             FieldType::Binary if !options.store && !options.doc_values && !matches!(value.value, NodeValue::Object(_)) => None,
             FieldType::Binary => Some(FieldValue::Text(read_base64(value, source)?)),
             FieldType::GeoPoint => {

@@ -77,12 +77,12 @@ impl CompletionContext {
         })
     }
 
-    /// Returns what stands before each entry that has this value.
+    /// Returns the prefix of each entry that has this value.
     pub fn encode(&self, value: &str) -> String {
         format!("{}{END}", self.start_of(value))
     }
 
-    /// Returns what the entries start with whose value starts with `prefix`.
+    /// Returns the common prefix of the entries whose value starts with `prefix`.
     pub fn start_of(&self, prefix: &str) -> String {
         format!("{}{END}{}", self.name.replace([END, '\0'], " "), prefix.replace([END, '\0'], " "))
     }
@@ -117,7 +117,7 @@ impl CompletionContext {
     }
 }
 
-/// In a mapping, unlike in a request, a distance stands for the smallest cells that exceed it.
+/// In a mapping, unlike in a request, a distance selects the smallest cells that exceed it.
 fn read_mapped_precision(value: &Value) -> Result<usize> {
     let is_distance = java_value(value).parse::<u8>().is_err();
     Ok((geohash::read_precision(value)? - usize::from(is_distance)).max(1))

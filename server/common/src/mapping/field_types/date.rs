@@ -1,8 +1,8 @@
-//! Date formats: text to milliseconds since 1970, and back.
+//! Date formats: text to epoch milliseconds, and back.
 //!
-//! A format is a list of alternatives (`strict_date_optional_time||epoch_millis`), each a known name or a Java pattern. A month
-//! or day that a text leaves out is the first. What it leaves out of the time becomes the first moment of the day, or the last
-//! when rounding up, which is what makes `lte: 2024-01-31` include the whole day; and `lte: 2024-01` only that of the first.
+//! A format is a list of alternatives (`strict_date_optional_time||epoch_millis`), each a named format or a Java pattern. A missing month
+//! or day is the first. Missing time fields take their lowest value, or their highest when rounding up. So `lte: 2024-01-31` includes the
+//! whole day, and `lte: 2024-01` includes only 1 January.
 
 use super::civil::{DAY_MILLIS, civil_from_days};
 use super::date_parts::{Impossible, Parts};
@@ -11,7 +11,7 @@ use super::moment::{Moment, print_instant};
 use crate::error::{Error, Result};
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 
-/// The format of a date field that names none.
+/// The default format of a date field.
 pub const DATE_FORMAT_DEFAULT: &str = "strict_date_optional_time||epoch_millis";
 
 /// A parsed format.
@@ -33,7 +33,7 @@ enum Alternative {
     Pattern(Pattern),
 }
 
-/// Whether left-out parts become the first or the last moment that they allow.
+/// Whether left-out parts become the first or the last instant that they allow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rounding {
     /// `2024-01-31` is its first millisecond.
@@ -42,9 +42,9 @@ pub enum Rounding {
     Up,
 }
 
-/// The patterns behind the names: the name, its pattern, and that of its `strict_` form if there is one. Beside Java's letters
-/// they have some of their own: `f` and `g` are fractions of up to nine or three digits, `R`, `I` and `i` year, week and day of
-/// ISO weeks, `W` is an offset with a colon.
+/// The named formats: the name, its pattern, and that of its `strict_` form if there is one. Besides Java's letters, the patterns use some
+/// of their own: `f` and `g` are fractions of up to nine or three digits, `R`, `I` and `i` year, week and day of ISO weeks, `W` is an
+/// offset with a colon.
 const NAMED: &[(&str, &str, &str)] = &[
     ("basic_date", "yyyyMMdd", ""),
     ("basic_date_time", "yyyyMMdd'T'HHmmss.fX", ""),
@@ -104,7 +104,7 @@ impl DateFormat {
     /// Reads a format.
     ///
     /// # Errors
-    /// A name that is none and no pattern either: `Invalid format: [x]: Unknown pattern letter: o`.
+    /// The format is neither a known name nor a valid pattern: `Invalid format: [x]: Unknown pattern letter: o`.
     pub fn new(format: &str) -> Result<Self> {
         let mut alternatives = Vec::new();
         for name in format.split("||") {
@@ -123,7 +123,7 @@ impl DateFormat {
                 "epoch_millis" => Alternative::EpochMillis,
                 "epoch_second" => Alternative::EpochSecond,
                 _ => match (named(name), name.strip_prefix("strict_").and_then(named)) {
-                    // What has no separators is as wide as it is.
+                    // A format without separators has fixed field widths.
                     (Some((_, lenient, _)), _) => {
                         let is_strict = name.starts_with("basic_") || name == "rfc3339_lenient";
                         Alternative::Pattern(Pattern::named(lenient, is_strict).map_err(invalid)?)
@@ -143,10 +143,10 @@ impl DateFormat {
         &self.name
     }
 
-    /// Reads a text as milliseconds since 1970; `zone` counts where the text names none.
+    /// Parses a text into epoch milliseconds. `zone` applies if the text has none.
     ///
     /// # Errors
-    /// A text that fits no alternative.
+    /// The text matches no alternative.
     pub fn parse(&self, text: &str, rounding: Rounding, zone: Option<&TimeZone>) -> Result<i64> {
         self.parse_moment(text, rounding, zone).map(|moment| moment.millis)
     }
@@ -154,7 +154,7 @@ impl DateFormat {
     /// As [`DateFormat::parse`], to the nanosecond.
     ///
     /// # Errors
-    /// A text that fits no alternative.
+    /// The text matches no alternative.
     pub fn parse_moment(&self, text: &str, rounding: Rounding, zone: Option<&TimeZone>) -> Result<Moment> {
         if text.is_empty() {
             return Err(Error::illegal_argument("cannot parse empty date"));
@@ -234,7 +234,7 @@ impl DateFormat {
     }
 }
 
-/// The name that was spelled `dateOptionalTime` before, if this is one.
+/// Returns the current name for an old camel-case one such as `dateOptionalTime`.
 fn of_older_spelling(name: &str) -> Option<String> {
     if !name.starts_with(|letter: char| letter.is_ascii_lowercase()) || !name.contains(|letter: char| letter.is_ascii_uppercase()) {
         return None;
@@ -281,7 +281,7 @@ impl Alternative {
     fn parse(&self, text: &str) -> Option<Parts> {
         match self {
             Alternative::OptionalTime { strict, nanos } => {
-                // With nanoseconds a time says its seconds.
+                // In the format with nanoseconds, a time must include seconds.
                 parse_optional_time(text, *strict).filter(|parts| !nanos || parts.hour.is_none() || parts.second.is_some())
             }
             Alternative::EpochMillis => parse_epoch(text, 1),
@@ -300,7 +300,7 @@ fn parse_epoch(text: &str, scale: i64) -> Option<Parts> {
         return None;
     }
     let whole_millis = whole.parse::<i64>().ok()?.checked_mul(scale)?;
-    // What stands behind the point, in nanoseconds.
+    // The fraction, in nanoseconds.
     let digits = if scale == 1_000 { 9 } else { 6 };
     let part = if fraction.is_empty() { 0 } else { format!("{fraction:0<digits$}").get(..digits)?.parse::<i64>().ok()? };
     let part = if whole.starts_with('-') { -part } else { part };
@@ -309,7 +309,7 @@ fn parse_epoch(text: &str, scale: i64) -> Option<Parts> {
     Some(Parts { epoch: Some(Moment { millis, nanos }), ..Parts::default() })
 }
 
-/// How many digits a year may have where little is strict.
+/// The maximum number of year digits in a lenient format.
 pub(super) const LENIENT_YEAR_DIGITS_MAX: usize = 5;
 
 /// A reader over digits and separators.
@@ -404,7 +404,7 @@ fn parse_optional_time(text: &str, strict: bool) -> Option<Parts> {
     let plus = !negative && scanner.take(b'+');
     let start = scanner.at;
     let year = if strict { scanner.number(4, 9)? } else { scanner.number(1, LENIENT_YEAR_DIGITS_MAX)? };
-    // More than four digits need a sign, where anything is strict.
+    // In a strict format, a year of more than four digits needs a sign.
     if (plus && scanner.at - start <= 4) || (strict && !plus && !negative && scanner.at - start > 4) {
         return None;
     }
@@ -443,8 +443,9 @@ fn parse_optional_time(text: &str, strict: bool) -> Option<Parts> {
     scanner.done().then_some(parts)
 }
 
-/// The moment of a local time in a zone, by Java's rules. A time that the clocks skip moves forward by the gap. One that comes twice
-/// has the offset of the moment `from` that it was computed from, if that is one of the two, and else is the earlier one.
+/// Converts a local time in a zone to an instant, by Java's rules. A time in a gap moves forward by the length of the gap. A time in an
+/// overlap keeps the offset of the instant `from` that it was computed from, if that is one of the two, and otherwise takes the earlier
+/// instant.
 pub(super) fn to_utc(local_millis: i64, zone: Option<&TimeZone>, from: Option<i64>) -> i64 {
     let Some(zone) = zone else { return local_millis };
     let millis = |offset: Offset| i64::from(offset.seconds()) * 1_000;
@@ -457,7 +458,7 @@ pub(super) fn to_utc(local_millis: i64, zone: Option<&TimeZone>, from: Option<i6
     local_millis.saturating_sub(millis(offset))
 }
 
-/// How far a zone is ahead of UTC at a moment.
+/// The offset of a zone from UTC at an instant.
 pub(super) fn offset_millis(utc_millis: i64, zone: &TimeZone) -> i64 {
     let at = jiff::Timestamp::from_millisecond(utc_millis).unwrap_or(jiff::Timestamp::UNIX_EPOCH);
     i64::from(zone.to_offset(at).seconds()) * 1_000

@@ -1,9 +1,8 @@
 //! The catalogue of field types: their names, their parameters, and how each reads a value.
 //!
-//! *What it is*: one entry per type. · *Types to know*: [`FieldType`], [`Parameter`], [`DateFormat`]. · **Invariants**: a
-//! parameter is listed once per type, in the order in which OpenSearch prints it; what a parameter may become later is said
-//! here and nowhere else. · *How it fails*: the value readers return the cause; who calls them adds the field and the
-//! document. · *How it is tested*: beside the code.
+//! *What it is*: one entry per type. · *Types to know*: [`FieldType`], [`Parameter`], [`DateFormat`]. · **Invariants**: a parameter is
+//! listed once per type, in the order in which OpenSearch prints it; how a parameter may be updated is defined only here. · *How it fails*:
+//! the value readers return the cause; the caller adds the field and the document. · *How it is tested*: beside the code.
 
 mod binary;
 mod civil;
@@ -63,33 +62,33 @@ pub(super) use vector_mapping::{complete_vector, read_method};
 
 use serde::{Deserialize, Serialize};
 
-/// The longest beginning of words that is kept of a text that is searched while it is typed, in characters.
+/// The longest edge n-gram that `search_as_you_type` indexes, in characters.
 pub const TYPED_LENGTH_MAX: usize = 20;
 
-/// The analyzer that cuts a text into runs of `size` words of another one.
+/// The name of the analyzer that forms shingles of `size` tokens from the output of another.
 pub fn shingle_analyzer(analyzer: &str, size: usize) -> String {
     format!("{analyzer}\u{0}shingle\u{0}{size}")
 }
 
-/// The analyzer that keeps how such runs begin.
+/// The name of the analyzer that emits the edge n-grams of those shingles.
 pub fn prefix_analyzer(analyzer: &str, size: usize) -> String {
     format!("{analyzer}\u{0}prefix\u{0}{size}")
 }
 
-/// The analyzer, the size, and whether beginnings are kept, of a name that one of the two made.
+/// Splits such a name into the base analyzer, the shingle size, and whether it emits edge n-grams.
 pub fn split_typed_analyzer(name: &str) -> Option<(&str, usize, bool)> {
     let (rest, size) = name.rsplit_once('\u{0}')?;
     let (analyzer, kind) = rest.rsplit_once('\u{0}')?;
     Some((analyzer, size.parse().ok()?, kind == "prefix"))
 }
 
-/// What the values of a field are.
+/// The type of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FieldType {
     /// Analyzed text.
     Text,
-    /// Text taken whole.
+    /// An unanalyzed string.
     Keyword,
     /// 64 bits.
     Long,
@@ -107,49 +106,49 @@ pub enum FieldType {
     Float,
     /// A 16-bit float.
     HalfFloat,
-    /// A decimal, kept as a whole number of its smallest steps.
+    /// A decimal that is stored as an integer, multiplied by its scaling factor.
     ScaledFloat,
     /// True or false.
     Boolean,
-    /// A moment, kept in milliseconds since 1970.
+    /// An instant in epoch milliseconds.
     Date,
-    /// A moment, kept in nanoseconds since 1970.
+    /// An instant in epoch nanoseconds.
     DateNanos,
-    /// An address, of version 4 or 6.
+    /// An IPv4 or IPv6 address.
     Ip,
-    /// A place on earth.
+    /// A latitude and a longitude.
     GeoPoint,
     /// An object whose leaves are keywords under their paths.
     FlatObject,
     /// Bytes, written in base64.
     Binary,
-    /// One text that every document has.
+    /// A keyword with the same value in every document.
     ConstantKeyword,
-    /// Analyzed text without lengths and frequencies.
+    /// Analyzed text without norms and frequencies.
     MatchOnlyText,
-    /// Text taken whole, searched with patterns.
+    /// An unanalyzed string for wildcard searches.
     Wildcard,
-    /// From one 32-bit number to another.
+    /// A range of 32-bit integers.
     IntegerRange,
-    /// From one 64-bit number to another.
+    /// A range of 64-bit integers.
     LongRange,
-    /// From one 32-bit float to another.
+    /// A range of 32-bit floats.
     FloatRange,
-    /// From one 64-bit float to another.
+    /// A range of 64-bit floats.
     DoubleRange,
-    /// From one moment to another.
+    /// A range of dates.
     DateRange,
-    /// From one address to another.
+    /// A range of IP addresses.
     IpRange,
-    /// How many words a text has.
+    /// The number of tokens in a text.
     TokenCount,
-    /// What suggestions are made from.
+    /// The inputs of the completion suggester.
     Completion,
-    /// Analyzed text that is searched while it is typed.
+    /// Analyzed text with sub-fields for search as you type.
     SearchAsYouType,
-    /// Runs of the words of a text that is searched while it is typed; only such a text has one.
+    /// The implicit shingle sub-field of a `search_as_you_type` field.
     Shingle,
-    /// How runs of its words begin; only such a text has it.
+    /// The implicit edge n-gram sub-field of a `search_as_you_type` field.
     Prefix,
     /// Another name of a field; it has no values of its own.
     Alias,
@@ -221,7 +220,7 @@ impl FieldType {
         Self::ALL.iter().find(|(known, found)| *known == name && !found.is_implied()).map(|(_, found)| *found)
     }
 
-    /// Whether it comes with another field and cannot be asked for.
+    /// Whether it is an implicit sub-field, which a mapping cannot declare.
     pub fn is_implied(self) -> bool {
         matches!(self, FieldType::Shingle | FieldType::Prefix)
     }
@@ -231,13 +230,13 @@ impl FieldType {
         Self::ALL.iter().find(|(_, known)| *known == self).map_or("", |(name, _)| name)
     }
 
-    /// Whether `index.mapping.ignore_malformed` stands for its own parameter.
+    /// Whether `index.mapping.ignore_malformed` is the default of its `ignore_malformed`.
     pub(super) fn takes_index_wide_leniency(self) -> bool {
         let is_number = self.is_number() && !matches!(self, FieldType::ScaledFloat | FieldType::TokenCount);
         is_number || self.is_range() || matches!(self, FieldType::UnsignedLong | FieldType::Date | FieldType::DateNanos | FieldType::Ip)
     }
 
-    /// long, integer, short, byte, and counts of words.
+    /// long, integer, short, byte, token_count.
     pub fn is_whole_number(self) -> bool {
         matches!(self, FieldType::Long | FieldType::Integer | FieldType::Short | FieldType::Byte | FieldType::TokenCount)
     }
@@ -247,7 +246,7 @@ impl FieldType {
         matches!(self, FieldType::Double | FieldType::Float | FieldType::HalfFloat)
     }
 
-    /// Any number; dates and booleans are none.
+    /// Any numeric type. Dates and booleans do not count.
     pub fn is_number(self) -> bool {
         self.is_whole_number() || self.is_float() || matches!(self, FieldType::UnsignedLong | FieldType::ScaledFloat)
     }
@@ -257,12 +256,12 @@ impl FieldType {
         matches!(self, FieldType::Date | FieldType::DateNanos)
     }
 
-    /// Text that is cut into words.
+    /// Whether its values are analyzed into tokens.
     pub fn is_text(self) -> bool {
         matches!(self, FieldType::Text | FieldType::MatchOnlyText | FieldType::SearchAsYouType) || self.is_implied()
     }
 
-    /// Text that is searched as a whole, through its terms.
+    /// Whether each value is indexed as one term.
     pub fn is_keyword(self) -> bool {
         matches!(self, FieldType::Keyword | FieldType::Wildcard | FieldType::Completion | FieldType::Join)
     }
@@ -282,7 +281,7 @@ impl FieldType {
         matches!(self, FieldType::KnnVector | FieldType::Join | FieldType::RankFeature | FieldType::RankFeatures | FieldType::Percolator)
     }
 
-    /// From one value to another.
+    /// Whether it is a range type.
     pub fn is_range(self) -> bool {
         self.bound_type().is_some()
     }
@@ -325,7 +324,7 @@ mod tests {
     fn every_type_has_one_name() {
         for (name, field_type) in FieldType::ALL {
             assert_eq!(field_type.name(), name);
-            // What comes with another field cannot be asked for.
+            // An implicit type cannot be declared.
             assert_eq!(FieldType::from_name(name), (!field_type.is_implied()).then_some(field_type));
         }
         assert_eq!(FieldType::from_name("object"), None);

@@ -5,10 +5,10 @@ use super::date::{DateFormat, Rounding, Scanner, offset_millis, print_optional_t
 use crate::error::{Error, Result};
 use jiff::tz::TimeZone;
 
-/// A moment: milliseconds since 1970, and the nanoseconds beyond them.
+/// A moment: epoch milliseconds, and the nanoseconds beyond them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Moment {
-    /// Milliseconds since 1970, rounded down.
+    /// Epoch milliseconds, rounded down.
     pub millis: i64,
     /// Nanoseconds beyond, from 0 to 999,999.
     pub nanos: u32,

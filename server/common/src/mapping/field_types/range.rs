@@ -9,13 +9,13 @@ use std::net::Ipv6Addr;
 /// The ends of a range, both inside.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum RangeBounds {
-    /// Whole numbers, milliseconds, and floats as [`sortable_double`] makes them.
+    /// Integers, milliseconds, and floats as [`sortable_double`] makes them.
     Number(i64, i64),
     /// Addresses.
     Ip(Ipv6Addr, Ipv6Addr),
 }
 
-/// A float as a whole number that keeps its order.
+/// A float as an integer that keeps its order.
 pub fn sortable_double(value: f64) -> i64 {
     let bits = value.to_bits().cast_signed();
     bits ^ ((bits >> 63) & i64::MAX)

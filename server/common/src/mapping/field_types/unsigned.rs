@@ -1,4 +1,4 @@
-//! Whole numbers of 64 bits without a sign.
+//! Integers of 64 bits without a sign.
 
 use super::super::FieldValue;
 use super::values::{java_parse_double, not_numeric};
@@ -17,7 +17,7 @@ fn looks_whole(text: &str) -> bool {
     !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// The whole number before the point of a plain decimal: a float would not hold all its digits.
+/// The integer before the point of a plain decimal: a float would not hold all its digits.
 fn before_point(text: &str) -> Option<&str> {
     let (whole, fraction) = text.split_once('.')?;
     (looks_whole(whole) && fraction.bytes().all(|byte| byte.is_ascii_digit())).then_some(whole)
@@ -71,7 +71,7 @@ pub(in crate::mapping) fn unsigned_from_text(text: &str) -> Result<u64> {
     }
 }
 
-/// A number of a query as the field would hold it; `None` for a fraction that no whole number equals.
+/// A number of a query as the field would hold it; `None` for a fraction that no integer equals.
 ///
 /// # Errors
 /// Text that is no number, or one out of range.

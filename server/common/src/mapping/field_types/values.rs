@@ -110,7 +110,7 @@ pub(in crate::mapping) fn number_from_text(text: &str, field_type: FieldType) ->
     if (low..=high).contains(&whole) { Ok(Number::Whole(whole)) } else { Err(out_of_range()) }
 }
 
-/// A number of a query as the field would hold it; `None` for a fraction that no whole number equals.
+/// A number of a query as the field would hold it; `None` for a fraction that no integer equals.
 ///
 /// # Errors
 /// Text that is no number, or one out of the type's range.
@@ -258,7 +258,7 @@ pub(in crate::mapping) fn read_text<'a>(node: &'a Node<'_>, source: &[u8]) -> Re
     }
 }
 
-/// A decimal as the whole number of steps that a scaled float keeps.
+/// A decimal as the integer of steps that a scaled float keeps.
 pub fn scaled(value: f64, factor: f64) -> i64 {
     // Java rounds halves up.
     (value * factor + 0.5).floor() as i64

@@ -180,7 +180,7 @@ pub(in crate::mapping) fn read_vector(node: &Node<'_>, source: &[u8]) -> Result<
     Ok(vector)
 }
 
-/// Packs two elements into each word, the first in the low half. An odd last element is padded with zero.
+/// Packs two elements into each `u64`, the first in the low half. An odd last element is padded with zero.
 pub(in crate::mapping) fn pack_vector(vector: &[f32]) -> Box<[u64]> {
     vector.chunks(2).map(|pair| pair.iter().rev().fold(0, |word, element| word << 32 | u64::from(element.to_bits()))).collect()
 }

@@ -107,7 +107,8 @@ impl Edge {
         self.side(other.0) * self.side(other.1) < 0.0 && other.side(self.0) * other.side(self.1) < 0.0
     }
 
-    /// What it adds to the winding number of a ring around a point: 1 if it passes upwards to the right of it, -1 if downwards.
+    /// The edge's contribution to the winding number of a ring around a point: 1 if it passes upwards to the right of the point, -1 if
+    /// downwards.
     #[inline]
     pub fn winding(self, point: Point) -> i32 {
         match (self.0.y > point.y, self.1.y > point.y) {

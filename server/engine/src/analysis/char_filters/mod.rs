@@ -56,7 +56,7 @@ pub(super) trait CharFilter: Send + Sync + std::fmt::Debug {
 /// The filter that a section of settings describes; `None` for a type that does not exist.
 ///
 /// # Errors
-/// Settings that are missing or wrong.
+/// A setting is missing or invalid.
 pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Arc<dyn CharFilter>>> {
     Ok(Some(match type_name {
         "html_strip" => Arc::new(html_strip::HtmlStrip::new(section.list("escaped_tags").unwrap_or_default())),

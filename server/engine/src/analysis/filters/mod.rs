@@ -130,7 +130,7 @@ fn missing(reason: impl Into<String>) -> Error {
 /// The filter that a section of settings describes; `None` for a type that does not exist.
 ///
 /// # Errors
-/// Settings that are missing or wrong.
+/// A setting is missing or invalid.
 pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Part>> {
     let filter = match type_name {
         "lowercase" => Filter::word(match section.text("language").map(str::to_lowercase).as_deref() {

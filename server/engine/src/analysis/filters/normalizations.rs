@@ -1,9 +1,9 @@
-//! Filters that write letters of a language in one way: the `*_normalization` filters and `scandinavian_folding`.
+//! Language-specific normalization: the `*_normalization` filters and `scandinavian_folding`.
 
 use crate::analysis::chain::{Fate, WordFilter};
 use crate::analysis::token::Word;
 
-/// Which language's letters.
+/// The language whose spelling is normalized.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::analysis) enum Normalization {
     Arabic,
@@ -61,7 +61,7 @@ impl WordFilter for Normalization {
     }
 }
 
-/// Each letter by another or by none.
+/// Replaces or removes each character.
 fn letters(text: &mut String, change: fn(char) -> Option<char>) {
     *text = text.chars().filter_map(change).collect();
 }
@@ -86,15 +86,15 @@ fn persian(letter: char) -> Option<char> {
     })
 }
 
-/// `ä`, `ö`, `ü` lose their dots, `ae` and `oe` their e, `ue` too unless a vowel or q stands before it.
+/// `ä`, `ö` and `ü` become `a`, `o` and `u`. `ae` and `oe` lose their e, and so does `ue` unless a vowel or q precedes it.
 fn german(text: &mut String) {
     #[derive(PartialEq)]
     enum State {
-        /// Nothing to mind.
+        /// No rule applies to the next letter.
         Plain,
-        /// An e would go.
+        /// A following e is removed.
         Umlaut,
-        /// A u may stay what it is.
+        /// A following u does not start an umlaut.
         Vowel,
     }
     let mut state = State::Plain;
@@ -144,7 +144,7 @@ fn german(text: &mut String) {
     *text = out;
 }
 
-/// One way to write å, ä and ö; folded, they lose their marks.
+/// Unifies the spellings of å, ä and ö. With `folded`, it also removes their diacritics.
 fn scandinavian(text: &mut String, folded: bool) {
     let mut out = String::with_capacity(text.len());
     let mut letters = text.chars().peekable();
@@ -219,7 +219,7 @@ fn serbian(text: &mut String) {
     *text = out;
 }
 
-/// Arabic letters as Sorani has them; invisible signs go.
+/// Normalizes Arabic letters to their Sorani forms, and removes format characters.
 fn sorani(text: &mut String) {
     let source: Vec<char> = text.chars().collect();
     let mut out = String::with_capacity(text.len());
@@ -247,7 +247,7 @@ fn sorani(text: &mut String) {
     *text = out;
 }
 
-/// Signs without a shape.
+/// Whether a character is an invisible format character.
 fn is_format(letter: char) -> bool {
     matches!(
         letter,
@@ -264,7 +264,7 @@ fn hindi(text: &mut String) {
     while let Some(letter) = source.get(place).copied() {
         place += 1;
         let plain = match letter {
-            // A dead n is the dot above.
+            // A dead n (n with a virama) becomes an anusvara.
             '\u{928}' if source.get(place) == Some(&'\u{94D}') => {
                 place += 1;
                 '\u{902}'
@@ -318,13 +318,13 @@ fn bengali(text: &mut String) {
             '\u{9DC}' | '\u{9DD}' => out.push('\u{9B0}'),
             '\u{9CE}' => out.push('\u{9A4}'),
             '\u{999}' => out.push('\u{982}'),
-            // At the end of a longer word it goes, of a shorter one it is an h; before a letter it doubles it.
+            // A final visarga is removed from a long word and becomes an h in a short one. Before a letter, it doubles that letter.
             '\u{983}' => match next {
                 None if out.len() > 2 => {}
                 None => out.push('\u{9B9}'),
                 Some(next) => out.push(next),
             },
-            // A y that is joined to the letter before: behind the first letter it is heard as a vowel.
+            // A ya-phala, a y joined to the previous letter, is pronounced as a vowel after the first letter.
             '\u{9CD}' if next == Some('\u{9AF}') => {
                 place += 1;
                 if out.len() == 1 {
@@ -332,7 +332,7 @@ fn bengali(text: &mut String) {
                     place += usize::from(source.get(place) == Some(&'\u{9BE}'));
                 }
             }
-            // A b that is joined doubles the letter before, unless that begins the word or is joined itself.
+            // A ba-phala, a joined b, doubles the previous letter, unless that starts the word or is joined itself.
             '\u{9CD}' if next == Some('\u{9AC}') => {
                 place += 1;
                 let joined = out.len().checked_sub(2).and_then(|at| out.get(at)) == Some(&'\u{9CD}');
@@ -346,7 +346,7 @@ fn bengali(text: &mut String) {
     *text = out.into_iter().collect();
 }
 
-/// Vowel signs that are written in two parts, in one.
+/// Two-part vowel signs and their composed forms.
 const INDIC_PAIRS: &[(char, char, char)] = &[
     ('\u{905}', '\u{93E}', '\u{906}'),
     ('\u{905}', '\u{949}', '\u{911}'),

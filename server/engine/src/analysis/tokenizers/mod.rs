@@ -32,7 +32,7 @@ pub(super) type Made = (Arc<dyn Tokenizer>, Option<Filter>);
 /// The tokenizer that a section of settings describes; `None` for a type that does not exist.
 ///
 /// # Errors
-/// Settings that are missing or wrong.
+/// A setting is missing or invalid.
 pub(super) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Made>> {
     let tokenizer: Arc<dyn Tokenizer> = match type_name {
         "standard" => Arc::new(standard::Standard { token_length_max: standard_length(section)? }),

@@ -31,7 +31,7 @@ pub(crate) struct TokenView<'t> {
 
 impl TokenView<'_> {
     pub(crate) fn value(&self) -> Value {
-        // The term is a `CharSequence` but no `String`, so it equals no string.
+        // The term is a `CharSequence` but not a `String`, so it equals no string.
         let term = Value::Object(Arc::new(Object::Builder(Mutex::new(self.term.to_owned()))));
         let numbers = [self.position, self.position_increment, self.position_length, self.start_offset, self.end_offset].map(Value::size);
         List::at_depth(ListKind::Token, 0, [term, self.token_type.into(), self.keyword.into()].into_iter().chain(numbers).collect())

@@ -11,7 +11,7 @@ use tandem_common::{Error, Result};
 const OUTPUT_BYTES_MAX: usize = 16 << 20;
 /// The maximum number of tags, list items and scope lookups in one request.
 const STEPS_MAX: usize = 5_000_000;
-/// Looking up a long name costs one more step for each so many bytes.
+/// Looking up a long name costs one more step per this many bytes.
 const NAME_BYTES_PER_STEP: usize = 32;
 
 /// What the templates of one request have used of their limits.

@@ -39,7 +39,7 @@ impl Value {
         Ok(self.json()?)
     }
 
-    /// Writes JSON. A number that equals the one at its place in `original` keeps the text that it has there.
+    /// Writes JSON. A number that equals the one at the same path in `original` keeps the text that it has there.
     ///
     /// # Errors
     /// The value is too large, or holds an object without a JSON form.

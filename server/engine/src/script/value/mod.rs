@@ -180,7 +180,7 @@ impl Value {
         if let Value::Bool(flag) = self { Some(*flag) } else { None }
     }
 
-    /// The milliseconds since 1970 of a `ZonedDateTime`.
+    /// The epoch milliseconds of a `ZonedDateTime`.
     pub fn as_date_millis(&self) -> Option<i64> {
         match self {
             Value::Time(time) if time.kind == TimeKind::Zoned => time.millis().ok(),

@@ -7,7 +7,7 @@ use tandem_common::mapping::field_types::GeoPoint;
 use tandem_common::mapping::field_types::geohash::letters_within;
 use tandem_common::{Error, Result};
 
-/// The letters of geohashes, each worth five bits.
+/// The characters of a geohash. Each encodes five bits.
 const LETTERS: [char; 32] = [
     '0', '1', '2', '3', '4', '5', '6', '7', '8', '9', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'j', 'k', 'm', 'n', 'p', 'q', 'r', 's', 't', 'u',
     'v', 'w', 'x', 'y', 'z',
@@ -26,7 +26,7 @@ impl Cells {
     /// Reads the `precision` of geohashes: a number of characters, or a distance that the cells shall not exceed.
     ///
     /// # Errors
-    /// What is neither, and more than 12 characters.
+    /// The value is neither, or is more than 12 characters.
     pub(super) fn geohash(precision: Option<&Node<'_>>) -> Result<Self> {
         let letters = match precision {
             None => 5,
@@ -45,7 +45,7 @@ impl Cells {
     /// Reads the `precision` of map tiles, which is a zoom level.
     ///
     /// # Errors
-    /// What is no number, or beyond 29.
+    /// The value is not a number, or is above 29.
     pub(super) fn tiles(precision: Option<&Node<'_>>) -> Result<Self> {
         let zoom = match precision {
             None => 7,
@@ -89,7 +89,7 @@ impl Cells {
     /// Reads a key such as `8/131/84`.
     ///
     /// # Errors
-    /// What is no such key.
+    /// The key is malformed.
     pub(super) fn tile(name: &str) -> Result<u64> {
         let parts: Vec<Option<u64>> = name.split('/').map(|part| part.parse().ok()).collect();
         match parts.as_slice() {
@@ -101,7 +101,7 @@ impl Cells {
     }
 }
 
-/// A whole number, also as text; fractions of numbers are cut off.
+/// Parses an integer, which may be a string. Fractions of numbers are truncated.
 fn whole(node: &Node<'_>) -> Result<Option<i64>> {
     match &node.value {
         NodeValue::Number(_) => super::params::long_of(node).map(Some),

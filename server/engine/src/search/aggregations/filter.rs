@@ -15,7 +15,7 @@ pub(super) struct Filter {
 
 impl Filter {
     /// # Errors
-    /// A query that does not fit the mapping.
+    /// The query does not fit the mapping.
     pub(super) fn new(query: &Query, context: &QueryContext<'_>) -> Result<Self> {
         let built = query.build_on_shard(context)?;
         let weight = built.weight(EnableScoring::disabled_from_searcher(&context.shard.searcher)).map_err(index_error)?;

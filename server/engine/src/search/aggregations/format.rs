@@ -16,9 +16,9 @@ pub(in crate::search) enum Format {
     Unmapped,
     /// Texts.
     Text,
-    /// Whole numbers.
+    /// Integers.
     Long,
-    /// Whole numbers beyond those with a sign.
+    /// Integers beyond those with a sign.
     Unsigned,
     /// Numbers.
     Double,
@@ -33,7 +33,7 @@ pub(in crate::search) enum Format {
         /// Whether the values are whole.
         is_whole: bool,
     },
-    /// Milliseconds since 1970.
+    /// Epoch milliseconds.
     Date {
         /// The format.
         format: String,

@@ -1,4 +1,4 @@
-//! The values that aggregations read: from the parameters and the mapping to the columns of a segment.
+//! The value sources of aggregations: resolves their parameters against the mapping.
 
 use super::collector::CollectorContext;
 use super::format::Format;
@@ -33,26 +33,26 @@ const WITHOUT_SCRIPTS: [&str; 5] = ["geo_bounds", "geo_distance", "geohash_grid"
 const VALUE_TYPES: [&str; 13] =
     ["string", "long", "integer", "short", "byte", "double", "float", "number", "numeric", "date", "ip", "boolean", "geo_point"];
 
-/// The kinds of values that an aggregation can work with.
+/// The kinds of values that an aggregation supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Accepts {
     /// Numbers, dates and booleans.
     Numbers,
-    /// Anything with a column.
+    /// Any field with doc values.
     Anything,
-    /// Places.
+    /// Geo points.
     Points,
 }
 
-/// What the values of a field are.
+/// The type of a field's values.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum ValuesKind {
     Long,
     Unsigned,
     Double,
-    /// Whole numbers that are multiplied with this.
+    /// Integers that are multiplied with this.
     Scaled(f64),
-    /// Milliseconds since 1970.
+    /// Epoch milliseconds.
     Date,
     /// Nanoseconds, which aggregations see as milliseconds.
     Nanos,
@@ -70,15 +70,15 @@ pub(super) struct ValuesField {
     pub(super) kind: ValuesKind,
     pub(super) missing: Option<Value>,
     pub(super) format: Format,
-    /// What reads dates in parameters such as bounds.
+    /// The format for dates in parameters such as bounds.
     pub(super) date_format: DateFormat,
-    /// The one text that all documents have: `_index` and constant keywords.
+    /// The value that all documents have, for `_index` and `constant_keyword` fields.
     pub(super) constant: Option<String>,
-    /// A path below a flat object, whose entries alone count.
+    /// A path in a flat object. Only its entries are read.
     pub(super) flat_path: Option<String>,
-    /// A field whose terms are its values, and which has no column.
+    /// A field without doc values, whose terms are loaded as fielddata.
     pub(super) words: Option<Field>,
-    /// Whether numbers are taken for texts (`value_type: string`).
+    /// Whether numbers are treated as strings (`value_type: string`).
     pub(super) as_text: bool,
     /// The script that computes the values. Then there is no column.
     pub(super) script: Option<Arc<ValuesScript>>,
@@ -88,14 +88,14 @@ impl ValuesParams {
     /// Reads `field`, `script`, `missing`, `format`, `time_zone` and `value_type`.
     ///
     /// # Errors
-    /// Values of the wrong shape.
+    /// A value is malformed.
     pub(super) fn read(params: &Params<'_>) -> Result<Self> {
         let script = if WITHOUT_SCRIPTS.contains(&params.kind) { None } else { params.script("script")? };
         let value_type = params.text("value_type")?;
         if let Some(unknown) = value_type.as_deref().filter(|name| !VALUE_TYPES.contains(name)) {
             return Err(params.refused("value_type", Error::illegal_argument(format!("Unknown value type [{unknown}]"))));
         }
-        // A number is a number of hours; `+0530` is none.
+        // A number is an offset in hours. `+0530` does not count as a number.
         let zone = params.text_or_number("time_zone")?;
         let zone =
             zone.map(|zone| zone.parse::<i32>().ok().filter(|_| zone.len() <= "+18".len()).map_or(zone, |hours| format!("{hours:+03}:00")));
@@ -104,7 +104,7 @@ impl ValuesParams {
     }
 
     /// # Errors
-    /// Neither a field nor a script.
+    /// There is neither a field nor a script.
     pub(super) fn check_field(&self) -> Result<()> {
         match (&self.field, &self.script) {
             (Some(_), _) | (_, Some(_)) => Ok(()),
@@ -112,10 +112,10 @@ impl ValuesParams {
         }
     }
 
-    /// What the field is on a shard; `None` where it is not mapped and nothing stands for what is missing.
+    /// Resolves the field on a shard. Returns `None` if it is unmapped and there is no `missing` value.
     ///
     /// # Errors
-    /// A field whose values the aggregation cannot work with.
+    /// The aggregation does not support the type of the field.
     pub(super) fn resolve(&self, aggregation: &str, accepts: Accepts, building: &CollectorContext<'_>) -> Result<Option<ValuesField>> {
         if let (None, Some(script)) = (&self.field, &self.script) {
             return ValuesScript::alone(script, self.yielded(aggregation, accepts)?, building).map(Some);
@@ -126,7 +126,7 @@ impl ValuesParams {
         }
     }
 
-    /// What the values of a script without a field are.
+    /// The value type of a script without a field.
     fn yielded(&self, aggregation: &str, accepts: Accepts) -> Result<ValuesField> {
         let mut field = match (self.value_type.as_deref(), accepts) {
             (Some(name @ ("string" | "ip" | "geo_point")), Accepts::Numbers) => {
@@ -176,11 +176,11 @@ impl ValuesParams {
             && field.format == Format::Long
             && self.missing.as_ref().and_then(Value::as_f64).is_some_and(|missing| missing.fract() != 0.0)
         {
-            // Whole numbers and the one that stands for missing ones are one list.
+            // The integers and the `missing` value must have one type, so both are read as doubles.
             (field.kind, field.format) = (ValuesKind::Scaled(1.0), Format::Double);
         }
         if is_range && aggregation == "cardinality" {
-            // OpenSearch tells no ranges apart.
+            // OpenSearch does not distinguish the values of a range field.
             field.column = None;
         }
         field.as_text = aggregation == "terms" && self.value_type.as_deref() == Some("string") && field.kind != ValuesKind::Text;
@@ -194,7 +194,7 @@ impl ValuesParams {
         Ok(Some(field))
     }
 
-    /// What an aggregation says of a field that it cannot work with.
+    /// The error for a field type that the aggregation does not support.
     pub(super) fn unsupported(&self, aggregation: &str, context: &QueryContext<'_>) -> Error {
         let name = self.field.as_deref().unwrap_or_default();
         let mapping = context.shard.schema.mapping();
@@ -240,10 +240,10 @@ impl ValuesParams {
         ValuesField::of(kind, format)
     }
 
-    /// Stands for a field that no document has, where the result has a shape all the same.
+    /// Returns a placeholder for a field that no document has, for results that have a fixed shape even then.
     ///
     /// # Errors
-    /// A format or a zone that is none.
+    /// The format or the time zone is invalid.
     pub(super) fn absent(&self, is_date: bool) -> Result<ValuesField> {
         let (kind, format) =
             if is_date { (ValuesKind::Date, date_format_of(&DateFormat::default())) } else { (ValuesKind::Double, Format::Double) };
@@ -326,10 +326,10 @@ impl ValuesField {
         }
     }
 
-    /// A number of a parameter: `missing`, or a bound.
+    /// Parses a numeric parameter, such as `missing` or a bound.
     ///
     /// # Errors
-    /// A value that is none of the field's.
+    /// The value is not valid for the field.
     pub(super) fn number_of(&self, value: &Value, now_millis: i64, zone: Option<&str>) -> Result<f64> {
         if let (ValuesKind::Date | ValuesKind::Nanos, Value::String(text)) = (self.kind, value) {
             let zone = zone.map(parse_zone).transpose()?;
@@ -348,10 +348,10 @@ impl ValuesField {
     }
 }
 
-/// An address of a parameter.
+/// Parses an IP address in a parameter.
 ///
 /// # Errors
-/// A text that is none.
+/// The value is not an IP address.
 pub(super) fn ip_of(value: &Value) -> Result<std::net::Ipv6Addr> {
     parse_ip(value.as_str().unwrap_or_default())
 }

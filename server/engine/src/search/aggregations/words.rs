@@ -69,7 +69,7 @@ impl Words {
     /// Returns the term with an ordinal.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(super) fn text(&self, place: u64) -> Result<String> {
         let mut bytes = Vec::new();
         self.index.terms().ord_to_term(place, &mut bytes)?;

@@ -134,13 +134,13 @@ impl<'s> DocValueField<'s> {
     }
 }
 
-/// Returns why a field cannot be shown, if it cannot. Only root documents have a source to take words from.
+/// Returns why a field cannot be shown, if it cannot. Only root documents have a source to take terms from.
 fn refusal(mapping: &Mapping, name: &str, leaf: &LeafField) -> Option<Error> {
     let is_nested = || leaf.path.match_indices('.').any(|(dot, _)| mapping.is_nested(leaf.path.split_at(dot).0));
     if has_words(leaf) && !is_nested() { None } else { no_columns(name, leaf) }
 }
 
-/// Returns the distinct words of a text with `fielddata`, in term order. Analyzing one document costs less than uninverting its segment.
+/// Returns the distinct terms of a text field with `fielddata`, in order. Analyzing one document costs less than uninverting its segment.
 fn words(place: SegmentContext<'_>, leaf: &LeafField, doc: DocId) -> Result<Vec<Value>> {
     let Some((number, _)) = place.shard.schema.mapping().field(&leaf.path) else { return Ok(Vec::new()) };
     let document = Document::load_root(place, doc)?;

@@ -68,6 +68,6 @@ pub struct InnerHits {
     pub relation: TotalRelation,
     /// The highest score, if hits have scores.
     pub max_score: Option<f32>,
-    /// The hits, each with its index. An empty name stands for the index of the outer hit.
+    /// The hits, each with its index. An empty name means the index of the outer hit.
     pub hits: Vec<(String, Hit)>,
 }

@@ -148,7 +148,7 @@ impl<'s> InnerHitsFetcher<'s> {
 
     fn rank(&mut self, matches: &[(DocAddress, Score)]) -> Result<Found> {
         let Fetcher { context, source, .. } = &self.fetcher;
-        // Nested documents lack the sequence number that `_doc` stands for, so they are all kept and sorted by doc id afterwards.
+        // Nested documents lack the sequence number that `_doc` sorts by, so they are all kept and sorted by doc id afterwards.
         let by_doc_id = source.sort.iter().position(|spec| spec.field == "_doc").filter(|_| context.scope.is_some());
         let limit = if by_doc_id.is_some() { matches.len() } else { source.from() + source.size() };
         let mut top_docs = Vec::new();

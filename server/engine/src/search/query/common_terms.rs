@@ -1,4 +1,4 @@
-//! `common`, and `cutoff_frequency` of `match`: rare words decide which documents match, and frequent ones only add to the score.
+//! `common`, and `cutoff_frequency` of `match`: rare terms decide which documents match, and frequent ones only add to the score.
 
 use super::field::FieldTarget;
 use super::match_::{MatchOptions, is_and_operator};

@@ -93,7 +93,7 @@ impl ExistsQuery {
 /// nor norms. The pattern `*` on a `wildcard` field is rewritten to this.
 ///
 /// # Errors
-/// An index that cannot be read.
+/// The index cannot be read.
 pub(super) fn scored_by_field_names(context: &QueryContext<'_>, leaf: &LeafField) -> Result<Built> {
     let schema = &context.shard.schema;
     let is_named = |leaf: &&LeafField| leaf.options().index && !leaf.options().doc_values && !leaf.options().norms;

@@ -9,7 +9,7 @@ use tantivy::Term;
 use tantivy::query::TermQuery;
 use tantivy::schema::{Field, IndexRecordOption};
 
-/// What a name below a flat object leads to.
+/// A resolved path in a flat object.
 #[derive(Clone, Copy)]
 pub(super) struct FlatPath<'m> {
     /// The field of all entries.

@@ -15,7 +15,7 @@ use tantivy::schema::Field;
 /// The default of `max_expansions`.
 const EXPANSIONS_DEFAULT: usize = 50;
 
-/// The automaton takes about 50 kilobytes for each character of the word.
+/// The automaton takes about 50 kilobytes for each character of the term.
 const WORD_LENGTH_MAX: usize = 1_024;
 
 /// The maximum edit distance.
@@ -116,7 +116,7 @@ impl FuzzyOptions {
 /// use a plain term query.
 ///
 /// # Errors
-/// An index that cannot be read.
+/// The index cannot be read.
 pub(super) fn fuzzy_query(
     context: &QueryContext<'_>,
     leaf: &LeafField,

@@ -1,4 +1,4 @@
-//! The terms that `prefix` and `wildcard` mean, told one by one.
+//! Tests single terms against a `prefix` or `wildcard` pattern.
 
 use super::automaton::TermAutomaton;
 use std::sync::Arc;
@@ -9,14 +9,14 @@ const BRANCHES_MIN: usize = 16;
 /// A pattern for whole terms.
 #[derive(Clone, Debug)]
 pub(in crate::search) struct Glob {
-    /// What stands between the stars; all terms begin with the first.
+    /// The literal parts between the `*` wildcards. Every matching term starts with the first.
     parts: Vec<String>,
-    /// For patterns with more than stars.
+    /// The automaton, for patterns with other wildcards than `*`.
     automaton: Option<Arc<TermAutomaton>>,
 }
 
 impl Glob {
-    /// `wildcard` with stars and escapes.
+    /// Parses a `wildcard` pattern that has only `*` and escapes.
     pub(super) fn wildcard(pattern: &str) -> Glob {
         let (mut parts, mut part, mut letters) = (Vec::new(), String::new(), pattern.chars());
         while let Some(letter) = letters.next() {
@@ -36,22 +36,22 @@ impl Glob {
         (branches >= BRANCHES_MIN).then(|| Glob { parts: vec![prefix], automaton: Some(Arc::clone(automaton)) })
     }
 
-    /// Everything that begins like this.
+    /// Matches every term with this prefix.
     pub(super) fn prefix(text: &str) -> Glob {
         Glob { parts: vec![text.to_owned(), String::new()], automaton: None }
     }
 
-    /// What all fitting terms begin with.
+    /// The common prefix of all matching terms.
     pub(in crate::search) fn beginning(&self) -> &str {
         self.parts.first().map_or("", String::as_str)
     }
 
-    /// Whether every term that begins like this fits.
+    /// Whether every term with that prefix matches.
     pub(in crate::search) fn is_prefix(&self) -> bool {
         matches!(self.parts.as_slice(), [_, rest] if rest.is_empty())
     }
 
-    /// Whether a term fits.
+    /// Whether a term matches.
     pub(in crate::search) fn fits(&self, term: &[u8]) -> bool {
         if let Some(automaton) = &self.automaton {
             return automaton.matches(term);

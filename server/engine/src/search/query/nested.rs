@@ -1,7 +1,6 @@
-//! `nested`: documents around those that match, for the objects that are documents of their own.
+//! `nested`: a block join from matching nested documents to their parents.
 //!
-//! The documents of nested objects stand right before the document around them, in one segment. So the document around one
-//! is the next that belongs to the level that is asked for.
+//! Nested documents directly precede their parent in the same segment, so the parent is the next document of the requested level.
 
 pub(in crate::search) use super::join::{Bits, around, bits_of};
 use super::join::{ScoreMode, Scores, TOO_EXPENSIVE, is_below, level};
@@ -88,7 +87,7 @@ pub(in crate::search) fn without_nested(context: &QueryContext<'_>, query: Built
     Box::new(BooleanQuery::new(vec![(Occur::Must, query), (Occur::MustNot, excluded::excluded(nested))]))
 }
 
-/// The documents around those objects that `inner` matches.
+/// The parents of the nested documents that `inner` matches.
 #[derive(Clone, Debug)]
 pub(in crate::search) struct BlockJoinQuery {
     inner: Arc<dyn IndexQuery>,
@@ -157,7 +156,7 @@ impl Weight for JoinWeight {
 }
 
 struct JoinScorer {
-    /// Stands on the first match behind `doc`.
+    /// Positioned on the first match after `doc`.
     inner: Box<dyn Scorer>,
     objects: Arc<Bits>,
     around: Arc<Bits>,
@@ -169,7 +168,7 @@ struct JoinScorer {
 impl DocSet for JoinScorer {
     fn advance(&mut self) -> DocId {
         let mut first = self.inner.doc();
-        // What matches and is no such object does not count.
+        // Matches that are not nested documents of this path are skipped.
         while first != TERMINATED && !self.objects.has(first) {
             first = self.inner.advance();
         }

@@ -1,4 +1,4 @@
-//! `range`: values between two bounds; dates with math.
+//! `range`: values between two bounds, with date math for dates.
 
 use super::exists::any_value;
 use super::field::{FieldTarget, bool_of, normalized, not_searchable};
@@ -93,7 +93,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
 }
 
 impl RangeQuery {
-    /// Between two bounds, each with whether it is inside.
+    /// Builds a query between two bounds, each inclusive or exclusive.
     pub(super) fn between(
         field: &str,
         (lower, include_lower): (Option<Value>, bool),
@@ -128,7 +128,7 @@ impl RangeQuery {
             return Ok(if self.holds_text(leaf.options().constant.as_deref().unwrap_or_default()) { everything() } else { nothing() });
         }
         if self.lower.is_none() && self.upper.is_none() {
-            // Without bounds it asks for any value.
+            // Without bounds it matches any value.
             return Ok(constant(any_value(&context.shard.schema, [&*leaf.path])));
         }
         let field = context.shard.schema.leaf_field(number).ok_or_else(|| not_searchable(leaf))?;
@@ -145,7 +145,7 @@ impl RangeQuery {
         }
     }
 
-    /// Whether ranges mean anything to a field.
+    /// Checks that the field supports range queries.
     fn check_type(&self, leaf: &LeafField) -> Result<()> {
         match leaf.field_type {
             other if other.has_dedicated_query() || matches!(other, FieldType::Binary | FieldType::Completion) => {
@@ -165,7 +165,7 @@ impl RangeQuery {
             && self.upper.as_ref().is_none_or(|bound| if self.include_upper { compare(bound).is_le() } else { compare(bound).is_lt() })
     }
 
-    /// The numbers of steps inside.
+    /// The inclusive bounds as scaled integers.
     fn scaled_bounds(&self, factor: f64) -> Result<Option<(i64, i64)>> {
         let read = |value: &Value| number_of_query(&text_of(value)).map(|value| value * factor);
         let low = match &self.lower {
@@ -182,7 +182,7 @@ impl RangeQuery {
     }
 
     fn unsigned_range(&self, field: Field) -> Result<Built> {
-        // The whole number at or next to a bound, and whether the bound is that number.
+        // The integer at or next to a bound, and whether the bound is that number.
         let read = |value: &Value, up: bool| -> Result<(u64, bool)> {
             match query_unsigned(&text_of(value))? {
                 Some(FieldValue::Unsigned(whole)) => Ok((whole, true)),
@@ -215,7 +215,7 @@ impl RangeQuery {
         Ok(constant(Box::new(Between::new(Bound::Included(low), Bound::Included(high)))))
     }
 
-    /// The first and last address inside.
+    /// The lowest and highest IP address in the range.
     fn address_bounds(&self) -> Result<Option<(Ipv6Addr, Ipv6Addr)>> {
         let mut low = u128::MIN;
         let mut high = u128::MAX;
@@ -240,12 +240,12 @@ impl RangeQuery {
         Ok(constant(Box::new(Between::new(bound(low), bound(high)))))
     }
 
-    /// Ranges of documents against this one.
+    /// Builds the query for a range field.
     fn range_field(&self, context: &QueryContext<'_>, leaf: &LeafField) -> Result<Built> {
         let asked = match leaf.field_type.bound_type() {
             Some(FieldType::Ip) => self.address_bounds()?.map(|(low, high)| RangeBounds::Ip(low, high)),
             Some(FieldType::Date) => {
-                // Unlike in a search for dates, the bounds are read while the query is made.
+                // Unlike on a date field, an invalid bound is reported as a failure to create the query.
                 let ends = self.date_ends(context, leaf).map_err(|cause| context.failed_to_create(cause))?;
                 if let (Some(from), Some(to)) = ends
                     && from > to
@@ -261,7 +261,7 @@ impl RangeQuery {
         Ok(asked.map_or_else(nothing, |asked| constant(range_field_query(leaf, asked, relation))))
     }
 
-    /// Numbers as a range field keeps its ends.
+    /// The bounds in the encoding of a range field.
     fn number_bounds(&self, bound: FieldType) -> Result<Option<(i64, i64)>> {
         let read = |value: &Value| -> Result<i64> {
             let text = text_of(value);
@@ -296,13 +296,13 @@ impl RangeQuery {
         constant(Box::new(Between::new(lower, upper)))
     }
 
-    /// The lowest and highest whole number inside; `None` when there is none.
+    /// The lowest and highest integer in the range; `None` if it is empty.
     fn whole_bounds(&self, field_type: FieldType) -> Result<Option<(i64, i64)>> {
         let mut low = i64::MIN;
         let mut high = i64::MAX;
         if let Some(value) = &self.lower {
             let (whole, has_fraction) = whole_and_fraction(value, field_type)?;
-            // The next one up where the bound itself is not inside.
+            // An exclusive bound moves to the next integer.
             let step = if has_fraction { number_of_query(&text_of(value))? > 0.0 } else { !self.include_lower };
             match whole.checked_add(i64::from(step)) {
                 Some(bound) => low = bound,
@@ -335,7 +335,7 @@ impl RangeQuery {
         Ok(constant(Box::new(Between::new(lower, upper))))
     }
 
-    /// At most two values: a range over them is a search for the ones inside.
+    /// A boolean has two values, so the range becomes a query for those within it.
     fn bool_range(&self, context: &QueryContext<'_>, field: Field, leaf: &LeafField) -> Result<Built> {
         let lower = self.lower.as_ref().map(bool_of).transpose()?;
         let upper = self.upper.as_ref().map(bool_of).transpose()?;
@@ -356,7 +356,7 @@ impl RangeQuery {
         })
     }
 
-    /// The moments that the bounds stand for.
+    /// Resolves the bounds to instants.
     fn date_ends(&self, context: &QueryContext<'_>, leaf: &LeafField) -> Result<(Option<i64>, Option<i64>)> {
         let own = self.format.as_deref().map(DateFormat::new).transpose()?;
         let format = own.as_ref().unwrap_or(&leaf.options().date_format);
@@ -365,13 +365,13 @@ impl RangeQuery {
             let moment = Moment::parse_math(&text_of(value), format, context.now_millis, rounding, zone.as_ref())?;
             if leaf.field_type == FieldType::DateNanos { moment.to_nanos() } else { Ok(moment.millis) }
         };
-        // What lies beyond `2024-01` begins after its last moment; what lies before it ends before its first.
+        // `gt: 2024-01` rounds up to the last instant, and `lt: 2024-01` rounds down to the first.
         let lower = self.lower.as_ref().map(|value| read(value, if self.include_lower { Rounding::Down } else { Rounding::Up }));
         let upper = self.upper.as_ref().map(|value| read(value, if self.include_upper { Rounding::Up } else { Rounding::Down }));
         Ok((lower.transpose()?, upper.transpose()?))
     }
 
-    /// The first and last moment inside; `None` when there is none.
+    /// The first and last instant in the range; `None` if it is empty.
     fn moments_inside(&self, (lower, upper): (Option<i64>, Option<i64>)) -> Option<(i64, i64)> {
         let low = lower.map_or(Some(i64::MIN), |end| end.checked_add(i64::from(!self.include_lower)))?;
         let high = upper.map_or(Some(i64::MAX), |end| end.checked_sub(i64::from(!self.include_upper)))?;
@@ -379,7 +379,7 @@ impl RangeQuery {
     }
 }
 
-/// The whole part of a bound, cut towards zero, and whether anything was cut.
+/// Truncates a bound towards zero, and returns whether it had a fraction.
 fn whole_and_fraction(value: &Value, field_type: FieldType) -> Result<(i64, bool)> {
     let text = text_of(value);
     match query_number(&text, field_type)? {

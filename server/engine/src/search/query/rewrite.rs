@@ -1,4 +1,4 @@
-//! `rewrite` and `fuzzy_rewrite`: which of the terms that a pattern or a fuzzy word expands to count, and how they score.
+//! `rewrite` and `fuzzy_rewrite`: which terms a pattern or a fuzzy term expands to, and how they score.
 
 use super::field::{text_term, word_query};
 use super::similarity::by_bm25;

@@ -24,7 +24,7 @@ pub(in crate::search) struct Sought {
 
 pub(in crate::search) enum SoughtKind {
     Term,
-    /// The indexed terms that a fuzzy term or a rewritten pattern stands for, with the boost of each.
+    /// The indexed terms that a fuzzy term or a rewritten pattern expands to, with the boost of each.
     Expansion(HashMap<String, f32>),
     Pattern(Box<dyn Fn(&str) -> bool>),
     /// `gaps` counts the positions of removed stop words.

@@ -13,7 +13,7 @@ use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
 use tantivy::schema::Field;
 use tantivy::{SegmentReader, Term};
 
-/// Looking up one term costs about as much as testing so many doc values.
+/// Looking up one term costs about as much as testing this many doc values.
 const DOCUMENTS_PER_TERM: u64 = 256;
 
 #[derive(Debug)]

@@ -1,7 +1,7 @@
-//! Queries of the index library that can be looked into.
+//! Wrappers of tantivy queries whose contents can be inspected.
 //!
-//! What a query matches is often known from dictionaries and columns, without running it. The library's own wrappers do not show
-//! what is in them; these do, and become the library's when they run.
+//! The matches of a query can often be read from term dictionaries and doc values without running it. tantivy's own wrappers hide their
+//! inner query. These expose it, and turn into tantivy's when they run.
 
 use super::Built;
 use super::excluded::Excluded;
@@ -15,7 +15,7 @@ use tantivy::query::{BooleanQuery, BoostQuery, ConstScoreQuery, EnableScoring, O
 use tantivy::schema::Field;
 use tantivy::{Score, Term};
 
-/// What decides which documents match, without what only changes their scores.
+/// Strips the wrappers that only change scores, and returns the query that decides the matches.
 pub(in crate::search) fn matching(query: &dyn IndexQuery) -> &dyn IndexQuery {
     let inner = if let Some(constant) = query.downcast_ref::<Constant>() {
         &constant.inner
@@ -85,7 +85,7 @@ impl IndexQuery for Boosted {
         if let Some(feature) = self.inner.downcast_ref::<FeatureQuery>() {
             return Ok(feature.boosted_weight(self.boost));
         }
-        // The library skips what scores too low for unions of words only, one word included, and not for what has a boost around it.
+        // tantivy skips non-competitive documents only for a term query or a disjunction of them, and not if a boost wraps it.
         let boosted = |query: &dyn IndexQuery| Box::new(BoostQuery::new(query.box_clone(), self.boost)) as Built;
         if self.inner.is::<TermQuery>() {
             return BooleanQuery::with_minimum_required_clauses(vec![(Occur::Should, boosted(&*self.inner))], 0).weight(scoring);
@@ -102,12 +102,12 @@ impl IndexQuery for Boosted {
     }
 }
 
-/// Terms of a field that fit a pattern.
+/// The terms of a field that match a pattern.
 #[derive(Clone, Debug)]
 pub(in crate::search) struct Fitting {
     pub(in crate::search) field: Field,
     pub(in crate::search) glob: Glob,
-    /// The same as the index library finds it.
+    /// The equivalent tantivy query.
     pub(in crate::search) inner: Arc<dyn IndexQuery>,
 }
 
@@ -117,7 +117,7 @@ impl IndexQuery for Fitting {
     }
 }
 
-/// Values between two of the same field, at least one of which is given.
+/// A range of values in one field, with at least one bound.
 #[derive(Clone, Debug)]
 pub(in crate::search) struct Between {
     pub(in crate::search) lower: Bound<Term>,

@@ -1,4 +1,4 @@
-//! `wrapper` and `template`, which stand for the query inside them.
+//! `wrapper` and `template`, which resolve to the query inside them.
 
 use super::{Query, parsing_at, text};
 use base64::Engine as _;

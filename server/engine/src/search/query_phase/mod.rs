@@ -169,7 +169,7 @@ pub(super) fn build_boosted(context: &QueryContext<'_>, query: Option<&Query>, i
 /// Counts the matching documents, using default index settings.
 ///
 /// # Errors
-/// A query that does not fit the mapping.
+/// The query does not fit the mapping.
 pub fn count(shard: &ShardSearcher, query: Option<&Query>, now_millis: i64) -> Result<u64> {
     let settings = Settings::new();
     let context = QueryContext::new(shard, &settings, now_millis);

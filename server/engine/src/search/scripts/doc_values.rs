@@ -38,7 +38,7 @@ enum Source {
     Vectors(Arc<SegmentVectors>),
 }
 
-/// What a code stands for.
+/// How a code is decoded to a value.
 enum Decoder {
     Constant(Value),
     Plain(fn(u64) -> Value),

@@ -12,7 +12,7 @@ use tantivy::{DocId, DocSet, InvertedIndexReader, SegmentReader, TERMINATED};
 const PAGE: usize = 256;
 /// The size of the cached terms of one dictionary. Beyond it, each term is read when it is needed.
 const CACHE_BYTES_MAX: usize = 64 << 20;
-/// The memory of a cached term beside its text.
+/// The memory of a cached term besides its text.
 const TERM_BYTES: usize = 32;
 
 /// Resolves term ordinals.

@@ -38,7 +38,7 @@ impl ContextFilter {
         Ok(ContextFilter(Some(boosts)))
     }
 
-    /// Returns the matching contexts of a segment as they stand before its entries, each with the boost of the longest clause.
+    /// Returns the matching contexts of a segment as the prefixes of its entries, each with the boost of the longest clause.
     pub(super) fn matching(&self, dictionary: &TermDictionary) -> Result<BTreeMap<String, u32>> {
         let Some(boosts) = &self.0 else { return Ok(BTreeMap::from([(String::new(), 0)])) };
         let mut matching = BTreeMap::new();

@@ -76,7 +76,7 @@ pub(super) fn suggest(input: &Input<'_>, options: &PhraseOptions, context: &Quer
     Ok(Suggested::Corrections { entries: vec![entry] })
 }
 
-/// Returns the number of words, up to 3, in the longest shingle that the analyzer makes.
+/// Returns the number of tokens, up to 3, in the longest shingle that the analyzer makes.
 fn shingle_size(input: &Input<'_>) -> usize {
     let sample = "first second third";
     let shingles = input.analyze(sample).into_iter().filter(|token| token.kind == TokenKind::SHINGLE);

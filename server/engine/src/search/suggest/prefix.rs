@@ -75,7 +75,7 @@ impl<'p> Prefix<'p> {
         Prefix::Fuzzy { exact, rest: options.units(rest).collect(), options }
     }
 
-    /// Returns the ordinals of the matching entries behind `context`, as ranges with a boost.
+    /// Returns the ordinals of the matching entries that start with `context`, as ranges with a boost.
     pub(super) fn ranges(&self, dictionary: &TermDictionary, context: &[u8]) -> Result<Vec<(Range<usize>, usize)>> {
         let exact: &[u8] = if let Prefix::Exact(exact) | Prefix::Fuzzy { exact, .. } = self { exact } else { &[] };
         let start = [context, exact].concat();

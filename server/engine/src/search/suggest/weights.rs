@@ -47,7 +47,7 @@ fn first_maximum(values: &[u32], range: Range<usize>) -> Option<(usize, u32)> {
     range.clone().zip(values.get(range)?.iter().copied()).min_by_key(|(_, value)| Reverse(*value))
 }
 
-/// Returns a key behind all terms that start with `prefix`. UTF-8 never has the byte 0xff.
+/// Returns a key greater than all terms that start with `prefix`. UTF-8 never has the byte 0xff.
 pub(super) fn past(prefix: &[u8]) -> Vec<u8> {
     [prefix, &[0xff]].concat()
 }

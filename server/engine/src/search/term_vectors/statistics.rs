@@ -9,7 +9,7 @@ use tandem_common::mapping::LeafField;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{InvertedIndexReader, Term};
 
-/// How characteristic a term is of a text.
+/// The TF-IDF score of a term in a text.
 pub(in crate::search) fn tf_idf(frequency: usize, doc_freq: u64, documents: u64) -> f32 {
     frequency as f32 * (((documents + 1) as f64 / (doc_freq + 1) as f64).ln() + 1.0) as f32
 }

@@ -1,10 +1,10 @@
-//! The columns of segments as numbers, kept open for as long as searchers have the segment.
+//! Numeric access to the doc values of segments. Columns stay open as long as a searcher uses the segment.
 //!
-//! Opening a column reads the heads of all its blocks, which takes longer than most searches do. A segment never changes, so what
-//! was opened for one searcher serves the next.
+//! Opening a column reads the headers of all its blocks, which takes longer than most searches do. A segment never changes, so what was
+//! opened for one searcher serves the next.
 //!
-//! [`SegmentView::numbers`] gives a [`NumberColumn`]. Of each block of 512 rows it tells the least and the greatest number without
-//! reading it, and reads it in one go; everything that looks at many documents should go by blocks.
+//! [`SegmentView::numbers`] returns a [`NumberColumn`]. It knows the minimum and maximum of each block of 512 rows without reading the
+//! block, and decodes a block at once. Code that visits many documents should work block by block.
 
 mod derived;
 mod kept;
@@ -39,7 +39,7 @@ pub(crate) fn seq_no_of(numbers: Option<&NumberColumn>, doc: DocId) -> i64 {
     numbers.and_then(|numbers| numbers.first(doc)).map_or(i64::MAX, tantivy::u64_to_i64)
 }
 
-/// What is kept open of one segment.
+/// The open columns of one segment.
 #[derive(Default)]
 pub(crate) struct SegmentView {
     /// By path; `None` where the segment has no such column.
@@ -55,7 +55,7 @@ impl SegmentView {
     /// The column of a field as numbers; `None` where no document has a value. Blocking the first time.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(crate) fn numbers(&self, segment: &SegmentReader, path: &str) -> Result<Option<Arc<NumberColumn>>> {
         if let Some(known) = self.numbers.lock().get(path) {
             return Ok(known.clone());
@@ -69,10 +69,10 @@ impl SegmentView {
         Ok(opened)
     }
 
-    /// The column of a field of texts with its dictionary. Blocking the first time.
+    /// The column of a string field with its dictionary. Blocking the first time.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(crate) fn texts(&self, segment: &SegmentReader, path: &str) -> Result<Option<StrColumn>> {
         if let Some(known) = self.texts.lock().get(path) {
             return Ok(known.clone());
@@ -85,7 +85,7 @@ impl SegmentView {
     /// The vectors of a field; `None` where no document has one. Blocking the first time.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(crate) fn vectors(&self, segment: &SegmentReader, field: Field) -> Result<Option<Arc<SegmentVectors>>> {
         if self.vectors.get().is_none() {
             let opened = SegmentVectors::open(segment).map_err(failed)?;
@@ -97,7 +97,7 @@ impl SegmentView {
     /// The runs of documents whose sequence numbers rise; `None` where there are too many to be of use. Blocking the first time.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub(crate) fn runs(&self, segment: &SegmentReader) -> Result<Option<&[Run]>> {
         if let Some(known) = self.runs.get() {
             return Ok(known.as_deref());
@@ -107,14 +107,15 @@ impl SegmentView {
     }
 }
 
-/// What a shard keeps open of its segments.
+/// The segment views of a shard.
 #[derive(Default)]
 pub(crate) struct SegmentViews {
     kept: Mutex<HashMap<SegmentId, Arc<SegmentView>>>,
 }
 
 impl SegmentViews {
-    /// The views of a searcher's segments, in their order. Those of other segments are forgotten; who uses them keeps them.
+    /// Returns the views of a searcher's segments, in order. Views of other segments are evicted, and live on only while a searcher holds
+    /// them.
     pub(crate) fn of(&self, segments: &[SegmentReader]) -> Arc<[Arc<SegmentView>]> {
         let mut kept = self.kept.lock();
         let views: Arc<[Arc<SegmentView>]> =

@@ -1,7 +1,7 @@
 //! A column of any kind as numbers that keep the order of its values.
 //!
-//! Numbers, dates and booleans become the `u64` that the index library stores for them ([`tantivy::i64_to_u64`] and the like),
-//! texts their place in the dictionary of the segment, and addresses the numbers that stand for them in it.
+//! Numbers, dates and booleans become the `u64` that tantivy stores for them ([`tantivy::i64_to_u64`] and the like), texts their place in
+//! the dictionary of the segment, and addresses the numbers that stand for them in it.
 
 use super::packed::{BLOCK, Packed, Steps};
 use std::io;

@@ -33,7 +33,7 @@ impl ShardSearcher {
     /// The digest of the live documents whose last operation lies in `range`. Blocking: it reads each of them.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub fn digest(&self, range: RangeInclusive<SeqNo>) -> Result<Digest> {
         let mut digest = Digest::default();
         self.visit_live(|seq_no, address| {

@@ -57,7 +57,7 @@ impl DeltaSource {
     /// See [`DeltaPeer::documents`]. Blocking.
     ///
     /// # Errors
-    /// An index that cannot be read.
+    /// The index cannot be read.
     pub fn documents_from(&self, from: SeqNo) -> Result<DocumentChunk> {
         let start = self.above.partition_point(|(seq_no, _)| *seq_no < from);
         let rest = self.above.get(start..).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Writes a segment in the format of the index library.
+//! Writes a segment in the format of tantivy.
 //!
 //! The library has a writer for this too, which takes any document and keeps the terms of all fields in one table. This one
 //! knows what our documents are made of, and how few of their terms come again ([`FieldTerms`]); columns and stored documents are

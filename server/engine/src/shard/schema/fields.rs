@@ -103,7 +103,7 @@ impl Appender {
                 self.number(&leaf.path, FieldEntry::new_i64, numeric(options.index, options.doc_values))
             }
             FieldType::UnsignedLong => self.number(&leaf.path, FieldEntry::new_u64, numeric(options.index, options.doc_values)),
-            // A column answers everything; terms are only needed where there is none.
+            // Doc values can answer every query, so terms are indexed only if there are no doc values.
             FieldType::Date | FieldType::DateNanos | FieldType::ScaledFloat => {
                 self.number(&leaf.path, FieldEntry::new_i64, numeric(!options.doc_values, options.doc_values))
             }

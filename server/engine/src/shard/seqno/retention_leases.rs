@@ -16,7 +16,7 @@ pub struct RetentionLease {
     pub id: String,
     /// The lowest operation that is kept for it.
     pub retaining_seq_no: SeqNo,
-    /// When it was added or last renewed: milliseconds since 1970.
+    /// When it was added or last renewed: epoch milliseconds.
     pub timestamp: i64,
     /// What it is for, such as `ccr`.
     pub source: String,

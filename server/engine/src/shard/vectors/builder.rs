@@ -5,12 +5,12 @@ use parking_lot::Mutex;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 
-/// Each thread must have so many nodes to insert.
+/// Each thread must have at least this many nodes to insert.
 const NODES_PER_THREAD: usize = if cfg!(test) { 100 } else { 5_000 };
 const THREADS_MAX: usize = 8;
 /// The number of locks that the nodes share. Only writers of links take them.
 const LOCKS: usize = 4_096;
-/// Cancellation is checked once per so many nodes.
+/// Cancellation is checked once per this many nodes.
 const NODES_PER_CHECK: usize = 256;
 
 /// The graph of a consecutive part of the vectors, which a merge extends instead of inserting them again.

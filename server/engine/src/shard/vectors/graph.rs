@@ -13,7 +13,7 @@ use std::sync::atomic::{self, AtomicU32};
 pub(super) const NO_LINK: u32 = u32::MAX;
 /// The floats in a cache line.
 const LINE: usize = 16;
-/// So many floats of a vector are prefetched. The hardware takes over from there.
+/// This many floats of a vector are prefetched. The hardware takes over from there.
 const PREFETCHED: usize = 128;
 
 /// A vector, by its ordinal in the segment, with its distance from the query. Nearer sorts first.

@@ -11,7 +11,7 @@ use tandem_common::settings::catalogue::DEFAULT_SEARCH_PIPELINE;
 use tandem_common::{Context, Error, Result, pattern};
 use tandem_engine::search::Fusion;
 
-/// The id that stands for no pipeline.
+/// The id that means no pipeline.
 const NONE: &str = "_none";
 const PHASE_RESULTS: &str = "phase_results_processors";
 

@@ -67,7 +67,7 @@ pub struct IndexStats {
     pub number_of_shards: u32,
     /// The number of replicas per shard.
     pub number_of_replicas: u32,
-    /// Milliseconds since 1970.
+    /// Epoch milliseconds.
     pub creation_date: i64,
     /// Every copy, unassigned ones too.
     pub copies: Vec<ShardCopy>,

@@ -10,7 +10,7 @@ use tandem_engine::shard::ShardSearcher;
 /// The default of `pre_filter_shard_size`, unless the search is sorted by a field.
 const PRE_FILTER_SHARDS: usize = 128;
 
-/// Whether a search of so many shards reports skipped ones.
+/// Whether a search of this many shards reports skipped ones.
 pub(super) fn applies(source: &SearchSource, shards: usize, pre_filter_shard_size: Option<usize>) -> bool {
     let is_sorted = source.sort.first().is_some_and(|sort| !sort.field.starts_with('_'));
     shards > pre_filter_shard_size.unwrap_or(if is_sorted { 1 } else { PRE_FILTER_SHARDS })

@@ -40,7 +40,7 @@ pub(super) enum Snapshot {
         calls: ShardCalls,
         context_id: u64,
     },
-    /// A context that was opened before the query phase. Whoever opened it frees it.
+    /// A context that was opened before the query phase. The request that opened it frees it.
     Reader(Reader),
     /// The hits were already fetched with the query phase.
     Fetched(Vec<Hit>),

@@ -60,7 +60,7 @@ pub async fn list(services: &Services, context: &Context) -> Vec<PitInfo> {
     found.into_values().collect()
 }
 
-/// Deletes points in time, and returns for each id whether all its nodes responded. The single id `_all` stands for all.
+/// Deletes points in time, and returns for each id whether all its nodes responded. The single id `_all` deletes all of them.
 ///
 /// # Errors
 /// No id, or a malformed one.

@@ -12,9 +12,9 @@ use tokio::sync::Semaphore;
 /// How many scripts of one shard's bulk run at a time, so that a large bulk does not take the whole pool.
 const RUNNING_MAX: usize = 2;
 
-/// What becomes of the document.
+/// The operation that the script chose.
 pub(super) enum Decision {
-    /// It gets this source.
+    /// Index this source.
     Write(Bytes),
     Delete,
     Noop,

@@ -24,7 +24,7 @@ pub struct Numbers {
     pub files_recovered: u64,
     /// Operations that the primary sent before the copy had started.
     pub operations: u64,
-    /// When it began, milliseconds since 1970; 0 before.
+    /// When it began, epoch milliseconds; 0 before.
     pub start_time: i64,
     /// When it ended; 0 before.
     pub end_time: i64,

@@ -48,7 +48,7 @@ struct Table {
 }
 
 impl Heuristic {
-    /// Reads the one of this name; `None` where there is none.
+    /// Reads the heuristic with this name. Returns `None` if the name is unknown.
     ///
     /// # Errors
     /// Parameters that it does not have.

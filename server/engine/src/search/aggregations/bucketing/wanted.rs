@@ -3,7 +3,7 @@
 use crate::search::aggregations::params::Params;
 use tandem_common::{Error, Result};
 
-/// Reads a whole number; `misfit` says what is wrong with one that cannot be used.
+/// Reads an integer; `misfit` says what is wrong with one that cannot be used.
 ///
 /// # Errors
 /// What is no number, and what `misfit` says.

@@ -1,4 +1,4 @@
-//! `bucket_sort`: another order of the buckets around it, and only some of them.
+//! `bucket_sort`: sorts and truncates the buckets of its parent aggregation.
 
 use super::{GapPolicy, Pipeline, lacking};
 use crate::search::aggregations::answer::BucketList;
@@ -20,7 +20,7 @@ pub(in crate::search::aggregations) struct BucketSort {
 
 impl BucketSort {
     /// # Errors
-    /// Parameters of the wrong shape.
+    /// The parameters are malformed.
     pub(in crate::search::aggregations) fn read(params: Params<'_>) -> Result<Self> {
         let sort = params.get("sort")?.map(SortSpec::read).transpose()?.unwrap_or_default();
         let from = params.int("from")?.unwrap_or(0);
@@ -82,7 +82,7 @@ impl Pipeline for BucketSort {
     }
 }
 
-/// What is no number comes last either way.
+/// NaN sorts last in both directions.
 fn compare(a: f64, b: f64, order: SortOrder) -> Ordering {
     if a.is_nan() || b.is_nan() {
         let ordering = a.is_nan().cmp(&b.is_nan());

@@ -12,7 +12,7 @@ pub(in crate::search::query) enum Expression {
     Class(Ranges),
     Sequence(Vec<Expression>),
     Union(Vec<Expression>),
-    /// At least and at most so many times.
+    /// A repetition with its minimum and maximum count.
     Repeat(Box<Expression>, u32, Option<u32>),
     Complement(Box<Expression>),
 }
@@ -43,7 +43,7 @@ impl Expression {
                 '*' if matches!(parts.last(), Some(Expression::Repeat(..))) => continue,
                 '*' => Self::any_text(),
                 '?' => Self::any_letter(),
-                // With nothing to escape, a backslash stands for itself.
+                // A trailing backslash is a literal.
                 '\\' => Self::letter(letters.next().unwrap_or('\\'), case_insensitive),
                 letter => Self::letter(letter, case_insensitive),
             });

@@ -95,7 +95,7 @@ impl Bits {
         }
     }
 
-    /// The first set bit at or behind `doc`.
+    /// The first set bit at or after `doc`.
     pub(in crate::search) fn next(&self, doc: DocId) -> DocId {
         let mut at = doc as usize / 64;
         let mut word = self.words.get(at).map_or(0, |word| word & (u64::MAX << (doc % 64)));

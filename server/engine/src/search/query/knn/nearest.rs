@@ -16,7 +16,7 @@ use tantivy::index::SegmentId;
 use tantivy::schema::Field;
 use tantivy::{DocId, Score};
 
-/// An unfiltered graph search visits about so many vectors for each candidate that it keeps.
+/// An unfiltered graph search visits about this many vectors for each candidate that it keeps.
 const VISITS_PER_CANDIDATE: usize = 10;
 
 pub(super) struct Nearest<'n> {

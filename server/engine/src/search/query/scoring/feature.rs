@@ -26,7 +26,7 @@ pub(super) trait Curve: Debug + Send + Sync {
 
     fn explain(&self, code: u64, boost: Score, score: Score) -> Explanation;
 
-    /// Says that a document has no value.
+    /// Returns the explanation for a document without a value.
     fn describe_missing(&self, doc: DocId) -> String;
 }
 

@@ -7,7 +7,7 @@ const LEAF_BOXES: usize = 16;
 
 pub(super) type Entry = (Bounds, u32);
 
-/// How a box lies to what is searched for.
+/// The relation of a bounding box to the searched region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Overlap {
     Outside,

@@ -25,7 +25,7 @@ use tandem_common::mapping::geometry::{Geometry, GeometryOptions, Surface};
 use tandem_common::mapping::{FieldType, LeafField};
 use tandem_common::{Error, Result};
 
-/// How a document's shape lies to the geometry of the query.
+/// The spatial relation of a document's shape to the geometry of the query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Relation {
     Intersects,

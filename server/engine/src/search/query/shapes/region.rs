@@ -27,7 +27,8 @@ impl Region {
             }
             circles.push(Circle::new(*center, *radius, surface));
         }
-        // Rounded as in the index, a point finds itself. OpenSearch leaves lines and polygons on earth as they are.
+        // The query is quantized like the index, so that a point matches itself. OpenSearch does not quantize geographic lines and
+        // polygons.
         let mut shape = Shape::default();
         for (kind, points) in exact.parts() {
             let is_rounded = kind == PartKind::Point || surface == Surface::Plane;
@@ -36,7 +37,7 @@ impl Region {
         Ok(Region { surface, figure: Figure::new(shape), circles })
     }
 
-    /// What a bounding box says of the shapes in it: `Inside` if all match, `Outside` if none does.
+    /// Classifies the shapes within a bounding box: `Inside` if all match, `Outside` if none does.
     pub(super) fn judge(&self, bounds: Bounds, relation: Relation) -> Overlap {
         if relation == Relation::Contains {
             let needed = self.circles.iter().fold(self.figure.bounds(), |all, circle| all.union(Bounds::of(&[circle.center])));

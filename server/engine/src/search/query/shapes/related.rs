@@ -1,4 +1,4 @@
-//! Finds the documents of a segment that stand in a relation to a region.
+//! Finds the documents of a segment that have a spatial relation to a region.
 
 use super::box_tree::{BoxTree, Overlap};
 use super::{Region, Relation, holds_points};

@@ -56,7 +56,7 @@ fn read_target(object: &Node<'_>) -> Result<(Source, Relation)> {
 
 fn read_geometry(value: &Node<'_>) -> Result<Geometry> {
     let mut json = value.to_value()?;
-    // OpenSearch takes the polygon of a query as counterclockwise, whatever it says.
+    // OpenSearch treats the polygon of a query as counterclockwise, whatever its `orientation` is.
     if let Some(object) = json.as_object_mut() {
         object.remove("orientation");
     }

@@ -202,7 +202,7 @@ impl ReaderContexts {
         let now = clock::now();
         for open in &self.open {
             let mut open = open.lock();
-            // Read under the lock, the state knows the index of every context.
+            // The state is read under the lock, so it contains the index of every context.
             let state = cluster.state();
             open.retain(|_, entry| {
                 let is_in_use = Arc::strong_count(&entry.context) > 1;

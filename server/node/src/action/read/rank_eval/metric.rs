@@ -17,7 +17,7 @@ pub(super) enum Metric {
 pub struct Evaluation {
     /// The value of the metric.
     pub score: f64,
-    /// The figures behind it, under the metric's name.
+    /// The details of the score, under the metric's name.
     pub details: Value,
 }
 

@@ -32,7 +32,7 @@ pub struct RankEvalResponse {
 /// The evaluated hits of one search.
 #[derive(Clone, Debug)]
 pub struct RatedHits {
-    /// What the metric makes of them.
+    /// The metric's evaluation of the hits.
     pub evaluation: Evaluation,
     /// The index, the hit and its rating.
     pub hits: Vec<(String, Hit, Option<i32>)>,
