@@ -3,8 +3,8 @@
 use std::io::IsTerminal as _;
 use tracing_subscriber::EnvFilter;
 
-/// What is logged when `TANDEM_LOG` does not say otherwise. openraft calls every voter that cannot be reached an error, ten times
-/// a second; what matters of that is told elsewhere.
+/// The default for `TANDEM_LOG`. openraft logs an error ten times a second for every unreachable voter; what matters of that is logged
+/// elsewhere.
 const DEFAULT_FILTER: &str = "info,openraft=off,h2=warn,hyper=warn,tantivy=warn";
 
 /// Starts logging. `TANDEM_LOG` is read as `RUST_LOG` is elsewhere: `debug`, `info,tandem_node::ccr=trace`.

@@ -1,4 +1,4 @@
-//! What the binary does: a verb of the client, or a node until a signal ends it.
+//! The entry point of the binary: runs a client command, or a node until a signal stops it.
 
 use crate::cli::{Arguments, complain, say};
 use crate::{Server, logging};
@@ -12,7 +12,7 @@ use tokio::signal::unix::{SignalKind, signal};
 /// How long blocking work that was given up may hold the process at its end.
 const LEFTOVER_WAIT_MAX: Duration = Duration::from_millis(100);
 
-/// Reads the arguments of this process, does what they say, and tells how it went.
+/// Runs the command that the arguments give, and returns its exit code.
 pub fn main() -> ExitCode {
     let arguments = Arguments::parse();
     // Before there are other threads.
@@ -37,7 +37,7 @@ pub fn main() -> ExitCode {
             }
         }
     });
-    // What must last is on disk by now; work that nobody waits for any more does not keep the process.
+    // Everything durable is on disk by now, so abandoned work must not keep the process alive.
     runtime.shutdown_timeout(LEFTOVER_WAIT_MAX);
     code
 }

@@ -9,7 +9,7 @@ pub(crate) fn depth(json: &str) -> usize {
     let mut in_string = false;
     for part in json.split('"') {
         if in_string {
-            // An odd number of backslashes escapes the quote behind them.
+            // An odd number of backslashes escapes the quote after them.
             in_string = (part.len() - part.trim_end_matches('\\').len()) % 2 == 1;
             continue;
         }

@@ -3,7 +3,7 @@
 use crate::env::rng;
 use std::time::Duration;
 
-/// What is waited before the next attempt.
+/// The delay before the next attempt.
 #[derive(Clone, Debug)]
 pub struct Backoff {
     first: Duration,

@@ -28,7 +28,7 @@ where
 /// becomes an error of this call.
 ///
 /// # Errors
-/// What `work` says.
+/// `work` fails.
 pub fn here<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
     std::panic::catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| {
         tracing::error!("work panicked");
@@ -51,8 +51,8 @@ fn without_outcome(ended: std::result::Result<(), JoinError>) -> Error {
     Error::internal("the operation failed unexpectedly")
 }
 
-/// In a simulation nothing runs beside anything else: the work is done on the one thread that there is, in one go, a while
-/// after it was asked for. Like a thread, it does not end with whoever waits for it.
+/// A simulation has one thread, so the work runs there in one step, after a delay. As on a real thread, it runs even if its caller is
+/// cancelled.
 #[allow(clippy::disallowed_methods, reason = "this is the one place that may")]
 fn simulated(wait: Duration, work: Work) -> JoinHandle<()> {
     tokio::spawn(async move {

@@ -44,7 +44,7 @@ text_id!(
     AllocationId
 );
 impl AllocationId {
-    /// The id that these 16 bytes, random to the caller, stand for.
+    /// Creates an id from 16 random bytes.
     pub fn from_random_bytes(bytes: [u8; 16]) -> Self {
         Self(base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(bytes))
     }
@@ -68,8 +68,8 @@ pub fn random_text_id() -> String {
 
 /// An id for a document that came without one: 20 characters, as OpenSearch gives them, from 15 bytes in URL-safe base64.
 ///
-/// Eight bytes are drawn once for each process, four are the seconds since 1970, three count. So ids that are given one after the other
-/// begin alike: an index of terms has then a letter to write for each, not all of it, and that is a large part of its work.
+/// Eight bytes are random per process, four are the epoch seconds, and three are a counter. Consecutive ids thus share a prefix, so the
+/// term dictionary writes about one byte for each, which saves a large part of its work.
 pub fn next_document_id() -> String {
     static PROCESS: OnceLock<[u8; 8]> = OnceLock::new();
     static LAST: AtomicU64 = AtomicU64::new(0);
@@ -135,7 +135,7 @@ impl fmt::Display for SeqNo {
     }
 }
 
-/// A state of a shard: every operation of a history up to a place, and nothing else. As text it is `history:place`.
+/// A state of a shard: exactly the operations of a history up to a sequence number. Its text form is the history, a colon and that number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checkpoint {
     /// The history.

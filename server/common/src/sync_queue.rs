@@ -1,8 +1,7 @@
 //! Whose turn it is to sync: the logs of all shards of a disk, and the log of the cluster state, share one queue per disk.
 //!
-//! Each log has at most one group commit under way, so the queue is never longer than there are logs. A disk merges flushes
-//! that are asked for at the same time; more of them at once than [`SYNCS_AT_ONCE`] bring nothing, and would only keep
-//! threads of the blocking pool from other work when a disk is slow.
+//! Each log has at most one group commit under way, so the queue is never longer than the number of logs. A disk merges concurrent flushes,
+//! but more than [`SYNCS_AT_ONCE`] gain nothing, and would only tie up the blocking pool when a disk is slow.
 
 use crate::blocking;
 use crate::env::fs;
@@ -53,8 +52,8 @@ impl SyncQueue {
         Self::run_with(&self.turns, work).await
     }
 
-    /// Like [`Self::run`], ahead of everybody else: for the log of the cluster state, without which nobody is primary for
-    /// long. One such work at a time.
+    /// Like [`Self::run`], but skips the queue. It is for the Raft log, without which no primary can serve for long. Only one such job runs
+    /// at a time.
     ///
     /// # Errors
     /// Those of the work.
@@ -74,7 +73,7 @@ impl SyncQueue {
         let turn = turns.clone().acquire_owned().await.map_err(|_| Error::internal("the queue of a disk is closed"))?;
         blocking::run(move || {
             let outcome = work();
-            // Given back by the work itself: whoever asked for it may be gone by now.
+            // The job itself releases the permit, because its caller may have been cancelled.
             drop(turn);
             outcome
         })
@@ -99,7 +98,7 @@ mod tests {
     async fn as_many_run_at_once_as_there_are_turns_and_no_more() {
         let queue = SyncQueue::new(4);
         let (running, highest) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
-        // Each work waits until three others run beside it.
+        // Each job waits until three others run concurrently.
         let beside = Arc::new(Barrier::new(4));
         let work = (0..40).map(|_| {
             let (running, highest, beside) = (running.clone(), highest.clone(), beside.clone());

@@ -19,7 +19,7 @@ pub(crate) fn prepare(data: &Path) -> Result<(File, NodeId)> {
     let lock = lock(&data.join("node.lock"))?;
     check_format(data)?;
     let path = data.join("node.id");
-    // Whoever has lost its metadata does not know what it promised, and is another node from now on.
+    // A node that has lost its metadata has forgotten its votes and acknowledgements, so it must take a new identity.
     let found = if fs::exists(&data.join("raft/log")) { fs::read_if_exists(&path)? } else { None };
     // Without metadata every index would look like one that was deleted.
     if found.is_none() && !fs::list(&data.join("indices"))?.is_empty() {

@@ -8,7 +8,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 /// The largest answer that is taken; it is held in memory.
 const ANSWER_BYTES_MAX: u64 = 1 << 30;
-/// What would end a request target.
+/// The characters that would end a request target.
 const ESCAPED: &AsciiSet = &CONTROLS.add(b' ');
 
 /// What to send.
@@ -97,7 +97,7 @@ fn split_url(url: &str) -> Result<(String, String)> {
     Ok((authority, prefix.trim_end_matches('/').to_owned()))
 }
 
-/// Reads an answer whose connection was closed behind it.
+/// Parses a response that ends with the end of its connection.
 fn parse(bytes: &[u8], is_head: bool) -> Result<Response> {
     let broken = || Error::illegal_argument("the answer is not HTTP");
     let end = bytes.windows(4).position(|window| window == b"\r\n\r\n").ok_or_else(broken)?;

@@ -19,7 +19,7 @@ use std::process::ExitCode;
 use tandem_common::Result;
 use tandem_common::config::{Config, ConfigSources};
 
-/// What was typed.
+/// The command line arguments.
 #[derive(Debug, Parser)]
 #[command(name = "tandem", version, about = "A search cluster with cross-cluster replication. Without a command it runs a node.")]
 pub struct Arguments {
@@ -85,7 +85,7 @@ impl Arguments {
     }
 }
 
-/// Where a client looks for a cluster when it is not told.
+/// The default URL of the cluster.
 const DEFAULT_URL: &str = "http://127.0.0.1:9200";
 
 /// The URL to use: what was typed, else `TANDEM_URL`, else [`DEFAULT_URL`].

@@ -1,4 +1,4 @@
-//! The sockets of the door, as tonic takes them.
+//! The connections of the gRPC listener, adapted for tonic.
 
 use futures::Stream;
 use std::io;
@@ -8,13 +8,13 @@ use tandem_common::env::net::{TcpListener, TcpStream};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::transport::server::Connected;
 
-/// What may wait to be sent on a connection: whoever asks whether this side lives hears of it behind no more than this.
+/// The limit on a connection's unsent bytes, so that the reply to a ping queues behind no more than this.
 const UNSENT_MAX: u32 = 64 << 10;
 
 /// A connection of another node or cluster.
 pub(super) struct Socket(TcpStream);
 
-/// Whoever connects, one after the other.
+/// The stream of accepted connections.
 pub(super) fn accepted(listener: TcpListener) -> impl Stream<Item = io::Result<Socket>> {
     futures::stream::unfold(listener, |listener| async { Some((configured(listener.next_connection().await), listener)) })
 }
@@ -29,7 +29,7 @@ fn configured(socket: TcpStream) -> io::Result<Socket> {
 impl Connected for Socket {
     type ConnectInfo = ();
 
-    /// Nobody asks a connection who it is: a call says it.
+    /// No connection info is needed, because each call carries its caller's identity.
     fn connect_info(&self) -> Self::ConnectInfo {}
 }
 

@@ -1,4 +1,4 @@
-//! The fields of a JSON object with the places where they stand, for bodies whose parsers name line and column.
+//! The fields of a JSON object with their locations, for parsers whose errors name the line and column.
 
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -23,7 +23,7 @@ pub(crate) struct Field {
 /// The fields of the object in `body`, in its order, for the parser called `parser`.
 ///
 /// # Errors
-/// Text that is no JSON, a value that is no object.
+/// The text is not JSON, or the value is not an object.
 pub(crate) fn of_object(body: &[u8], parser: &str) -> Result<Vec<Field>> {
     let whole = json::parse(body)?;
     let start = body.iter().position(|byte| !byte.is_ascii_whitespace()).unwrap_or(0);
@@ -54,7 +54,7 @@ fn skip(body: &[u8], from: usize, unwanted: impl Fn(u8) -> bool) -> usize {
     from + body.get(from..).unwrap_or_default().iter().take_while(|byte| unwanted(**byte)).count()
 }
 
-/// Reads one JSON value and tells where it ends.
+/// Reads one JSON value and returns it with its end offset.
 fn one<'a, T: serde::Deserialize<'a>>(body: &'a [u8], from: usize) -> Option<(T, usize)> {
     let mut values = serde_json::Deserializer::from_slice(body.get(from..)?).into_iter::<T>();
     let value = values.next()?.ok()?;
@@ -73,12 +73,12 @@ impl Field {
     /// The fields of the value, which is an object of `body`.
     ///
     /// # Errors
-    /// None for a value that was read from `body`.
+    /// Never for a value that was read from `body`.
     pub(crate) fn inside(&self, body: &[u8]) -> Result<Vec<Field>> {
         fields_at(body, self.start)
     }
 
-    /// The refusal of a value for what is wrong in it at `place`.
+    /// The error for a value that is invalid at `place`.
     pub(crate) fn failed(&self, parser: &str, place: (u32, u32), cause: Error) -> Error {
         let reason = format!("[{}:{}] [{parser}] failed to parse field [{}]", place.0, place.1, self.name);
         Error::XContentParse { reason, cause: Some(Box::new(cause)) }

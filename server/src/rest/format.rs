@@ -1,4 +1,4 @@
-//! The formats of bodies beside JSON. A body in another one becomes JSON before anybody reads it, and an answer is turned at the end.
+//! Body formats other than JSON. A request body is converted to JSON before it is parsed, and a response is converted last.
 
 mod transcode;
 
@@ -9,10 +9,10 @@ use tandem_common::{Error, Result};
 use tandem_node::action::memory::Permit;
 use transcode::{Binary, Decoded};
 
-/// CBOR may begin by saying that it is CBOR (RFC 8949, 3.4.6).
+/// The optional self-described CBOR tag (RFC 8949, 3.4.6).
 const CBOR_MARK: &[u8] = &[0xd9, 0xd9, 0xf7];
 
-/// What the values of a body take in memory for each of its bytes, at most.
+/// The maximum memory that the decoded values take per byte of a body.
 const VALUE_BYTES: u64 = 32;
 
 /// How a body is written.
@@ -64,7 +64,7 @@ impl Format {
     /// The same body as JSON. `permit` must have room for its values meanwhile.
     ///
     /// # Errors
-    /// What is no value of the format, or holds what JSON has not; too much in flight.
+    /// The body is malformed or has a value that JSON cannot represent, or the in-flight memory limit is exceeded.
     pub(crate) fn to_json(self, body: Bytes, permit: &mut Permit) -> Result<Bytes> {
         let read = match self {
             Self::Json => return Ok(body),
@@ -82,7 +82,7 @@ impl Format {
     /// Writes an answer.
     ///
     /// # Errors
-    /// None that JSON can cause.
+    /// Never for a value that came from JSON.
     pub(crate) fn write(self, value: &Node<'_>) -> Result<Vec<u8>> {
         Ok(match self {
             Self::Json => to_bytes(value)?.into(),
@@ -97,8 +97,8 @@ impl Format {
     }
 }
 
-/// The library looks through all open brackets at each step, so that a text of nothing else would take minutes. Brackets in quotes
-/// count too: more than so many without an end are no text that somebody wrote.
+/// The YAML library scans all open brackets at each step, so a text of only brackets would take minutes. Their depth is therefore limited.
+/// Brackets in quotes count too, since no real text leaves that many unclosed.
 fn read_yaml(body: &[u8]) -> Result<Decoded> {
     let mut open = 0_usize;
     for byte in body {

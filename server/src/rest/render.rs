@@ -1,4 +1,4 @@
-//! How JSON is written: compact, pretty as OpenSearch indents, as YAML, with figures that people can read.
+//! Renders responses: compact JSON, pretty JSON with OpenSearch's indentation, YAML, and human-readable values.
 
 use serde::Serialize;
 use serde_json::Value;
@@ -10,10 +10,10 @@ pub(crate) use tandem_common::units::iso_time;
 use tandem_common::units::{format_bytes, format_time};
 use tandem_common::{Error, Result};
 
-/// Numbers with a point as Java prints them: `1.0E10`. There is no other way to tell a client that a value is one of them.
+/// Writes a double as Java does, such as `1.0E10`. Only the notation tells a client that a value is a double.
 fn write_double<W: ?Sized + Write>(writer: &mut W, value: f64) -> io::Result<()> {
     let size = value.abs();
-    // Both ways are the same here, and one of them needs no memory.
+    // In this range Rust and Java print the same, and Rust's way does not allocate.
     if size == 0.0 || (1e-3..1e7).contains(&size) {
         return CompactFormatter.write_f64(writer, value);
     }
@@ -28,7 +28,7 @@ impl Formatter for PlainFormatter {
     }
 }
 
-/// Two blanks per level, a blank before each colon, `{ }` and `[ ]` for nothing.
+/// Indents by two spaces, puts a space before each colon, and prints empty containers as `{ }` and `[ ]`.
 struct OpenSearchFormatter {
     inner: PrettyFormatter<'static>,
     empty: bool,
@@ -91,7 +91,7 @@ fn write_with<F: Formatter>(value: &impl Serialize, formatter: F) -> serde_json:
 /// Anything as compact JSON.
 ///
 /// # Errors
-/// A value that cannot be written, such as a map whose keys are no texts.
+/// The value cannot be serialized, such as a map with non-string keys.
 pub(crate) fn json(value: &impl Serialize) -> serde_json::Result<Vec<u8>> {
     write_with(value, PlainFormatter)
 }
@@ -104,7 +104,7 @@ pub(crate) fn compact(value: &Value) -> Vec<u8> {
 /// JSON for people, with a newline at its end.
 ///
 /// # Errors
-/// A tree of a broken text.
+/// The tree was parsed from malformed JSON.
 pub(crate) fn pretty(value: &Node<'_>) -> Result<Vec<u8>> {
     let formatter = OpenSearchFormatter { inner: PrettyFormatter::with_indent(b"  "), empty: false };
     let mut bytes = write_with(value, formatter).map_err(|error| Error::internal(error.to_string()))?;
@@ -112,7 +112,7 @@ pub(crate) fn pretty(value: &Node<'_>) -> Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// The same as YAML, every text quoted.
+/// Renders a value as YAML, with every string quoted.
 pub(crate) fn yaml(value: &Node<'_>) -> Vec<u8> {
     let mut text = String::from("---");
     match &value.value {
@@ -124,7 +124,7 @@ pub(crate) fn yaml(value: &Node<'_>) -> Vec<u8> {
     text.into_bytes()
 }
 
-/// A field or item below its name; a list stands as deep as its name, an object one level deeper.
+/// Renders the value of a field or an item. A list has the indentation of its key, and an object one level more.
 fn yaml_inner(value: &Node<'_>, depth: usize, text: &mut String) {
     match &value.value {
         NodeValue::Object(fields) if !fields.is_empty() => yaml_fields(fields, depth + 1, false, text),
@@ -170,7 +170,7 @@ fn yaml_scalar(value: &Node<'_>, text: &mut String) {
     text.push_str(&serde_json::to_string(value).unwrap_or_default());
 }
 
-/// `human`: beside every `…_in_bytes`, `…_in_millis` and date a twin that people can read.
+/// `human`: adds a human-readable field next to every `…_in_bytes`, `…_in_millis` and date.
 pub(crate) fn add_human_twins(node: &mut Node<'_>) {
     match &mut node.value {
         NodeValue::Object(fields) => {

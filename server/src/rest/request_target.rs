@@ -23,12 +23,12 @@ const HELD_BYTES_MAX: usize = 64 << 10;
 /// As a number of bytes to pass: the rest of the connection.
 const ALL: u64 = u64::MAX;
 
-/// Where a connection is in its requests.
+/// The framing state of a connection.
 #[derive(Default)]
 pub(super) struct TargetRepair {
     /// Read from the client, and not yet passed on.
     held: BytesMut,
-    /// So many bytes pass as they are before the next head or chunk begins.
+    /// This many bytes pass unchanged before the next head or chunk begins.
     passing: u64,
     in_chunks: bool,
 }
@@ -125,7 +125,7 @@ impl Body {
     }
 }
 
-/// The target as hyper takes it, where that is another.
+/// Returns the repaired target, or `None` if it needs no repair.
 fn repaired(target: &str) -> Option<String> {
     if target.starts_with('/') {
         return target.contains(['"', '<', '>', '`']).then(|| utf8_percent_encode(target, ESCAPED).to_string());

@@ -1,4 +1,4 @@
-//! `_segments`: what the index of each shard is made of.
+//! `_segments`: the segments of each shard.
 
 use super::call::INDICES;
 use super::document::CopiesJson;

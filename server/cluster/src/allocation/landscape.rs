@@ -1,4 +1,4 @@
-//! The nodes as the rules see them: what each holds, and what it is busy with.
+//! The deciders' view of the nodes: their shard copies and their ongoing recoveries.
 
 use super::rules::Rules;
 use crate::state::{ClusterState, CopyState, DiscoveryNode, DiskPressure, IndexMetadata, IndexRouting, ShardRouting};

@@ -32,7 +32,7 @@ pub enum AliasChange {
         /// The alias.
         alias: String,
     },
-    /// An index goes, so that an alias can take its name.
+    /// Deletes an index, so that an alias can take its name.
     RemoveIndex {
         /// The index.
         uuid: IndexUuid,
@@ -75,7 +75,7 @@ fn index_mut<'a>(state: &'a mut ClusterState, uuid: &IndexUuid) -> Result<&'a mu
     index.map(Arc::make_mut).ok_or_else(|| Error::IndexNotFound { index: uuid.to_string() })
 }
 
-/// What the indices of an alias must agree on.
+/// Checks that the indices of an alias are consistent with each other.
 fn check(state: &ClusterState, alias: &str) -> Result<()> {
     if let Some(index) = state.indices.get(alias) {
         return Err(Error::AliasIsIndex { name: alias.to_owned(), uuid: index.uuid.clone() });

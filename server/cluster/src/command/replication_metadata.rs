@@ -1,4 +1,4 @@
-//! What a follower index takes over from its leader while it follows: settings and aliases; and its end with its leader.
+//! The commands that sync a follower index with its leader: its settings, its aliases, and its deletion.
 
 use super::delete_index::DeleteIndex;
 use super::replication::{entry_of, stale};
@@ -9,20 +9,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::{Error, Result, Settings};
 
-/// A follower index takes over the settings and aliases of its leader. What differs was worked out by the submitter.
+/// Copies the settings and aliases of a leader index to its follower. The submitter has computed the differences.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SyncFollower {
     /// The follower index's name.
     pub follower_index: String,
     /// The entry as the submitter knew it.
     pub epoch: u64,
-    /// What differs in the settings; null removes.
+    /// The changed settings; null removes one.
     pub changes: Settings,
-    /// A setting among them is read only when a store is opened: the index is closed, and whoever sees that opens it again.
+    /// Whether a changed setting is read only when a store is opened. The index is then closed, and reopened once that is observed.
     pub reopen: bool,
     /// All aliases.
     pub aliases: BTreeMap<String, AliasMetadata>,
-    /// What this is of the leader's metadata.
+    /// The versions of the leader's metadata that this corresponds to.
     pub taken_over: LeaderVersions,
 }
 

@@ -12,7 +12,7 @@ pub struct PutFollowRule {
     pub rule: FollowRule,
 }
 
-/// A rule goes; what it has begun to follow is followed on.
+/// Deletes an auto-follow rule. The replications that it started continue.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DeleteFollowRule {
     /// The connection.
@@ -21,14 +21,14 @@ pub struct DeleteFollowRule {
     pub name: String,
 }
 
-/// A rule stands still, or goes on.
+/// Pauses or resumes an auto-follow rule.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PauseFollowRule {
     /// The connection.
     pub leader_alias: String,
     /// The rule's name.
     pub name: String,
-    /// Whether it is to stand still.
+    /// Whether to pause the rule.
     pub paused: bool,
 }
 

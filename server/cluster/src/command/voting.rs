@@ -10,7 +10,7 @@ const EXCLUSIONS_MAX: usize = 10;
 /// Adds to the list, or empties it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ChangeVotingExclusions {
-    /// These are added; one that is there already stays once.
+    /// Adds these exclusions, without duplicating existing ones.
     Add(Vec<VotingExclusion>),
     /// All go.
     Clear,

@@ -1,8 +1,8 @@
-//! Whether this node is the one that begins a new cluster. Pure.
+//! Decides whether this node bootstraps a new cluster. Pure.
 
 use std::collections::BTreeMap;
 
-/// A node that answered when it was asked who it is.
+/// A node that responded to discovery.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Found {
     pub(crate) name: String,
@@ -17,9 +17,9 @@ pub(crate) struct Found {
 
 /// The voters with which this node is to begin a cluster now; `None` when it is not its turn, or not yet.
 ///
-/// Of the configured names the first in order begins, and nobody else ever does: two that begin at the same time would be two
-/// clusters. It waits for more than half of the names, none of which may know of a cluster, so that a node that has lost its
-/// disk does not begin another one beside the old.
+/// Only the first of the configured names in order ever bootstraps, because two nodes that did so at the same time would form two clusters.
+/// It waits for a majority of the names, none of which may know of a cluster, so that a node that has lost its disk does not bootstrap a
+/// second one.
 pub(crate) fn voters_to_begin_with(me: &Found, initial: &[String], found: &[Found]) -> Option<BTreeMap<u64, String>> {
     if me.initialized || initial.iter().min() != Some(&me.name) || found.iter().any(|node| node.initialized) {
         return None;

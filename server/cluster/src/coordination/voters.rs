@@ -1,10 +1,10 @@
-//! Who votes. Pure.
+//! Chooses the voting configuration. Pure.
 
 use std::collections::BTreeSet;
 
 /// A cluster never has more voters than this: each more makes every change slower and only helps when three are gone at once.
 const VOTERS_MAX: usize = 5;
-/// Below this the voters that are gone are kept, so that the cluster goes on when they return (OpenSearch's
+/// Below this number, absent voters are kept, so that the cluster recovers when they return (OpenSearch's
 /// `cluster.auto_shrink_voting_configuration`).
 const VOTERS_KEPT: usize = 3;
 

@@ -1,5 +1,5 @@
-//! What openraft runs on: tokio, with random numbers from the seam. Its own draws ask the system, so that a seed would not
-//! determine who stands for election first.
+//! The runtime of openraft: tokio, with random numbers from `env`. openraft's default draws them from the system, so a seed would not
+//! determine which node stands for election first.
 
 use super::CALL_LIMIT;
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};

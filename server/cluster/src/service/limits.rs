@@ -1,5 +1,5 @@
-//! What a change of the cluster state must keep to. It is checked before the change is proposed: an entry that the log cannot write
-//! ends the node, and one that it cannot read stops the cluster.
+//! The limits on a change of the cluster state. They are checked before the change is proposed, because an entry that the log cannot write
+//! stops the node, and one that it cannot read stops the cluster.
 
 use crate::nesting;
 use crate::state::ClusterState;

@@ -10,11 +10,11 @@ use tandem_common::env::clock;
 /// A change that waits, or is being agreed on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingChange {
-    /// Its place in the order in which changes came.
+    /// Its insertion order.
     pub order: u64,
-    /// What it is, in OpenSearch's words.
+    /// Its source, in OpenSearch's wording.
     pub source: String,
-    /// How urgent: OpenSearch's word.
+    /// Its priority, by OpenSearch's name.
     pub priority: String,
     /// Whether it is being agreed on.
     pub executing: bool,

@@ -1,4 +1,4 @@
-//! How full the disks of nodes are: as classes, so that the state changes when something follows from it and not with every byte.
+//! The disk usage of nodes as watermark levels, so that the cluster state changes only when a watermark is crossed.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,5 +1,5 @@
-//! The names of what OpenSearch keeps as persistent tasks for replication. Here the state says who does what, and nothing is kept of
-//! them; clients find them in the cluster state, and as the parents of the tasks that run.
+//! The names of OpenSearch's persistent tasks for replication. Here they are derived from the cluster state and not stored. Clients see
+//! them in the cluster state, and as the parents of running tasks.
 
 /// One of them.
 #[derive(Clone, Copy, Debug)]
@@ -22,7 +22,7 @@ impl PersistentTask<'_> {
         }
     }
 
-    /// What it does, in OpenSearch's words.
+    /// Its action name in OpenSearch.
     pub fn action(self) -> &'static str {
         match self {
             PersistentTask::Index(_) => "cluster:indices/admin/replication",

@@ -1,4 +1,4 @@
-//! Where the copies of shards are.
+//! The routing table: the allocation of shard copies to nodes.
 
 use serde::{Deserialize, Serialize};
 use tandem_common::{AllocationId, NodeId, SessionId};
@@ -44,18 +44,18 @@ pub struct Unassigned {
     pub at_millis: i64,
     /// More about it, for people.
     pub details: String,
-    /// Where it was: its data may be there still.
+    /// The node that last had it, which may still have its data.
     pub last_node: Option<NodeId>,
     /// How often in a row it could not be brought up.
     pub failed_attempts: u32,
     /// Until when its old node is waited for, epoch milliseconds.
     pub delayed_until: Option<i64>,
-    /// What came of the last attempt to give it a node.
+    /// The outcome of the last attempt to allocate it.
     #[serde(default)]
     pub last_attempt: AllocationAttempt,
 }
 
-/// What came of the last attempt to give a copy a node.
+/// The outcome of the last attempt to allocate a copy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AllocationAttempt {
     /// There was none.
@@ -63,14 +63,14 @@ pub enum AllocationAttempt {
     None,
     /// No node may have it.
     Refused,
-    /// A node may have it later, when it has less to do: it is looked at again with every change.
+    /// A node may take it once it is less busy. Allocation is retried with every change.
     Throttled,
     /// It may be made only of data that is on no node.
     NoData,
 }
 
 impl AllocationAttempt {
-    /// OpenSearch's word in the cluster state (`UnassignedInfo.AllocationStatus`).
+    /// OpenSearch's name in the cluster state (`UnassignedInfo.AllocationStatus`).
     pub fn as_str(self) -> &'static str {
         match self {
             AllocationAttempt::None => "no_attempt",
@@ -80,7 +80,7 @@ impl AllocationAttempt {
         }
     }
 
-    /// OpenSearch's word in an explanation (`AllocationDecision`).
+    /// OpenSearch's name in an explanation (`AllocationDecision`).
     pub fn as_decision(self) -> &'static str {
         match self {
             AllocationAttempt::None => "no_attempt",
@@ -91,7 +91,7 @@ impl AllocationAttempt {
     }
 }
 
-/// Why a copy has no node, in OpenSearch's words.
+/// Why a copy is unassigned, as in OpenSearch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum UnassignedReason {
     /// The index is new.
@@ -115,7 +115,7 @@ pub enum UnassignedReason {
 }
 
 impl UnassignedReason {
-    /// OpenSearch's word.
+    /// OpenSearch's name for it.
     pub fn as_str(self) -> &'static str {
         match self {
             UnassignedReason::IndexCreated => "INDEX_CREATED",
@@ -170,7 +170,7 @@ impl CopyState {
         matches!((self, next), (Unassigned, Initializing) | (Initializing, Started) | (Initializing | Started, Unassigned))
     }
 
-    /// OpenSearch's word.
+    /// OpenSearch's name for it.
     pub fn as_str(self) -> &'static str {
         match self {
             CopyState::Unassigned => "UNASSIGNED",
@@ -224,13 +224,13 @@ impl ShardRouting {
         self.state != CopyState::Unassigned
     }
 
-    /// Whether it is to take the place of another copy, which serves until then. Such a copy comes on top of the number that
-    /// the index asks for.
+    /// Whether it is the target of a relocation, whose source serves until it is done. A target does not count towards the index's number
+    /// of copies.
     pub fn is_target(&self) -> bool {
         self.relocates.is_some()
     }
 
-    /// A copy on another node that takes the place of this one once it serves.
+    /// Creates the relocation target of this copy on another node.
     #[must_use]
     pub fn target(&self, node: NodeId, id: AllocationId) -> Self {
         Self {
@@ -245,13 +245,13 @@ impl ShardRouting {
         }
     }
 
-    /// The copy among `copies` that is to take the place of this one.
+    /// The relocation target of this copy among `copies`.
     pub fn target_in<'a>(&self, copies: &'a [ShardRouting]) -> Option<&'a ShardRouting> {
         let id = self.allocation_id.as_ref().filter(|_| self.is_started())?;
         copies.iter().find(|copy| copy.relocates.as_ref() == Some(id))
     }
 
-    /// The copy among `copies` whose place this one is to take.
+    /// The relocation source of this copy among `copies`.
     pub fn source_in<'a>(&self, copies: &'a [ShardRouting]) -> Option<&'a ShardRouting> {
         let id = self.relocates.as_ref()?;
         copies.iter().find(|copy| copy.allocation_id.as_ref() == Some(id) && copy.is_started())

@@ -1,6 +1,6 @@
-//! What new indices are made of besides what their creator says: component, composable and legacy templates.
+//! Component, composable and legacy index templates.
 //!
-//! Only the data, and which of it applies to a name. The mappings of the layers are merged by whoever makes the index.
+//! This module has only the data, and selects the templates for a name. The code that creates an index merges the mappings of the layers.
 
 use super::AliasMetadata;
 use serde::{Deserialize, Serialize};
@@ -177,7 +177,7 @@ fn overlap(one: &str, other: &str) -> bool {
             let (down, diagonal) = (below.get(j).copied().unwrap_or(false), below.get(j + 1).copied().unwrap_or(false));
             let common = match (one.get(i), other.get(j)) {
                 (None, None) => true,
-                // A star stands for nothing, or for one more of the other's characters.
+                // A `*` matches nothing, or one more character of the other pattern.
                 (Some('*'), Some(_)) | (Some(_), Some('*')) => down || right,
                 (Some('*'), None) => down,
                 (None, Some('*')) => right,

@@ -41,7 +41,7 @@ fn details(error: &Error) -> Vec<u8> {
         length_max = length_max * 3 / 4;
         abridge(&mut value, length_max);
     }
-    // A long chain of causes: only the outermost reason is told.
+    // For a long chain of causes, only the outermost reason is sent.
     let mut reason = error.to_string();
     abridge_text(&mut reason, DETAILS_BYTES_MAX / 8);
     let plain = if error.status() == 400 { Error::illegal_argument(reason) } else { Error::internal(reason) };
@@ -77,7 +77,7 @@ pub fn to_error(status: &Status, address: &str) -> Error {
     }
 }
 
-/// Whether the time of a call ran out. tonic says so with the code that a call also has whose connection broke.
+/// Whether a call timed out. tonic uses the same status code for a broken connection.
 fn is_timeout(status: &Status) -> bool {
     match status.code() {
         Code::DeadlineExceeded => true,

@@ -9,7 +9,7 @@ const DEPTH_MAX: usize = 20;
 /// Reads `text` into flat keys with their values and line numbers, in the order of the file.
 ///
 /// # Errors
-/// A line that is none of: a key with a value, a key that opens a deeper block, a list item, a comment.
+/// A line is not a key with a value, a key that opens a block, a list item or a comment.
 pub(super) fn parse(text: &str) -> Result<Vec<(String, SettingValue, usize)>> {
     let mut found: Vec<(String, SettingValue, usize)> = Vec::new();
     // The open blocks: (indentation, full key).
@@ -26,7 +26,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, SettingValue, usize)>> {
             return Err(broken(number, "indented with a tab; use blanks"));
         }
         if let Some(item) = content.strip_prefix('-').filter(|rest| rest.is_empty() || rest.starts_with(' ')) {
-            // A list may stand as deep as its key, so only deeper blocks are closed.
+            // A list may have the indentation of its key, so only deeper blocks are closed.
             while open.last().is_some_and(|(at, _)| *at > indent) {
                 open.pop();
             }

@@ -11,7 +11,7 @@ use std::sync::{Arc, Weak};
 pub struct File {
     inner: std::fs::File,
     path: PathBuf,
-    /// Set by a failed sync: nobody knows what is on the disk, and neither a write nor a sync may pretend to.
+    /// Set by a failed sync. The contents of the disk are then unknown, so later writes and syncs must fail.
     poisoned: AtomicBool,
     /// Its name on a disk under test.
     id: FileId,
@@ -21,8 +21,7 @@ fn named(path: &Path, what: &str) -> impl FnOnce(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("cannot {what} [{}]: {error}", path.display()))
 }
 
-/// A file that cannot be made durable is never taken for one that only lacks space: whatever the kernel says, what it was
-/// asked to write may be gone, and no second call brings it back.
+/// A failed sync is never reported as a full disk. Whatever the error code, the data may be lost, and a retry does not bring it back.
 fn not_durable(path: &Path) -> impl FnOnce(io::Error) -> io::Error {
     move |error| io::Error::other(format!("cannot sync [{}]: {error}", path.display()))
 }
@@ -212,7 +211,7 @@ pub enum WeakContents {
 }
 
 impl Contents {
-    /// What leads to these contents as long as somebody keeps them.
+    /// Returns a weak reference to these contents.
     pub fn downgrade(&self) -> WeakContents {
         match self {
             Contents::Read(bytes) => WeakContents::Read(Arc::downgrade(bytes)),
@@ -222,7 +221,7 @@ impl Contents {
 }
 
 impl WeakContents {
-    /// The contents, if somebody still keeps them.
+    /// Returns the contents if they are still referenced.
     pub fn upgrade(&self) -> Option<Contents> {
         match self {
             WeakContents::Read(bytes) => bytes.upgrade().map(Contents::Read),
@@ -235,7 +234,7 @@ impl WeakContents {
 // SAFETY: the bytes belong to the shared allocation or mapping, which stays where it is when the handle moves or is cloned.
 unsafe impl stable_deref_trait::StableDeref for Contents {}
 
-/// The bytes of a file that nobody writes any more.
+/// Returns the bytes of a file that is no longer written.
 pub fn contents(path: &Path) -> io::Result<Contents> {
     let mut file = std::fs::File::open(path).map_err(named(path, "open"))?;
     let length = file.metadata().map_err(named(path, "stat"))?.len();
@@ -279,7 +278,7 @@ pub fn write_durably(path: &Path, bytes: &[u8]) -> io::Result<()> {
     });
     if let Err(error) = written {
         if error.kind() == io::ErrorKind::StorageFull {
-            // Half of it is of no use, and somebody may do with the space.
+            // A partial file is useless, and its space may be needed.
             remove_file_if_exists(&temporary)?;
         }
         return Err(error);
@@ -331,7 +330,7 @@ pub fn create_folders(folder: &Path) -> io::Result<()> {
     };
     create_folders(above)?;
     let create = || match std::fs::create_dir(folder) {
-        // Somebody else was faster.
+        // Another thread or process created it first.
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists && folder.is_dir() => Ok(()),
         other => other,
     };

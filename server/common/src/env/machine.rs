@@ -1,4 +1,4 @@
-//! What the machine and this process are doing, as the kernel tells it.
+//! The statistics of the machine and this process, from the kernel.
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -11,12 +11,12 @@ const CPU_WINDOW: Duration = Duration::from_millis(500);
 /// How many parts of a second the kernel counts processor time in (`USER_HZ`, the same on every Linux).
 const TICKS_PER_SECOND: u64 = 100;
 
-/// The figures of one moment. What the kernel does not tell is zero.
+/// A snapshot of the statistics. Figures that the kernel does not report are zero.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct MachineFigures {
-    /// How busy the processors were of late, 0 to 100.
+    /// The recent CPU usage of the machine, 0 to 100.
     pub cpu_percent: u32,
-    /// How busy this process kept them, 0 to 100.
+    /// The recent CPU usage of this process, 0 to 100.
     pub process_cpu_percent: u32,
     /// Processor time of this process.
     pub process_cpu_millis: u64,
@@ -108,7 +108,7 @@ impl Machine {
     }
 }
 
-/// The number behind a label, in the text of `/proc/self/status` or `/proc/meminfo`.
+/// The number after a label, in the text of `/proc/self/status` or `/proc/meminfo`.
 fn number(text: &str, label: &str) -> u64 {
     let line = text.lines().find_map(|line| line.strip_prefix(label));
     line.and_then(|rest| rest.split_whitespace().next()?.parse().ok()).unwrap_or(0)
@@ -118,8 +118,8 @@ fn kilobytes(text: &str, label: &str) -> u64 {
     number(text, label).saturating_mul(1024)
 }
 
-/// The threads of this process by their ids: the name of each, and how long it was on a processor. Reads a small file of the kernel
-/// for each; empty where the kernel does not tell.
+/// The threads of this process by id, each with its name and CPU time. It reads a small kernel file per thread, and is empty where the
+/// kernel has none.
 pub fn threads() -> BTreeMap<u64, (String, Duration)> {
     let of = |entry: std::io::Result<std::fs::DirEntry>| {
         let folder = entry.ok()?.path();
@@ -133,7 +133,7 @@ pub fn threads() -> BTreeMap<u64, (String, Duration)> {
 /// Busy and all ticks of all processors, from the first line of `/proc/stat`: user, nice, system, idle, iowait, ….
 fn ticks_of_machine(text: &str) -> (u64, u64) {
     let line = text.lines().next().unwrap_or_default();
-    // What guests used is part of what users used.
+    // Guest time is already included in user time.
     let ticks: Vec<u64> = line.split_whitespace().skip(1).take(8).filter_map(|word| word.parse().ok()).collect();
     let all: u64 = ticks.iter().sum();
     let idle: u64 = ticks.iter().skip(3).take(2).sum();

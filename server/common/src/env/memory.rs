@@ -1,6 +1,6 @@
 //! How this process uses memory, and how much there is.
 
-/// What a machine has that does not say how much.
+/// The memory that is assumed if the machine does not report it.
 const ASSUMED_BYTES: u64 = 4 << 30;
 
 /// Asks the kernel for ordinary pages only. The buffers of indexing and of request bodies come and go within fractions of a

@@ -106,8 +106,7 @@ impl TcpListener {
 }
 
 impl TcpStream {
-    /// Has no more than so many bytes wait in the system to be sent: what is more urgent than those behind them need not queue for
-    /// long when the connection is slow.
+    /// Limits the unsent bytes in the kernel's buffer, so that an urgent message does not queue for long on a slow connection.
     pub fn set_unsent_max(&self, bytes: u32) -> io::Result<()> {
         match &self.0 {
             #[cfg(target_os = "linux")]

@@ -1,4 +1,4 @@
-//! Another world behind this seam: what a simulation puts in place of sockets, the wall clock, randomness and threads.
+//! The interface through which a simulation replaces sockets, the wall clock, randomness and threads.
 //!
 //! Nothing is installed in production, and then each question for it is one load of a pointer that never changes. A world is
 //! for the whole process and for good: whatever a seed determines must not depend on what ran before it in the same process.
@@ -14,7 +14,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 static WORLD: OnceLock<Box<dyn World>> = OnceLock::new();
 
-/// What comes later.
+/// A boxed future.
 pub type Later<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// One end of a connection.

@@ -1,7 +1,7 @@
-//! Mappings laid over each other before they are read, as templates need it.
+//! Merges the JSON of mappings before it is parsed, as templates require.
 //!
-//! Composable templates merge by meaning: a field of a higher layer replaces one of the same name, objects are merged. Legacy
-//! templates merge as plain JSON: what the higher layer does not say is filled in from the lower one.
+//! Composable templates merge by structure: a field of a higher layer replaces one of the same name, and objects are merged. Legacy
+//! templates merge as plain JSON: the lower layer fills in what the higher one lacks.
 
 use crate::error::{Error, Result};
 use serde_json::{Map, Value};
@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 /// Lays `over` on `base`, both mappings without a wrapper.
 ///
 /// # Errors
-/// A field over an object.
+/// A field would replace an object.
 pub fn lay_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> Result<()> {
     for (key, value) in over {
         match (key.as_str(), base.get_mut(key), value) {
@@ -98,7 +98,7 @@ fn fill_in_reverse(base: &mut Value, over: &Value) {
     *base = laid;
 }
 
-/// Adds to `content` what only `defaults` say, at every depth. Lists of objects with one key each are merged by that key.
+/// Adds the keys that only `defaults` has to `content`, at every depth. Lists of objects with one key each are merged by that key.
 pub fn fill_in(content: &mut Value, defaults: &Value) {
     match (content, defaults) {
         (Value::Object(content), Value::Object(defaults)) => {

@@ -1,4 +1,4 @@
-//! Sets of characters by their Unicode properties, as bits.
+//! Bit sets of characters with a Unicode property.
 
 use regex_syntax::hir::{Class, HirKind};
 use std::sync::LazyLock;
@@ -12,7 +12,7 @@ impl CharSet {
     /// The characters of a class, written as in a regular expression.
     ///
     /// # Panics
-    /// A class that does not exist: a mistake in this file.
+    /// The class does not exist, which is a bug in this file.
     fn of(class: &str) -> CharSet {
         let hir = regex_syntax::parse(class).expect("the classes are written below and known to the library");
         let mut bits = vec![0_u64; 0x11_0000 / 64];
@@ -38,12 +38,12 @@ static DIGITS: LazyLock<CharSet> = LazyLock::new(|| CharSet::of(r"\p{Nd}"));
 static PUNCTUATION: LazyLock<CharSet> = LazyLock::new(|| CharSet::of(r"\p{P}"));
 static SYMBOLS: LazyLock<CharSet> = LazyLock::new(|| CharSet::of(r"\p{S}"));
 
-/// What Java calls a letter.
+/// Java's `Character.isLetter`.
 pub(super) fn is_letter(letter: char) -> bool {
     if letter.is_ascii() { letter.is_ascii_alphabetic() } else { LETTERS.contains(letter) }
 }
 
-/// What Java calls a digit.
+/// Java's `Character.isDigit`.
 pub(super) fn is_digit(letter: char) -> bool {
     if letter.is_ascii() { letter.is_ascii_digit() } else { DIGITS.contains(letter) }
 }
@@ -58,18 +58,18 @@ pub(super) fn is_symbol(letter: char) -> bool {
     SYMBOLS.contains(letter)
 }
 
-/// Java's whitespace: blanks that forbid a line break are none.
+/// Java's `Character.isWhitespace`, which excludes non-breaking spaces.
 pub(super) fn is_blank(letter: char) -> bool {
     letter.is_whitespace() && !matches!(letter, '\u{A0}' | '\u{2007}' | '\u{202F}' | '\u{85}') || matches!(letter, '\u{1C}'..='\u{1F}')
 }
 
-/// Lowercases one character as Java does: none becomes two.
+/// Lowercases one character as Java does, always to one character.
 pub(super) fn lowercase(letter: char) -> char {
     // The dotted capital I is the one letter whose lowercase is two.
     letter.to_lowercase().next().unwrap_or(letter)
 }
 
-/// Uppercases one character as Java does: what would become two stays.
+/// Uppercases one character as Java does. A character whose upper case has several characters is unchanged.
 pub(super) fn uppercase(letter: char) -> char {
     let mut upper = letter.to_uppercase();
     match (upper.next(), upper.next()) {
@@ -94,7 +94,7 @@ pub(super) fn lowercase_word(word: &mut String) {
 
 static MARKS: LazyLock<CharSet> = LazyLock::new(|| CharSet::of(r"\p{M}"));
 
-/// Marks that are set on other characters.
+/// Whether a character is a combining mark.
 pub(super) fn is_mark(letter: char) -> bool {
     MARKS.contains(letter)
 }

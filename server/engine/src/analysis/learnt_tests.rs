@@ -1,4 +1,4 @@
-//! What OpenSearch's `_analyze` answers, learnt from it: one line of `learnt.jsonl` for each analyzer and text.
+//! Compares with recorded responses of OpenSearch's `_analyze`: `learnt.jsonl` has one line for each analyzer and text.
 
 use super::{AnalyzeOutcome, AnalyzeRequest, AnalyzerRegistry, ComponentRef};
 use serde_json::{Value, json};
@@ -69,7 +69,7 @@ fn long_and_odd_texts_take_time_in_proportion() {
     ];
     for case in &cases {
         for text in &texts {
-            // No limit of time: a quadratic way would not come to its end.
+            // No timeout is needed: a quadratic algorithm would never finish.
             answer(&registry, case, text);
         }
     }

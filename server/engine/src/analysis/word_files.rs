@@ -8,7 +8,7 @@ use tandem_common::{Error, Result};
 /// Absolute. Without one no file is read.
 static CONFIG_FOLDER: OnceLock<PathBuf> = OnceLock::new();
 
-/// Says where the files of this process are, once and before an index is opened.
+/// Sets the configuration folder of this process. Call it once, before any index is opened.
 ///
 /// # Errors
 /// A relative folder in a process without a working directory.

@@ -1,16 +1,16 @@
-//! The best documents of one segment.
+//! Collects the top docs.
 
 use super::key_reader::key_of_score;
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 use tantivy::{DocId, Score};
 
-/// A document that may be among the best.
+/// A candidate for the top docs.
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     /// Lower comes first.
     pub(super) keys: smallvec::SmallVec<[u64; 2]>,
-    /// Of equal ones the one that was sequenced first comes first.
+    /// Ties go to the lower sequence number.
     pub(super) seq_no: i64,
     /// Its segment, in the searcher.
     pub(super) segment: u32,
@@ -49,13 +49,13 @@ impl Best {
         Best { limit, heap: BinaryHeap::new() }
     }
 
-    /// Whether a candidate with this first key has no chance, whatever its other keys are.
+    /// Whether a candidate with this first key is non-competitive, whatever its other keys are.
     pub(super) fn refuses(&self, first_key: u64) -> bool {
         self.heap.len() >= self.limit
             && self.heap.peek().is_none_or(|worst| worst.keys.first().is_some_and(|worst_key| first_key > *worst_key))
     }
 
-    /// The highest first key that has a chance.
+    /// The highest first key that is still competitive.
     pub(super) fn worst_key(&self) -> u64 {
         match self.heap.peek().and_then(|worst| worst.keys.first()) {
             Some(key) if self.heap.len() >= self.limit => *key,
@@ -63,12 +63,12 @@ impl Best {
         }
     }
 
-    /// Whether this key alone does not decide about a candidate.
+    /// Whether this key ties with that of the worst candidate.
     pub(super) fn equals_worst(&self, key: u64) -> bool {
         self.heap.len() >= self.limit && self.worst_key() == key
     }
 
-    /// Whether candidates with this only key have no chance from a sequence number on.
+    /// Whether candidates with this single key are non-competitive from a sequence number on.
     pub(super) fn refuses_from(&self, key: u64, seq_no: i64) -> bool {
         self.equals_worst(key) && self.heap.peek().is_some_and(|worst| worst.seq_no < seq_no)
     }
@@ -92,7 +92,7 @@ impl Best {
     pub(super) fn score_wanted(&self, lowest: i64) -> Score {
         match self.heap.peek() {
             Some(worst) if self.heap.len() >= self.limit && worst.seq_no < lowest => worst.score,
-            // Equal scores are decided by the sequence number, so they are looked at.
+            // The sequence number breaks ties, so equal scores must still be collected.
             Some(worst) if self.heap.len() >= self.limit => worst.score.next_down(),
             _ => Score::NEG_INFINITY,
         }

@@ -27,7 +27,7 @@ pub(super) fn keys_after(keys: &[SortKey<'_>], readers: &[KeyReader], values: Op
         // No document equals a fraction, so the later sort values do not matter. The search continues after the preceding integer.
         let before = if key.is_ascending() { number.floor() } else { number.ceil() };
         if before.abs() > i64::MAX as f64 && (before < 0.0) == key.is_ascending() {
-            // There is none, and the beginning of a document's keys is lower than all of them.
+            // There is no such integer. A prefix of a document's keys sorts before all its keys.
             return Ok(Some(after).filter(|after| !after.is_empty()));
         }
         after.push(key.turned(key_of_long(before as i64)));

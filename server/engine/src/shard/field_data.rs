@@ -1,6 +1,6 @@
-//! The words of text fields by document, made from the inverted index when something is ordered by them (`fielddata`).
+//! Fielddata for sorting: the terms of text fields by document, uninverted from the postings.
 //!
-//! What was made for a segment is kept while searchers have the segment, up to a bound for the shard: a segment never changes.
+//! A segment never changes, so its fielddata is cached while searchers use it, up to a limit per shard.
 
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
@@ -10,17 +10,17 @@ use tantivy::index::SegmentId;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet as _, InvertedIndexReader, Searcher, SegmentReader, TERMINATED};
 
-/// What a shard keeps at most; beyond it words are read anew for each search.
+/// The cache limit of a shard. Beyond it, fielddata is rebuilt for each search.
 const BYTES_MAX: u64 = 64 << 20;
 
-/// No word.
+/// The ordinal of a document without terms.
 const NONE: u32 = u32::MAX;
 
 fn failed(error: impl std::fmt::Display) -> Error {
     Error::internal(format!("cannot read the index: {error}"))
 }
 
-/// The first and the last word of each document of a segment, as their places in the dictionary.
+/// The lowest and the highest term ordinal of each document of a segment.
 pub struct FieldData {
     index: Arc<InvertedIndexReader>,
     ends: Vec<(u32, u32)>,
@@ -36,7 +36,7 @@ impl FieldData {
             let mut postings = index.read_postings_from_terminfo(stream.value(), IndexRecordOption::Basic)?;
             while postings.doc() != TERMINATED {
                 if let Some((first, last)) = ends.get_mut(postings.doc() as usize) {
-                    // Words come in their order.
+                    // Terms are visited in order.
                     *first = (*first).min(ord);
                     *last = ord;
                 }
@@ -51,19 +51,19 @@ impl FieldData {
         (size_of::<Self>() + self.ends.capacity() * size_of::<(u32, u32)>()) as u64
     }
 
-    /// The places of a document's first and last word; `None` for one without words.
+    /// The lowest and the highest term ordinal of a document; `None` if it has no terms.
     pub fn ends(&self, doc: DocId) -> Option<(u64, u64)> {
         self.ends.get(doc as usize).filter(|(first, _)| *first != NONE).map(|(first, last)| (u64::from(*first), u64::from(*last)))
     }
 
-    /// The word at a place.
+    /// The term with an ordinal.
     pub fn word(&self, ord: u64) -> Option<String> {
         let mut bytes = Vec::new();
         let found = self.index.terms().ord_to_term(ord, &mut bytes).ok()?;
         String::from_utf8(bytes).ok().filter(|_| found)
     }
 
-    /// The place of a word, or of the next one if it is not there.
+    /// The ordinal of a term, or of the next one if it is absent.
     ///
     /// # Errors
     /// A dictionary that cannot be read.
@@ -79,7 +79,7 @@ impl FieldData {
 
 type Key = (SegmentId, Field);
 
-/// What a shard keeps of its segments.
+/// The fielddata cache of a shard.
 #[derive(Default)]
 pub struct FieldDataCache {
     kept: Mutex<HashMap<Key, Arc<FieldData>>>,
@@ -88,7 +88,7 @@ pub struct FieldDataCache {
 }
 
 impl FieldDataCache {
-    /// The words of a field in a segment of `searcher`. Blocking.
+    /// Returns the fielddata of a field in a segment of `searcher`. Blocking.
     ///
     /// # Errors
     /// The index cannot be read.

@@ -1,5 +1,4 @@
-//! A document on its way into the index, read in place: tantivy asks for its values one by one, and each is handed over as it lies here,
-//! never copied into a form of the library's own.
+//! A document that is being indexed. tantivy reads its values in place, so they are never copied into tantivy's own document type.
 
 use bytes::Bytes;
 use std::iter::Empty;
@@ -9,7 +8,7 @@ use tantivy::schema::Field;
 use tantivy::schema::document::{Document, ReferenceValue, ReferenceValueLeaf, Value};
 use tantivy::tokenizer::PreTokenizedString;
 
-/// What a segment takes. One pointer: the library's writer begins every commit with an empty queue of thousands of them.
+/// The document type of the index. It is one pointer, because tantivy's writer allocates a queue for thousands of them at every commit.
 #[derive(Debug)]
 pub struct IndexDocument(Box<Content>);
 
@@ -32,7 +31,7 @@ pub(super) enum IndexValue {
     Double(f64),
     Bool(bool),
     Ip(Ipv6Addr),
-    /// The words of a text with their places, from its analyzer.
+    /// The tokens of an analyzed text, with their positions.
     Words(Box<PreTokenizedString>),
 }
 

@@ -1,7 +1,7 @@
-//! What searches without hits have found, kept for the next one that asks the same of the same state of the shard.
+//! The shard request cache: the results of searches without hits, keyed by request and searcher.
 //!
-//! A refresh that brings something new makes a new searcher, and what was kept for the old one is not found any more; it goes when
-//! there is no more room.
+//! A refresh that changes anything opens a new searcher. The entries of the old one are no longer found, and are evicted when space is
+//! needed.
 
 use super::searcher::ShardSearcher;
 use lru::LruCache;
@@ -12,15 +12,15 @@ use std::ops::AddAssign;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// What a shard keeps at most.
+/// The size limit per shard.
 const BYTES_MAX: u64 = 8 << 20;
-/// What an entry takes beside what it holds.
+/// The overhead of an entry.
 const ENTRY_BYTES: u64 = 128;
 
 /// A result of any kind, with its size.
 type Kept = (Arc<dyn Any + Send + Sync>, u64);
 
-/// What a shard keeps, and how often that was of use.
+/// The request cache of a shard, with its hit statistics.
 pub struct RequestCache {
     kept: Mutex<LruCache<(u64, Vec<u8>), Kept>>,
     bytes: AtomicU64,
@@ -59,7 +59,7 @@ impl Default for RequestCache {
 }
 
 impl RequestCache {
-    /// What was found for a request on a searcher.
+    /// Returns the cached result of a request on a searcher.
     pub fn get<T: Clone + 'static>(&self, searcher: &ShardSearcher, request: &[u8]) -> Option<T> {
         let found = self.kept.lock().get(&(searcher.number, request.to_vec())).and_then(|(kept, _)| kept.downcast_ref::<T>().cloned());
         let counter = if found.is_some() { &self.hits } else { &self.misses };
@@ -67,7 +67,7 @@ impl RequestCache {
         found
     }
 
-    /// Keeps what was found, which takes so many bytes.
+    /// Caches a result of the given size.
     pub fn keep<T: Send + Sync + 'static>(&self, searcher: &ShardSearcher, request: Vec<u8>, found: T, bytes: usize) {
         let bytes = bytes as u64 + request.len() as u64 + ENTRY_BYTES;
         if bytes > BYTES_MAX / 8 {

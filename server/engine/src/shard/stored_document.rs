@@ -1,4 +1,4 @@
-//! What the index gives back of a document: texts, and the document as it was sent.
+//! The stored fields of a document: its strings and its source.
 
 use bytes::Bytes;
 use tantivy::schema::Field;

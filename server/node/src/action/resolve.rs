@@ -72,7 +72,7 @@ pub(crate) fn refuse_read_only(state: &ClusterState) -> Result<()> {
     if blocks.is_empty() { Ok(()) } else { Err(Error::ClusterBlock { index: None, blocks, status: 403 }) }
 }
 
-/// An error when any block stands in the way.
+/// Fails if any block applies.
 pub(crate) fn refuse_blocked(index: &str, blocks: Vec<BlockReason>) -> Result<()> {
     if blocks.is_empty() {
         return Ok(());

@@ -1,8 +1,7 @@
-//! The requests that run now, and what became of those that nobody waits for.
+//! The task manager: the running requests, and the results of those that ran in the background.
 //!
-//! Every request is here from its first step to its answer. A request that was told not to wait goes on under a task of its
-//! own; what it answered is kept, up to a bound, for whoever asks for the task by its number. Nothing of this outlives the
-//! process: after a restart nobody waits for an answer.
+//! Every request is registered from its first step to its response. A request with `wait_for_completion=false` continues as a task of its
+//! own, and a bounded number of such results is kept for the get task API. Nothing survives a restart.
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -15,13 +14,13 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Context, Result, Tasks, pattern};
 
-/// How many answers are kept that nobody waited for; beyond it the oldest go.
+/// How many results of background requests are kept. Beyond that, the oldest are dropped.
 const FINISHED_MAX: usize = 1_000;
 
-/// Why a client's order to cancel ends a request, in OpenSearch's words.
+/// OpenSearch's reason for a cancellation by a client.
 pub const BY_USER: &str = "by user request";
 
-/// Where a task is that belongs to no node.
+/// The node id of a task that belongs to no node.
 pub const CLUSTER: &str = "cluster";
 
 /// The running requests of this node.
@@ -50,7 +49,7 @@ struct Running {
     done: CancellationToken,
 }
 
-/// What becomes known of a request while it runs.
+/// The details of a request that become known while it runs.
 #[derive(Debug, Default)]
 struct Described {
     description: String,
@@ -58,14 +57,14 @@ struct Described {
     cancelled: Option<(String, i64)>,
 }
 
-/// A request as it is at one moment.
+/// A snapshot of a task.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TaskInfo {
     /// Its number on this node.
     pub id: u64,
     /// What it does, such as `indices:data/read/search`.
     pub action: String,
-    /// On what; empty when there is nothing to say.
+    /// Its description; empty if it has none.
     pub description: String,
     /// When it began, in epoch milliseconds.
     pub start_millis: i64,
@@ -77,13 +76,13 @@ pub struct TaskInfo {
     pub cancelled_millis: Option<i64>,
     /// The `X-Opaque-Id` that it came with.
     pub opaque_id: Option<String>,
-    /// The number of the cluster's task that it carries out, and that goes on elsewhere when this node is lost.
+    /// The id of the persistent task that it carries out, which moves elsewhere if this node is lost.
     #[serde(default)]
     pub parent: Option<u64>,
 }
 
 impl TaskInfo {
-    /// What OpenSearch calls a task of its kind.
+    /// OpenSearch's task type for it.
     pub fn kind(&self) -> &'static str {
         if self.parent.is_some() { "persistent" } else { "transport" }
     }
@@ -94,7 +93,7 @@ impl TaskInfo {
     }
 }
 
-/// What became of a request that nobody waited for.
+/// The result of a background request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Finished {
     /// The request at its end.
@@ -103,7 +102,7 @@ pub struct Finished {
     pub outcome: Result<Value>,
 }
 
-/// A request that is asked for by its number.
+/// A task that was looked up by its id.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Task {
     /// It runs.
@@ -112,7 +111,7 @@ pub enum Task {
     Finished(Finished),
 }
 
-/// Which requests are meant.
+/// Selects tasks.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct TaskFilter {
     /// The one with this number.
@@ -176,7 +175,7 @@ impl TaskManager {
         TaskGuard { manager: Arc::clone(self), task }
     }
 
-    /// Says what a request is about; one that is not listed needs no words.
+    /// Sets the description of a request. It is not computed for a request that is not listed.
     pub fn describe(&self, id: u64, description: impl FnOnce() -> String) {
         let task = self.state.lock().running.get(&id).cloned();
         if let Some(task) = task {
@@ -185,8 +184,8 @@ impl TaskManager {
         }
     }
 
-    /// The running requests that the filter takes, in the order of their numbers. The tasks of follower indices come last: behind those
-    /// of their shards, whichever began first.
+    /// Returns the running tasks that match the filter, by id. The tasks of follower indices come last, after those of their shards,
+    /// whichever began first.
     pub fn list(&self, filter: &TaskFilter) -> Vec<TaskInfo> {
         let mut tasks: Vec<TaskInfo> = self.chosen(filter).iter().map(|task| task.info()).collect();
         tasks.sort_by_key(|task| task.action.starts_with(PersistentTask::Index("").action()));
@@ -206,7 +205,7 @@ impl TaskManager {
         }
     }
 
-    /// Tells the requests that the filter takes, and that can, to end; gives back those that were told.
+    /// Cancels the cancellable tasks that match the filter, and returns them.
     pub fn cancel(&self, filter: &TaskFilter, reason: &str) -> Vec<TaskInfo> {
         let chosen: Vec<Arc<Running>> = self.chosen(filter).into_iter().filter(|task| task.cancellable).collect();
         for task in &chosen {

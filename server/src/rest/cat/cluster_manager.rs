@@ -1,4 +1,4 @@
-//! `_cat/cluster_manager`, also under its old name: who manages the cluster.
+//! `_cat/cluster_manager`, also under its old name: the elected cluster manager.
 
 use super::{App, Call, Cell, Column, TABLE, Table, text, wants_help};
 use crate::rest::respond::Answer;

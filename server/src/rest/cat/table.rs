@@ -17,11 +17,11 @@ pub(super) struct Column {
     pub(super) name: &'static str,
     /// Other names.
     pub(super) aliases: &'static [&'static str],
-    /// What it tells.
+    /// Its description.
     pub(super) doc: &'static str,
-    /// Whether it is shown without being asked for.
+    /// Whether it is shown by default.
     pub(super) shown: bool,
-    /// Whether its values stand at the right.
+    /// Whether its values are right-aligned.
     pub(super) right: bool,
 }
 
@@ -89,7 +89,7 @@ impl Table {
     /// The answer to a request for this table.
     ///
     /// # Errors
-    /// An unknown sort key, a parameter that is no boolean.
+    /// A sort key is unknown, or a boolean parameter is invalid.
     pub(super) fn answer(mut self, call: &Call, hidden: &[&str]) -> Result<Answer> {
         self.sort(&call.params.list("s"))?;
         let mut shown = self.chosen(call.params.text("h"), hidden);
@@ -116,7 +116,7 @@ impl Table {
 
     fn position(&self, name: &str) -> Option<usize> {
         let named = self.columns.iter().position(|column| column.name == name);
-        // Of two columns with the same alias the last one has it.
+        // If two columns have the same alias, the last one wins.
         named.or_else(|| self.columns.iter().rposition(|column| column.aliases.contains(&name)))
     }
 
@@ -145,7 +145,7 @@ impl Table {
         chosen
     }
 
-    /// Puts behind each column its twin for the primaries, unless that is shown anyway.
+    /// Inserts after each column its counterpart for the primaries, unless that is already shown.
     fn with_primaries(&self, shown: &[Shown]) -> Vec<Shown> {
         let twin = |(at, name): &Shown| {
             let twin = self.position(&format!("pri.{}", self.columns[*at].name))?;
@@ -161,7 +161,7 @@ impl Table {
                 Some((name, direction)) => (name, direction.eq_ignore_ascii_case("desc")),
                 None => (key.as_str(), false),
             };
-            // OpenSearch answers 500 here; a mistake of the client is none of ours.
+            // OpenSearch returns 500 here, but this is a client error.
             let unknown = || Error::illegal_argument(format!("Unable to sort by unknown sort key `{name}`"));
             let at = self.position(name).ok_or_else(unknown)?;
             order.push((at, descending));
@@ -188,7 +188,7 @@ impl Table {
         for (number, line) in lines.iter().enumerate() {
             for (column, value) in line.iter().enumerate() {
                 let fill = widths[column] - value.chars().count();
-                // A name stands as its values do.
+                // A header is aligned like its values.
                 let right = self.columns[shown[column].0].right;
                 let last = column + 1 == line.len();
                 if right {

@@ -1,4 +1,4 @@
-//! `_cat/tasks`: the requests that run now.
+//! `_cat/tasks`: the running tasks.
 
 use super::{App, Call, Cell, Column, TABLE, Table, clock_text, id_cell, on_demand, text, wants_help};
 use crate::rest::respond::Answer;
@@ -29,7 +29,7 @@ const COLUMNS: [Column; 17] = [
     text("description", &["desc"], "task action"),
     on_demand(text("resource_stats", &[], "resource consumption info of the task")),
 ];
-/// How many of them are there when details are not asked for.
+/// The number of columns without `detailed`.
 const BRIEF: usize = 15;
 
 /// The routes of this table.

@@ -23,7 +23,7 @@ pub(crate) use max_retry::attempts_max;
 use super::landscape::{Landscape, NodeView, Subject};
 use crate::state::IndexMetadata;
 
-/// What a rule says, from the mildest to the most severe.
+/// The verdict of a decider, from the mildest to the most severe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
     /// It may.
@@ -35,7 +35,7 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// OpenSearch's word.
+    /// OpenSearch's name for it.
     pub fn as_str(self) -> &'static str {
         match self {
             Verdict::Yes => "YES",
@@ -50,13 +50,13 @@ impl Verdict {
 pub struct Decision {
     /// The rule.
     pub decider: &'static str,
-    /// What it says.
+    /// The decider's verdict.
     pub verdict: Verdict,
     /// Why, in a sentence.
     pub explanation: String,
 }
 
-/// A verdict and its sentence, which is only made when somebody reads it.
+/// A verdict and its explanation, which is formatted only on demand.
 pub(crate) type Said<'a> = (Verdict, Box<dyn FnOnce() -> String + 'a>);
 
 fn yes<'a>(sentence: impl FnOnce() -> String + 'a) -> Said<'a> {
@@ -80,12 +80,12 @@ struct Decider {
     remain: Option<Remain>,
 }
 
-/// What a rule says about copies that are where they are.
+/// The part of a decider that checks whether allocated copies can remain.
 #[derive(Clone, Copy)]
 struct Remain {
     /// Whether it may stay there.
     judge: for<'a> fn(&'a Landscape, &'a Subject<'a>, &'a NodeView) -> Said<'a>,
-    /// Whether anything is set that could send copies of an index away. Most often nothing is, and no copy is looked at.
+    /// Whether any setting could force copies of an index to move. Usually none does, and no copy is checked.
     minds: fn(&Landscape, &IndexMetadata) -> bool,
 }
 
@@ -161,18 +161,18 @@ fn said(decider: &'static str, (verdict, sentence): Said<'_>) -> Decision {
     Decision { decider, verdict, explanation: sentence() }
 }
 
-/// What each rule says about putting a copy on a node.
+/// Returns each decider's decision on allocating a copy to a node.
 pub(crate) fn explain_allocate(landscape: &Landscape, subject: &Subject<'_>, node: &NodeView) -> Vec<Decision> {
     DECIDERS.iter().map(|decider| said(decider.name, (decider.allocate)(landscape, subject, node))).collect()
 }
 
-/// What each rule that minds says about a copy that stays where it is.
+/// Returns each relevant decider's decision on whether a copy can remain.
 pub(crate) fn explain_remain(landscape: &Landscape, subject: &Subject<'_>, node: &NodeView) -> Vec<Decision> {
     let minding = DECIDERS.iter().filter_map(|decider| Some((decider.name, decider.remain?)));
     minding.map(|(name, remain)| said(name, (remain.judge)(landscape, subject, node))).collect()
 }
 
-/// What each rule says about moving a copy for the sake of balance.
+/// Returns each decider's decision on rebalancing a copy.
 pub(crate) fn explain_rebalance(landscape: &Landscape, subject: &Subject<'_>) -> Vec<Decision> {
     REBALANCE_DECIDERS.iter().map(|(name, rule)| said(name, rule(landscape, subject))).collect()
 }

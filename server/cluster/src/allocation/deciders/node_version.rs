@@ -1,5 +1,4 @@
-//! A copy may go to a node that understands what it holds. Nodes of an older kind are not let into the cluster at all, so this
-//! never says no.
+//! A copy may be allocated to a node that can read its data. Older nodes cannot join the cluster at all, so this decider never refuses.
 
 use super::{Said, yes};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};

@@ -1,4 +1,4 @@
-//! A table for each rule: what it says, and its sentence.
+//! A table for each decider, with its verdicts and explanations.
 
 use super::*;
 use crate::command::{Command, Facts, UpdateClusterSettings};
@@ -69,7 +69,7 @@ fn unassigned(primary: bool) -> ShardRouting {
     ShardRouting::unassigned(primary, Unassigned::new(UnassignedReason::NodeLeft, 0))
 }
 
-/// What the rule `decider` says about the copy at `position` and `node`.
+/// Returns the decision of `decider` on the copy at `position` and `node`.
 fn ask(state: &ClusterState, decider: &str, position: usize, node: &str) -> (Verdict, String) {
     let decisions =
         with_subject(state, position, |landscape, subject| explain_allocate(landscape, subject, &landscape.nodes[&NodeId(node.into())]));

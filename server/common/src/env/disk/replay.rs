@@ -270,7 +270,7 @@ impl Replay {
         }
         let inside = |path: &PathBuf| path.strip_prefix(&self.root).ok().map(Path::to_owned);
         let folders: BTreeSet<PathBuf> = names.folders.iter().filter_map(inside).collect();
-        // What lies in a folder that is not there is not there.
+        // A file in a missing folder is missing too.
         files.retain(|path, _| path.parent().is_none_or(|parent| folders.contains(parent)));
         CrashState { files, folders }
     }
@@ -333,7 +333,7 @@ fn torn(change: &Change, unit: u64, head: bool) -> Change {
 }
 
 impl CrashState {
-    /// The same for the same folders and files.
+    /// A hash that is equal for equal folders and files.
     pub fn digest(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
         self.files.hash(&mut hasher);
@@ -341,7 +341,7 @@ impl CrashState {
         hasher.finish()
     }
 
-    /// Makes the folder anew below `root`.
+    /// Recreates the folder below `root`.
     ///
     /// # Errors
     /// A disk that fails.

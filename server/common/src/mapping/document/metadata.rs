@@ -1,18 +1,18 @@
-//! The fields of a document whose names begin with an underscore and mean something of their own.
+//! The metadata fields of a document, whose names begin with an underscore.
 
 use super::Reader;
 use crate::error::{Error, Result};
 use crate::json::{Node as Json, NodeValue, is_whole};
 use crate::mapping::definition::METADATA_FIELDS;
 
-/// How many documents a document stands for.
+/// The number of documents that a document counts as in aggregations.
 const DOCUMENT_COUNT: &str = "_doc_count";
 
 impl Reader<'_> {
-    /// Whether an outermost field is one of metadata, and no field of the mapping.
+    /// Whether a top-level field is a metadata field rather than a field of the mapping.
     ///
     /// # Errors
-    /// One that a document cannot set, or not to this value.
+    /// A document cannot set this metadata field, or not to this value.
     pub(super) fn is_metadata(&mut self, key: &str, value: &Json<'_>) -> Result<bool> {
         if key == DOCUMENT_COUNT {
             self.check_document_count(value)?;

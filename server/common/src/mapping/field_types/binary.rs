@@ -3,7 +3,7 @@
 use crate::error::{Error, Result};
 use crate::json::{Node, NodeValue, location};
 
-/// What the parser says of a base64 text that ends before its padding.
+/// The parser's message for a base64 text that ends before its padding.
 const NO_PADDING: &str = "Unexpected end of base64-encoded String: base64 variant 'MIME-NO-LINEFEEDS' expects padding (one or more '=' \
                           characters) at the end. This Base64Variant might have been incorrectly configured";
 

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 /// The geohash length of a geo context that has no `precision`.
 const PRECISION_DEFAULT: usize = 6;
 
-/// Follows the name and the value of a context in a term.
+/// The terminator of the name and of the value of a context in a term.
 const END: char = '\u{1d}';
 
 /// One context of a completion field.
@@ -68,7 +68,7 @@ impl CompletionContext {
     /// Finds a context by its name.
     ///
     /// # Errors
-    /// There is none.
+    /// No context has that name.
     pub fn named<'c>(contexts: &'c [Self], name: &str) -> Result<&'c Self> {
         contexts.iter().find(|context| context.name == name).ok_or_else(|| {
             let mut names: Vec<&str> = contexts.iter().map(|context| context.name.as_str()).collect();

@@ -4,7 +4,7 @@ use super::Misfit;
 use crate::error::Error;
 use crate::json::{Node, NodeValue};
 
-/// What stands between the path of an entry and its value.
+/// Separates the path of an entry from its value.
 const SEPARATOR: char = '\u{0}';
 
 /// The entry of a value under a path (below the field: `a.b`).
@@ -17,12 +17,12 @@ pub fn split_flat_entry(entry: &str) -> (&str, &str) {
     entry.split_once(SEPARATOR).unwrap_or(("", entry))
 }
 
-/// Between these two, the first of them included, lie all entries under a path.
+/// Returns the half-open range that contains all entries under a path.
 pub fn flat_path_bounds(path: &str) -> (String, String) {
     (flat_entry(path, ""), format!("{path}\u{1}"))
 }
 
-/// Something of an object that is still to be read.
+/// A value that is still to be read.
 struct Pending<'n, 'a> {
     path: String,
     node: &'n Node<'a>,
@@ -35,7 +35,7 @@ pub(in crate::mapping) fn read_flat_object(node: &Node<'_>, field: &str) -> Resu
         return Err(Misfit::grave(Error::Parsing { reason, position: Some(node.place), cause: None }));
     }
     let mut entries = Vec::new();
-    // A stack of its own: objects may nest deeper than calls should.
+    // An explicit stack is used, because objects may nest too deep for recursion.
     let mut pending = vec![Pending { path: String::new(), node }];
     while let Some(Pending { path, node }) = pending.pop() {
         match &node.value {

@@ -1,5 +1,4 @@
-//! Addresses, as text and as 128 bits. Those of version 4 are kept as their mapped form of version 6, so that all of them
-//! stand in one order.
+//! IP addresses as text and as 128 bits. IPv4 addresses are stored as IPv4-mapped IPv6 addresses, so that all have one order.
 
 use crate::error::{Error, Result};
 use std::net::{Ipv4Addr, Ipv6Addr};
@@ -12,7 +11,7 @@ pub fn parse_ip(text: &str) -> Result<Ipv6Addr> {
     if let Ok(address) = text.parse::<Ipv4Addr>() {
         return Ok(address.to_ipv6_mapped());
     }
-    // What stands behind a percent sign says by which way to reach it.
+    // The zone id after a percent sign is ignored.
     let address = if text.contains(':') { text.split('%').next().unwrap_or(text) } else { text };
     address.parse().map_err(|_| Error::illegal_argument(format!("'{text}' is not an IP string literal.")))
 }
@@ -20,7 +19,7 @@ pub fn parse_ip(text: &str) -> Result<Ipv6Addr> {
 /// The first and last address of a block such as `10.0.0.0/8`.
 ///
 /// # Errors
-/// A text that is no block.
+/// The text is not a CIDR block.
 pub fn parse_cidr(text: &str) -> Result<(Ipv6Addr, Ipv6Addr)> {
     let (address, prefix) = match text.split_once('/') {
         Some((address, prefix)) if !prefix.contains('/') => (address, prefix),

@@ -1,11 +1,11 @@
-//! Moments to the nanosecond, and date math: `now-1d/d`.
+//! Instants with nanosecond precision, and date math: `now-1d/d`.
 
 use super::civil::{DAY_MILLIS, civil_from_days, days_from_civil, days_in_month, weekday};
 use super::date::{DateFormat, Rounding, Scanner, offset_millis, print_optional_time, to_utc};
 use crate::error::{Error, Result};
 use jiff::tz::TimeZone;
 
-/// A moment: epoch milliseconds, and the nanoseconds beyond them.
+/// An instant: epoch milliseconds, and the nanoseconds beyond them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Moment {
     /// Epoch milliseconds, rounded down.
@@ -14,7 +14,7 @@ pub struct Moment {
     pub nanos: u32,
 }
 
-/// The nanoseconds of a millisecond, but for the last.
+/// The last nanosecond of a millisecond.
 const LAST_NANO: u32 = 999_999;
 
 impl Moment {
@@ -23,7 +23,7 @@ impl Moment {
         Moment { millis, nanos: 0 }
     }
 
-    /// The moment of a number of nanoseconds since 1970.
+    /// Converts epoch nanoseconds.
     pub fn of_nanos(nanos: i64) -> Moment {
         Moment { millis: nanos.div_euclid(1_000_000), nanos: nanos.rem_euclid(1_000_000).try_into().unwrap_or(0) }
     }
@@ -31,7 +31,7 @@ impl Moment {
     /// Nanoseconds since 1970.
     ///
     /// # Errors
-    /// A moment before 1970, or after what 63 bits hold.
+    /// The instant is before 1970, or does not fit 63 bits.
     pub fn to_nanos(self) -> Result<i64> {
         let refused = |what: &str| {
             let date = print_instant(self);
@@ -63,7 +63,7 @@ pub(super) fn print_instant(moment: Moment) -> String {
 /// `now_millis` is what `now` means. Rounding up makes `/d` the last millisecond of the day.
 ///
 /// # Errors
-/// `parse_exception` for a text that is no date or math that is none.
+/// `parse_exception` if the date or the date math is invalid.
 pub fn parse_date_math(text: &str, format: &DateFormat, now_millis: i64, rounding: Rounding, zone: Option<&TimeZone>) -> Result<i64> {
     Moment::parse_math(text, format, now_millis, rounding, zone).map(|moment| moment.millis)
 }
@@ -72,13 +72,13 @@ impl Moment {
     /// As [`parse_date_math`], to the nanosecond.
     ///
     /// # Errors
-    /// `parse_exception` for a text that is no date or math that is none.
+    /// `parse_exception` if the date or the date math is invalid.
     pub fn parse_math(text: &str, format: &DateFormat, now_millis: i64, rounding: Rounding, zone: Option<&TimeZone>) -> Result<Moment> {
         let (start, math) = match text.strip_prefix("now") {
             Some(math) => (Moment::of_millis(now_millis), math),
             None => {
                 let (date, math) = text.split_once("||").unwrap_or((text, ""));
-                // With math, rounding up is the math's business.
+                // With date math, only the math rounds up.
                 let first = if math.is_empty() { rounding } else { Rounding::Down };
                 let moment = format.parse_moment(date, first, zone).map_err(|cause| Error::Parse {
                     reason: format!("failed to parse date field [{date}] with format [{}]: [{cause}]", format.name()),
@@ -158,7 +158,7 @@ fn round_to(millis: i64, unit: u8, rounding: Rounding, zone: Option<&TimeZone>) 
     let local = millis.saturating_add(zone.map_or(0, |zone| offset_millis(millis, zone)));
     let days = local.div_euclid(DAY_MILLIS);
     let (year, month, _) = civil_from_days(days);
-    // At the very ends of time there is no earlier moment to round to.
+    // Rounding saturates at the ends of the range.
     let floor = |size: i64| local.div_euclid(size).saturating_mul(size);
     let start = match unit {
         b'y' => days_from_civil(year, 1, 1).saturating_mul(DAY_MILLIS),
@@ -228,7 +228,7 @@ mod tests {
                     ["", "||/y", "||/M", "||/w", "||/d", "||/h", "||-1y", "||+999999999999999999d", "||+999999999999999999y", "||+1M/s"]
                 {
                     for rounding in [Rounding::Down, Rounding::Up] {
-                        // An answer or an error, and neither takes the node down.
+                        // Any result or error is fine, as long as nothing panics.
                         if let Ok(millis) = parse_date_math(&format!("{date}{math}"), &format, 0, rounding, zone.as_ref()) {
                             format.print(millis);
                         }

@@ -1,4 +1,4 @@
-//! From one value to another: both ends are kept with what they include, so that searches compare plain numbers.
+//! The values of range fields. Both bounds are stored as inclusive, so that queries compare plain numbers.
 
 use super::values::{Number, not_numeric, read_number, round_to_float};
 use super::{DateFormat, FieldType, Misfit, Rounding, parse_cidr, parse_date_math, parse_ip, print_ip};
@@ -6,7 +6,7 @@ use crate::error::{Error, Result};
 use crate::json::{Node, NodeValue, java_double};
 use std::net::Ipv6Addr;
 
-/// The ends of a range, both inside.
+/// The inclusive bounds of a range.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum RangeBounds {
     /// Integers, milliseconds, and floats as [`sortable_double`] makes them.
@@ -21,12 +21,12 @@ pub fn sortable_double(value: f64) -> i64 {
     bits ^ ((bits >> 63) & i64::MAX)
 }
 
-/// The float that [`sortable_double`] made this of.
+/// Reverses [`sortable_double`].
 pub fn unsortable_double(bits: i64) -> f64 {
     f64::from_bits((bits ^ ((bits >> 63) & i64::MAX)).cast_unsigned())
 }
 
-/// What one end of a range is before it is known which.
+/// One bound of a range, lower or upper.
 #[derive(Clone, Copy)]
 enum End {
     Number(i64),
@@ -34,7 +34,7 @@ enum End {
 }
 
 impl FieldType {
-    /// The ends of a range of this type that names none.
+    /// The bounds of an unbounded range of this type.
     fn open_ends(self) -> (End, End) {
         match self {
             FieldType::Integer => (End::Number(i64::from(i32::MIN)), End::Number(i64::from(i32::MAX))),
@@ -46,7 +46,7 @@ impl FieldType {
         }
     }
 
-    /// The next value of this type, up or down; beyond the last comes the first, as in Java.
+    /// The next value of this type, up or down. It wraps around, as in Java.
     pub fn next_bound(self, value: i64, up: bool) -> i64 {
         match self {
             FieldType::Float => {
@@ -72,7 +72,7 @@ impl FieldType {
     }
 }
 
-/// The next address, up or down; beyond the last comes the first.
+/// The next address, up or down. It wraps around.
 pub(super) fn next_address(address: Ipv6Addr, up: bool) -> Ipv6Addr {
     let bits = address.to_bits();
     Ipv6Addr::from_bits(if up { bits.wrapping_add(1) } else { bits.wrapping_sub(1) })
@@ -185,7 +185,7 @@ impl RangeReader<'_> {
         parse_date_math(text, self.format, 0, Rounding::Down, None)
     }
 
-    /// A float beyond its type is shown as what it was read as.
+    /// The error for a float that is out of range shows the parsed value.
     fn preview(&self, node: &Node<'_>) -> String {
         match (&node.value, self.bound) {
             (NodeValue::Number(text), FieldType::Float) if text.parse().is_ok_and(|value: f64| round_to_float(value).is_infinite()) => {

@@ -1,4 +1,4 @@
-//! Integers of 64 bits without a sign.
+//! Unsigned 64-bit integers.
 
 use super::super::FieldValue;
 use super::values::{java_parse_double, not_numeric};
@@ -25,7 +25,7 @@ fn before_point(text: &str) -> Option<&str> {
 
 /// The part before the point.
 fn whole_of(value: f64) -> Result<u64> {
-    // Everything between -1 and 0 is cut to 0.
+    // A value between -1 and 0 is truncated to 0.
     if value > -1.0 && value < BEYOND { Ok(value as u64) } else { Err(out_of_range(&format!("{:.0}", value.trunc()))) }
 }
 
@@ -40,7 +40,7 @@ pub(in crate::mapping) fn read_unsigned(node: &Node<'_>, coerce: bool, source: &
                 return Err(Error::illegal_argument(format!("{shown} cannot be converted to BigInteger without data loss")));
             }
             match before_point(text) {
-                // Between -1 and 0 there is a sign and nothing to sign.
+                // Between -1 and 0, the integer part is `-0`.
                 Some(whole) if value > -1.0 => whole.trim_start_matches('-').parse().map(Some).map_err(|_| out_of_range(whole)),
                 _ => whole_of(value).map(Some),
             }
@@ -57,10 +57,10 @@ pub(in crate::mapping) fn read_unsigned(node: &Node<'_>, coerce: bool, source: &
     }
 }
 
-/// Reads a number from text and cuts it at the point.
+/// Parses a number and truncates its fraction.
 ///
 /// # Errors
-/// Text that is no number, or one out of range.
+/// The text is not a number, or is out of range.
 pub(in crate::mapping) fn unsigned_from_text(text: &str) -> Result<u64> {
     if let Some(whole) = before_point(text).or_else(|| looks_whole(text).then_some(text)).filter(|whole| *whole != "-0") {
         return whole.strip_prefix('+').unwrap_or(whole).parse().map_err(|_| out_of_range(whole));
@@ -74,7 +74,7 @@ pub(in crate::mapping) fn unsigned_from_text(text: &str) -> Result<u64> {
 /// A number of a query as the field would hold it; `None` for a fraction that no integer equals.
 ///
 /// # Errors
-/// Text that is no number, or one out of range.
+/// The text is not a number, or is out of range.
 pub fn query_unsigned(text: &str) -> Result<Option<FieldValue>> {
     if looks_whole(text) {
         return unsigned_from_text(text).map(FieldValue::Unsigned).map(Some);

@@ -78,7 +78,7 @@ pub(in crate::mapping) fn read_number(node: &Node<'_>, field_type: FieldType, co
 /// Reads a number from text, as coercion and queries do.
 ///
 /// # Errors
-/// Text that is no number, or one out of the type's range.
+/// The text is not a number, or is out of the type's range.
 pub(in crate::mapping) fn number_from_text(text: &str, field_type: FieldType) -> Result<Number> {
     if field_type.is_float() {
         let value = java_parse_double(text).ok_or_else(|| Error::NumberFormat { input: text.to_owned() })?;
@@ -102,7 +102,7 @@ pub(in crate::mapping) fn number_from_text(text: &str, field_type: FieldType) ->
         _ => java_parse_double(text),
     };
     let value = value.ok_or_else(not_a_number)?;
-    // Java's cast makes nothing of NaN.
+    // Java's cast turns NaN into 0.
     if value.is_nan() {
         return Ok(Number::Whole(0));
     }
@@ -113,11 +113,11 @@ pub(in crate::mapping) fn number_from_text(text: &str, field_type: FieldType) ->
 /// A number of a query as the field would hold it; `None` for a fraction that no integer equals.
 ///
 /// # Errors
-/// Text that is no number, or one out of the type's range.
+/// The text is not a number, or is out of the type's range.
 pub fn query_number(text: &str, field_type: FieldType) -> Result<Option<FieldValue>> {
     let value = number_of_query(text)?;
     if field_type.is_float() {
-        // A value that the type cannot hold equals none that it can.
+        // A value that the type cannot hold matches nothing.
         return Ok(finite(value, field_type).ok().map(|number| match number {
             Number::Float(value) => FieldValue::Double(value),
             Number::Whole(value) => FieldValue::Long(value),
@@ -132,10 +132,10 @@ pub fn query_number(text: &str, field_type: FieldType) -> Result<Option<FieldVal
     }
 }
 
-/// Any number of a query, before its field's type is looked at.
+/// Parses a number of a query, regardless of the field's type.
 ///
 /// # Errors
-/// Text that is no number.
+/// The text is not a number.
 pub fn number_of_query(text: &str) -> Result<f64> {
     java_parse_double(text).ok_or_else(|| Error::NumberFormat { input: text.to_owned() })
 }
@@ -245,7 +245,7 @@ pub(in crate::mapping) fn read_bool(node: &Node<'_>, source: &[u8]) -> Result<bo
     }
 }
 
-/// Reads the text of any value that is no object.
+/// Reads any value other than an object as a string.
 pub(in crate::mapping) fn read_text<'a>(node: &'a Node<'_>, source: &[u8]) -> Result<Cow<'a, str>> {
     match &node.value {
         NodeValue::Text(text) => Ok(Cow::Borrowed(text)),
@@ -258,13 +258,13 @@ pub(in crate::mapping) fn read_text<'a>(node: &'a Node<'_>, source: &[u8]) -> Re
     }
 }
 
-/// A decimal as the integer of steps that a scaled float keeps.
+/// Converts a decimal to the integer that a `scaled_float` stores.
 pub fn scaled(value: f64, factor: f64) -> i64 {
     // Java rounds halves up.
     (value * factor + 0.5).floor() as i64
 }
 
-/// Reads a decimal as its number of steps; `None` for an empty text under `coerce`.
+/// Reads a decimal as its scaled integer; `None` for an empty text under `coerce`.
 pub(in crate::mapping) fn read_scaled(node: &Node<'_>, factor: f64, coerce: bool, source: &[u8]) -> Result<Option<i64>> {
     let value = match &node.value {
         NodeValue::Number(text) => text.parse().map_err(|_| Error::NumberFormat { input: (*text).to_owned() })?,

@@ -105,7 +105,7 @@ pub fn scope_of(key: &str) -> Option<SettingScope> {
     find(key).map(|setting| setting.scope)
 }
 
-/// The warnings for whoever sets these settings.
+/// Returns the warnings for a request that sets these settings.
 pub fn warnings(settings: &Settings) -> impl Iterator<Item = String> {
     settings.iter().filter_map(|(key, value)| find(key)?.warning(value))
 }

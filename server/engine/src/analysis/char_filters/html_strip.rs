@@ -1,20 +1,20 @@
-//! `html_strip`: takes the tags out of HTML and reads its entities.
+//! `html_strip`: removes HTML tags and decodes entities.
 
 use super::{CharFilter, Corrections, Filtered};
 use crate::analysis::chain::utf16_length;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// Tags within a line: they leave nothing behind, the others a line break.
+/// Inline tags are removed without a trace. Other tags become a line break.
 const INLINE_TAGS: &[&str] = &[
     "a", "abbr", "acronym", "b", "basefont", "bdo", "big", "cite", "code", "dfn", "em", "font", "i", "img", "input", "kbd", "label", "q",
     "s", "samp", "select", "small", "span", "strike", "strong", "sub", "sup", "textarea", "tt", "u", "var",
 ];
 
-/// Elements whose content is no text.
+/// Elements whose content is removed too.
 const CODE_TAGS: &[&str] = &["script", "style"];
 
-/// The entities with a name, and the character that each stands for.
+/// The named entities and their characters.
 static ENTITIES: LazyLock<HashMap<&'static str, char>> = LazyLock::new(|| {
     let lines = include_str!("html_entities.txt").lines();
     lines
@@ -48,7 +48,7 @@ struct Scanner<'t> {
     written: usize,
     further: isize,
     corrections: Corrections,
-    /// Closing quotes that do not come any more, so that they are looked for once: `"` and `'`.
+    /// Whether the rest of the text has no more `"` or `'`, so that it is not scanned for them again.
     ended: [bool; 2],
 }
 
@@ -76,7 +76,7 @@ impl<'t> Scanner<'t> {
         self.at += bytes;
     }
 
-    /// Removes up to and with an ending, or to the end of the text.
+    /// Removes the text through `ending`, or to its end.
     fn remove_through(&mut self, from: usize, ending: &str) {
         let rest = self.rest();
         let length = rest.get(from..).and_then(|inner| inner.find(ending)).map_or(rest.len(), |at| from + at + ending.len());
@@ -190,7 +190,7 @@ impl<'t> Scanner<'t> {
         if let Some(letter) = char::from_u32(code) {
             return self.replace(length, letter.encode_utf8(&mut [0; 4]));
         }
-        // Two halves of a character may stand in two entities.
+        // A surrogate pair may be written as two entities.
         let next = self.rest().get(length..).and_then(|rest| rest.strip_prefix("&#")).and_then(number_of);
         if let (0xD800..=0xDBFF, Some((low @ 0xDC00..=0xDFFF, more))) = (code, next) {
             let both = 0x10000 + ((code - 0xD800) << 10) + (low - 0xDC00);
@@ -201,7 +201,7 @@ impl<'t> Scanner<'t> {
     }
 }
 
-/// The code that stands before a `;`, and the bytes with it.
+/// Parses the code point before a `;`. Returns it and the length in bytes, including the `;`.
 fn number_of(text: &str) -> Option<(u32, usize)> {
     let (radix, digits) = match text.strip_prefix(['x', 'X']) {
         Some(digits) => (16, digits),
@@ -271,7 +271,7 @@ impl HtmlStrip {
             return scanner.copy(tag.length);
         }
         if CODE_TAGS.contains(&name.as_str()) && !tag.closes && !tag.is_empty {
-            // From the tag to the end of its element all is one: a line break, or nothing where it does not end.
+            // The whole element becomes one line break, or nothing if it is not closed.
             let all = scanner.rest();
             let rest = all.get(tag.length..).unwrap_or_default();
             let found = rest.match_indices("</").find_map(|(at, _)| Some((at, end_tag(rest.get(at..)?, &name)?)));

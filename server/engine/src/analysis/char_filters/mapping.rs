@@ -1,11 +1,11 @@
-//! `mapping`: replaces texts by texts, the longest at each place.
+//! The `mapping` char filter: replaces strings, taking the longest match at each offset.
 
 use super::{CharFilter, Corrections, Filtered};
 use crate::analysis::chain::utf16_length;
 use std::collections::HashMap;
 use tandem_common::{Error, Result};
 
-/// The replacements as a tree of their letters.
+/// A trie of the replacements.
 #[derive(Debug, Default)]
 pub(super) struct Mapping {
     nodes: Vec<Node>,

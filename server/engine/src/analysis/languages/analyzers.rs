@@ -17,7 +17,7 @@ use tandem_common::mapping::ANALYSIS_LANGUAGES;
 /// The analyzer of a language; `None` for one that has none.
 ///
 /// # Errors
-/// Words that are to come from a file.
+/// A word list in a file cannot be read.
 pub(in crate::analysis) fn analyzer(language: &str, section: &Section<'_>) -> Result<Option<Analyzer>> {
     if !ANALYSIS_LANGUAGES.contains(&language) {
         return Ok(None);

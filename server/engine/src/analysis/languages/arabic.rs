@@ -2,7 +2,7 @@
 
 use super::endings::{begins, cut, ends};
 
-/// Light stemming of Arabic: one article or conjunction before, endings behind.
+/// Light stemming of Arabic: removes one article or conjunction prefix, and suffixes.
 pub(super) fn arabic(word: &mut Vec<char>) {
     for beginning in ["ال", "وال", "بال", "كال", "فال", "لل", "و"] {
         let length = beginning.chars().count();
@@ -30,8 +30,8 @@ pub(super) fn persian(word: &mut Vec<char>) {
     }
 }
 
-/// Endings of Sorani that stand before and behind the possessives: how long a word must be to lose each, the ending, and how
-/// many of its letters go. The first that fits counts.
+/// The Sorani suffixes before and after the possessives, each with the minimum word length and the number of letters to remove. The first
+/// match wins.
 const SORANI_FIRST: &[(usize, &str, usize)] = &[(6, "دا", 2), (5, "نا", 1), (7, "ەوە", 3)];
 const SORANI_POSSESSIVE: &[(usize, &str, usize)] = &[(7, "مان", 3), (7, "یان", 3), (7, "تان", 3)];
 const SORANI_EZAFE: &[(usize, &str, usize)] = &[(7, "ێکی", 3), (8, "یەکی", 4)];

@@ -20,7 +20,7 @@ pub(super) fn hindi(word: &mut Vec<char>) {
     }
 }
 
-/// Endings of Bengali, each with how long a word must be at the least to lose it.
+/// The Bengali suffixes, grouped by minimum word length.
 const BENGALI: [(usize, &[&str]); 8] = [
     (9, &["িয়াছিলাম", "িতেছিলাম", "িতেছিলেন", "ইতেছিলেন", "িয়াছিলেন", "ইয়াছিলেন"]),
     (8, &["িতেছিলি", "িতেছিলে", "িয়াছিলা", "িয়াছিলে", "িতেছিলা", "িয়াছিলি", "য়েদেরকে"]),

@@ -225,7 +225,7 @@ fn hungarian_possessive(word: &mut Vec<char>) {
     }
 }
 
-/// Endings of Latvian: how many vowels the word must have more than, and whether the ending softens what is before it.
+/// The Latvian suffixes, each with the vowel count that the word must exceed, and whether it palatalizes the stem.
 const LATVIAN: &[(&str, usize, bool)] = &[
     ("ajiem", 3, false),
     ("ajai", 3, false),
@@ -282,7 +282,7 @@ pub(super) fn latvian(word: &mut Vec<char>) {
     }
 }
 
-/// Takes the softening of the last consonants back.
+/// Undoes the palatalization of the last consonants.
 fn latvian_hard(word: &mut Vec<char>, before_u: bool) {
     if before_u && ends(word, "kš") {
         word.push('t');

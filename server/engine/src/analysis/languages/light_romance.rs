@@ -1,8 +1,8 @@
-//! Light stemmers of French, Italian, Portuguese and Spanish: gender, number and what makes words of words.
+//! Light stemmers of French, Italian, Portuguese and Spanish, which remove gender, number and derivational suffixes.
 
 use super::endings::{back, cut, ends, set};
 
-/// A letter without the marks that these languages set.
+/// Removes the diacritics that these languages use from a letter.
 pub(super) fn plain(letter: char) -> char {
     match letter {
         'à' | 'á' | 'â' | 'ä' | 'ã' => 'a',
@@ -193,7 +193,7 @@ pub(super) fn french(word: &mut Vec<char>) {
     french_norm(word);
 }
 
-/// Ending, how long the word must be, what takes its place.
+/// Each suffix with the minimum word length and its replacement.
 const FRENCH_ENDINGS: &[(&str, usize, &str)] = &[
     ("issement", 9, "ir"),
     ("issant", 8, "ir"),
@@ -231,7 +231,7 @@ fn french_derivation(word: &mut Vec<char>) {
             continue;
         }
         match *ending {
-            // Only behind some letters.
+            // These apply only after certain letters.
             "isation" | "isateur" if !ends(word, &format!("ual{ending}")) => {
                 cut(word, 7);
                 return;
@@ -252,7 +252,7 @@ fn french_derivation(word: &mut Vec<char>) {
     }
 }
 
-/// No accents, no double letters, no `e` behind.
+/// Removes accents, doubled letters and a final `e`.
 fn french_norm(word: &mut Vec<char>) {
     if word.len() > 4 {
         for letter in word.iter_mut() {

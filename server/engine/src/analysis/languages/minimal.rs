@@ -1,4 +1,4 @@
-//! Stemmers that take little more than plurals off.
+//! Minimal stemmers, which remove little more than plurals.
 
 use super::endings::{back, cut, cut_one, ends, set};
 
@@ -65,7 +65,7 @@ pub(super) fn german(word: &mut Vec<char>) {
     }
 }
 
-/// Norwegian in its first written form.
+/// Norwegian Bokmål.
 pub(super) fn norwegian(word: &mut Vec<char>) {
     if word.len() > 4 && back(word, 1) == 's' {
         cut(word, 1);
@@ -79,7 +79,7 @@ pub(super) fn norwegian(word: &mut Vec<char>) {
     }
 }
 
-/// Norwegian in its second written form.
+/// Norwegian Nynorsk.
 pub(super) fn nynorsk(word: &mut Vec<char>) {
     if word.len() > 4 && back(word, 1) == 's' {
         cut(word, 1);

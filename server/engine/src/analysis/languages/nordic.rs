@@ -4,7 +4,7 @@ use super::endings::{back, cut, cut_one, ends};
 use super::steps::Step;
 use std::sync::LazyLock;
 
-/// Norwegian in its first written form.
+/// Norwegian Bokmål.
 pub(super) fn light_norwegian(word: &mut Vec<char>) {
     cut_one(word, &["s"], 4);
     let _ = cut_one(word, &["heter", "heten", "elser", "elsen"], 3)
@@ -14,7 +14,7 @@ pub(super) fn light_norwegian(word: &mut Vec<char>) {
         || cut_one(word, &["n", "e", "a"], 3);
 }
 
-/// Norwegian in its second written form.
+/// Norwegian Nynorsk.
 pub(super) fn light_nynorsk(word: &mut Vec<char>) {
     cut_one(word, &["s"], 4);
     let _ = cut_one(word, &["heiter", "leiken", "leikar"], 3)
@@ -25,7 +25,7 @@ pub(super) fn light_nynorsk(word: &mut Vec<char>) {
         || cut_one(word, &["n", "a", "e"], 3);
 }
 
-/// Case endings of Finnish, with the vowels of the front written as those of the back.
+/// The Finnish case endings, with front vowels written as back vowels.
 static FINNISH_CASES: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[
@@ -50,7 +50,7 @@ pub(super) fn light_finnish(word: &mut Vec<char>) {
             other => other,
         };
     }
-    // What asks and what stresses may stand behind each other.
+    // The emphatic and interrogative clitics can follow each other.
     while cut_one(word, &["kin"], 6) || cut_one(word, &["ko"], 7) {}
     let _ = cut_one(word, &["dellinen"], 4) || cut_one(word, &["dellisuus"], 3);
     if !cut_one(word, &["lla", "tse", "sti"], 3) && !cut_one(word, &["ni"], 4) && word.len() > 5 && ends(word, "aa") {
@@ -63,7 +63,7 @@ pub(super) fn light_finnish(word: &mut Vec<char>) {
     finnish_end(word);
 }
 
-/// The last letters change with the case: they go, and so does one of two equal stops.
+/// Removes the final letters that vary with the case, and one of two equal stop consonants.
 fn finnish_end(word: &mut Vec<char>) {
     if !cut_one(word, &["at", "ei"], 3) {
         cut_one(word, &["a", "e", "i", "j", "s", "t"], 3);

@@ -1,19 +1,19 @@
-//! `ngram` and `edge_ngram`: every piece of some lengths.
+//! The `ngram` and `edge_ngram` tokenizers.
 
 use super::runs::Group;
 use crate::analysis::chain::{Cut, Tokenizer};
 use crate::analysis::token::{TokenKind, Word};
 
-/// Pieces of `min` to `max` characters.
+/// Emits n-grams of `min` to `max` characters.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Grams {
     pub(in crate::analysis) min: usize,
     pub(in crate::analysis) max: usize,
-    /// Only pieces at the beginning of a run.
+    /// Whether only the prefixes of each run are emitted.
     pub(in crate::analysis) only_edges: bool,
-    /// The characters that pieces are made of; none for all.
+    /// The character classes of `token_chars`; empty for all characters.
     pub(in crate::analysis) groups: Vec<Group>,
-    /// Further ones.
+    /// `custom_token_chars`.
     pub(in crate::analysis) characters: Vec<char>,
 }
 
@@ -27,11 +27,11 @@ impl Grams {
 
 struct GramsCut<'a> {
     grams: &'a Grams,
-    /// Where the pieces begin, and where the last one of them ended, with its length in characters.
+    /// The start of the current n-grams, and the end and the length in characters of the last one.
     start: usize,
     end: usize,
     length: usize,
-    /// Whether a character of a run stands before `start`.
+    /// Whether a character of the same run precedes `start`.
     inside: bool,
 }
 
@@ -44,7 +44,7 @@ impl Tokenizer for Grams {
 impl Cut for GramsCut<'_> {
     fn next(&mut self, text: &str, word: &mut Word) -> bool {
         loop {
-            // One character more, if there is one and pieces may still grow.
+            // Extend the n-gram by one character, if there is one and `max` allows it.
             let next = text.get(self.end..).and_then(|rest| rest.chars().next());
             match next {
                 Some(letter) if self.length < self.grams.max && self.grams.belongs(letter) && !(self.grams.only_edges && self.inside) => {
@@ -56,7 +56,7 @@ impl Cut for GramsCut<'_> {
                     }
                 }
                 _ => {
-                    // On to the next beginning.
+                    // Move on to the next start.
                     let Some(first) = text.get(self.start..).and_then(|rest| rest.chars().next()) else { return false };
                     self.inside = self.grams.belongs(first);
                     self.start += first.len_utf8();

@@ -21,7 +21,7 @@ impl Tokenizer for PathHierarchy {
 
 struct PathCut<'a> {
     path: &'a PathHierarchy,
-    /// The ranges to give, once they are known.
+    /// The ranges to emit, once they are computed.
     cuts: Option<Vec<(usize, usize)>>,
     next: usize,
 }

@@ -1,5 +1,5 @@
-//! Tokenizers that take the longest run of characters of a sort: `whitespace`, `letter`, `lowercase`, `char_group`; and
-//! `keyword`, which takes everything.
+//! Tokenizers that emit maximal runs of certain characters: `whitespace`, `letter`, `lowercase`, `char_group`; and `keyword`, which emits
+//! the whole text.
 
 use crate::analysis::chain::{Cut, Tokenizer};
 use crate::analysis::charset::{is_blank, is_digit, is_letter, is_punctuation, is_symbol};
@@ -28,10 +28,10 @@ impl Cut for KeywordCut {
     }
 }
 
-/// Which characters belong to a word.
+/// The characters that belong to a token.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) enum Sort {
-    /// All but blanks.
+    /// All but whitespace.
     NoBlanks,
     /// Letters.
     Letters,
@@ -75,7 +75,7 @@ impl Sort {
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Runs {
     pub(in crate::analysis) sort: Sort,
-    /// Longer runs are cut in pieces, in UTF-16 units.
+    /// Runs of more UTF-16 units than this are split.
     pub(in crate::analysis) length_max: usize,
 }
 

@@ -9,9 +9,9 @@ use crate::script::program::{Expression, Invocation};
 use crate::script::value::{Cast, ListKind, Value};
 use smallvec::SmallVec;
 
-/// The native stack that a run may use before a call. The threads of a node have four times as much.
+/// The native stack that a run may have used when it makes a call. The threads of a node have four times as much.
 const STACK_BYTES_MAX: usize = 4 << 20;
-/// The variables of all running functions.
+/// The maximum number of variables in all running functions together.
 const SLOTS_MAX: usize = 1 << 20;
 
 type Arguments = SmallVec<[Value; 5]>;

@@ -1,4 +1,4 @@
-//! How keys and values are printed, as the shards know it from the mapping.
+//! The formats of keys and values, which the shards derive from the mapping.
 
 use super::decimal_format::DecimalFormat;
 use super::partial::Key;
@@ -8,19 +8,19 @@ use serde_json::Value;
 use tandem_common::json::java_double;
 use tandem_common::mapping::field_types::{DateFormat, parse_zone, print_ip};
 
-/// What values are, and how they are printed. It goes from the shards to the node that answers.
+/// The type and format of values. Shards send it to the coordinating node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::search) enum Format {
     /// Nothing is known of the values.
     #[default]
     Unmapped,
-    /// Texts.
+    /// Strings.
     Text,
     /// Integers.
     Long,
-    /// Integers beyond those with a sign.
+    /// `unsigned_long` values.
     Unsigned,
-    /// Numbers.
+    /// Floating-point numbers.
     Double,
     /// 0 or 1.
     Boolean,
@@ -66,19 +66,19 @@ impl Format {
         matches!(self, Format::Unmapped) || matches!(other, Format::Unmapped) || is_text(self) == is_text(other)
     }
 
-    /// What prints each of so many values of a key.
+    /// Returns a printer for each of the `count` values of a key.
     pub(super) fn printers(&self, count: usize) -> Vec<Printer> {
         let each = if let Format::Several(each) = self { each.as_slice() } else { &[] };
         (0..count).map(|at| each.get(at).map_or(Printer::Raw, Format::printer)).collect()
     }
 
-    /// What prints values.
+    /// Returns the printer for this format.
     pub(super) fn printer(&self) -> Printer {
         match self {
             Format::Unmapped | Format::Text | Format::Long | Format::Double | Format::Ip | Format::Several(_) => Printer::Raw,
             Format::Unsigned => Printer::Unsigned,
             Format::Boolean => Printer::Boolean,
-            // Both were read on the shard.
+            // Both were already validated on the shard.
             Format::Decimal { pattern, .. } => DecimalFormat::new(pattern).map_or(Printer::Raw, Printer::Decimal),
             Format::Date { format, zone } => {
                 let zone = zone.as_deref().and_then(|zone| parse_zone(zone).ok());
@@ -91,7 +91,7 @@ impl Format {
 /// Prints values that have another form than their own.
 pub(super) enum Printer {
     Raw,
-    /// Metrics of such fields come with their text; keys are whole and come without.
+    /// Metrics of such fields have a `value_as_string`, but keys have no `key_as_string`.
     Unsigned,
     Boolean,
     Decimal(DecimalFormat),
@@ -99,7 +99,7 @@ pub(super) enum Printer {
 }
 
 impl Printer {
-    /// A number as text; `None` where its plain form is all there is.
+    /// Formats a number; `None` if it has no separate string form.
     pub(super) fn number(&self, value: f64) -> Option<String> {
         match self {
             Printer::Raw => None,
@@ -110,7 +110,7 @@ impl Printer {
         }
     }
 
-    /// A key as text; `None` where its plain form is all there is.
+    /// Formats a key; `None` if it has no separate string form.
     pub(super) fn key(&self, key: &Key) -> Option<String> {
         match (self, key) {
             (Printer::Date(format, zone), Key::Long(millis)) => Some(format.print_in(*millis, zone)),
@@ -133,7 +133,7 @@ impl Printer {
     }
 }
 
-/// A number as JSON; what JSON has no word for comes as text.
+/// Converts a number to JSON. Values that JSON lacks, such as infinity, become strings.
 pub(super) fn number(value: f64) -> Value {
     if value.is_finite() { value.into() } else { java_double(value).into() }
 }

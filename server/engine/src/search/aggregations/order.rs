@@ -13,16 +13,16 @@ use tandem_common::{Error, Result};
 pub(super) enum By {
     Count,
     Key,
-    /// A number of a sub-aggregation.
+    /// A value of a sub-aggregation.
     Path(String),
 }
 
-/// One after the other, each with whether the greatest comes first.
+/// The criteria in order, each with whether it is descending.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Order(Vec<(By, bool)>);
 
 impl Order {
-    /// The fullest first, equal ones by key.
+    /// By descending doc count, then by key.
     pub(super) fn count_desc() -> Self {
         Order(vec![(By::Count, true), (By::Key, false)])
     }
@@ -34,7 +34,7 @@ impl Order {
     /// Reads `order`: an object or a list of them.
     ///
     /// # Errors
-    /// A direction that is none.
+    /// A direction is invalid.
     pub(super) fn read(params: &Params<'_>) -> Result<Option<Self>> {
         let Some(node) = params.get("order")? else { return Ok(None) };
         if !node.is_object() && !node.is_array() {
@@ -47,7 +47,7 @@ impl Order {
         for part in params.list("order")?.unwrap_or_default() {
             order.push(read_one(part).map_err(|cause| params.failed("order", part, cause))?);
         }
-        // Equal buckets come by their keys.
+        // Ties are broken by key.
         if !order.iter().any(|(by, _)| *by == By::Key) {
             order.push((By::Key, false));
         }
@@ -72,10 +72,10 @@ impl Order {
         self.0.iter().any(|(by, _)| matches!(by, By::Path(_)))
     }
 
-    /// Whether the paths lead to aggregations that are there, and to numbers.
+    /// Checks that each path leads to a numeric value of an existing sub-aggregation.
     ///
     /// # Errors
-    /// One that does not.
+    /// A path does not.
     pub(super) fn check(&self, subs: &Tree) -> Result<()> {
         for (by, _) in &self.0 {
             if let By::Path(path) = by {
@@ -85,7 +85,7 @@ impl Order {
         Ok(())
     }
 
-    /// How many documents a key may have at most that a shard left out; `None` where nothing can be said.
+    /// The upper bound on the doc count of a key that a shard left out; `None` if it is unknown.
     pub(super) fn error_of(&self, list: &[Bucket], is_whole: bool) -> Option<u64> {
         match () {
             () if is_whole || self.is_key() => Some(0),
@@ -120,7 +120,7 @@ impl Order {
                 By::Count => a.doc_count.cmp(&b.doc_count),
                 By::Key => a.key.cmp(&b.key),
                 By::Path(_) => match numbers.next() {
-                    // What is no number comes last either way.
+                    // NaN sorts last in both directions.
                     Some((a, b)) if a.is_nan() || b.is_nan() => match a.is_nan().cmp(&b.is_nan()) {
                         Ordering::Equal => Ordering::Equal,
                         decided => return decided,
@@ -136,7 +136,7 @@ impl Order {
         Ordering::Equal
     }
 
-    /// Puts buckets into this order and keeps the first of them. Gives back how many documents the others had.
+    /// Sorts the buckets and keeps the first `keep`. Returns the doc count of the others.
     pub(super) fn apply(&self, buckets: &mut Vec<Bucket>, keep: usize, subs: &Tree) -> u64 {
         if !(self.is_key_asc() && buckets.is_sorted_by(|a, b| a.key <= b.key)) {
             let mut ranked: Vec<(Vec<f64>, Bucket)> =
@@ -175,7 +175,7 @@ pub(super) fn by_key(buckets: &mut [Bucket]) {
     buckets.sort_by(|a, b| a.key.cmp(&b.key));
 }
 
-/// An order that cannot be had.
+/// The error for an invalid order path.
 pub(super) fn invalid_path(path: &str, reason: &str) -> Error {
     let cause = Error::illegal_argument(reason);
     Error::AggregationExecution { reason: format!("Invalid aggregation order path [{path}]. {reason}"), cause: Some(Box::new(cause)) }

@@ -50,7 +50,7 @@ mod tests {
         let mut repeats = Repeats::default();
         assert_eq!(kept(&mut repeats, "one two three four five six seven"), "one two three four five six seven");
         assert_eq!(kept(&mut repeats, "but one two three four five six seven eight"), "but eight");
-        // Five tokens are no sequence.
+        // Five tokens are too few for a sequence.
         assert_eq!(kept(&mut repeats, "one two three four five"), "one two three four five");
         assert_eq!(kept(&mut repeats, ""), "");
     }

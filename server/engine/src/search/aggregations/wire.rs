@@ -1,4 +1,4 @@
-//! Partial results on their way between nodes.
+//! The serialization of partial results between nodes.
 
 use super::partial::Partial;
 use tandem_common::{Error, Result};
@@ -6,15 +6,15 @@ use tandem_common::{Error, Result};
 /// Partial results as bytes.
 ///
 /// # Errors
-/// None that a result could have.
+/// Never for a valid result.
 pub fn to_wire(partials: &[Partial]) -> Result<Vec<u8>> {
     postcard::to_stdvec(partials).map_err(|error| Error::internal(format!("cannot write what aggregations found: {error}")))
 }
 
-/// What [`to_wire`] made.
+/// Reverses [`to_wire`].
 ///
 /// # Errors
-/// Bytes that are none.
+/// The bytes are not valid partial results.
 pub fn from_wire(bytes: &[u8]) -> Result<Vec<Partial>> {
     postcard::from_bytes(bytes).map_err(|error| Error::internal(format!("cannot read what aggregations found: {error}")))
 }

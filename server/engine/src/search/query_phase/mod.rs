@@ -42,7 +42,7 @@ use tandem_common::{Result, Settings};
 /// `now_millis` is the value of `now` in date math. `settings` are the index settings.
 ///
 /// # Errors
-/// A window that is too large, and queries or sorts that do not fit the mapping.
+/// The result window is too large, or a query or a sort does not fit the mapping.
 pub fn query_phase(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, settings: &Settings) -> Result<QueryResult> {
     query_phase_cancellable(shard, source, now_millis, settings, (&Limits::usual(), &Wanted::default()))
 }
@@ -69,7 +69,7 @@ pub fn query_phase_cancellable(
     };
     let phase = QueryPhase { context, wanted, profile };
     let subsearches = subsearches(source)?;
-    // A hybrid query itself only counts and aggregates.
+    // The hybrid query itself is run only to count hits and to aggregate.
     let counting = (!subsearches.is_empty()).then(|| SearchSource { from: None, size: Some(0), min_score: None, ..source.clone() });
     let main = counting.as_ref().unwrap_or(source);
     let matching = phase.select(main, main.query.as_ref())?;

@@ -1,4 +1,4 @@
-//! What was found out about all documents of a segment, which no later search has to find out again.
+//! A cache of results that are computed over all documents of a segment.
 
 use super::kept::Reserved;
 use parking_lot::Mutex;
@@ -12,19 +12,19 @@ const KEPT: usize = 64;
 struct Entry {
     key: Box<str>,
     value: Arc<dyn Any + Send + Sync>,
-    /// Given back when the entry goes.
+    /// Released when the entry is evicted.
     _memory: Reserved,
 }
 
-/// Results by their keys, those that were asked for last at the end.
+/// Results by key, with the most recently used last.
 #[derive(Default)]
 pub(crate) struct Derived(Mutex<Vec<Entry>>);
 
 impl Derived {
-    /// The result under a key, which always has the same type. It is made by `make` unless it is there; `bytes` tells how large it is.
+    /// Returns the result under a key, which always has the same type. `make` computes it on a miss, and `bytes` returns its size.
     ///
     /// # Errors
-    /// What `make` says.
+    /// `make` fails.
     pub(crate) fn get<T: Any + Send + Sync>(
         &self,
         key: &str,

@@ -1,4 +1,4 @@
-//! Which documents of a segment match filters that come again.
+//! The filter cache of a segment: the matches of recurring filters.
 
 use super::numbers::BlockBits;
 use parking_lot::Mutex;
@@ -50,7 +50,7 @@ impl KeptMatches {
     }
 }
 
-/// What a segment knows of a filter.
+/// The result of a cache lookup.
 pub(crate) enum Asked {
     /// Not much: it has not come often.
     Seldom,
@@ -66,7 +66,7 @@ struct Remembered {
     matches: Option<Arc<KeptMatches>>,
 }
 
-/// The filters of a segment, those that were asked for last at the end.
+/// The filters of a segment, with the most recently used last.
 #[derive(Default)]
 pub(crate) struct KeptFilters(Mutex<Vec<Remembered>>);
 
@@ -75,7 +75,7 @@ fn hash_of(key: &str) -> u64 {
 }
 
 impl KeptFilters {
-    /// What is known of the filter that `key` stands for.
+    /// Looks up the filter with this key.
     pub(crate) fn ask(&self, key: &str) -> Asked {
         let hash = hash_of(key);
         let mut all = self.0.lock();

@@ -1,7 +1,7 @@
 //! A column of any kind as numbers that keep the order of its values.
 //!
-//! Numbers, dates and booleans become the `u64` that tantivy stores for them ([`tantivy::i64_to_u64`] and the like), texts their place in
-//! the dictionary of the segment, and addresses the numbers that stand for them in it.
+//! Numbers, dates and booleans become the `u64` that tantivy stores for them ([`tantivy::i64_to_u64`] and the like), strings their ordinals
+//! in the segment, and IP addresses their compact codes.
 
 use super::packed::{BLOCK, Packed, Steps};
 use std::io;
@@ -18,7 +18,7 @@ pub(crate) type BlockBits = [u64; BLOCK / 64];
 /// Blocks in a group: the upper level of a column's skip index. Few in tests, so that their small segments have several groups.
 pub(crate) const GROUP: usize = if cfg!(test) { 2 } else { 32 };
 
-/// A column of one segment. Rows are its values one behind the other; where each document has one, they are the documents.
+/// A column of one segment. Its rows are its values in order. If each document has one value, the rows are the documents.
 pub(crate) struct NumberColumn {
     index: ColumnIndex,
     values: Values,
@@ -47,7 +47,7 @@ fn numbers_of(handle: &DynamicColumnHandle) -> io::Result<Option<(OwnedBytes, bo
         return Ok(None);
     }
     let bytes = handle.file_slice().read_bytes()?;
-    // The length of the first part stands behind all of them.
+    // The length of the first part is stored at the end.
     let split = |bytes: &OwnedBytes| -> Option<(OwnedBytes, OwnedBytes)> {
         let (front, length) = bytes.split_last_chunk::<4>()?;
         let length = u32::from_le_bytes(*length) as usize;
@@ -63,7 +63,7 @@ fn numbers_of(handle: &DynamicColumnHandle) -> io::Result<Option<(OwnedBytes, bo
 }
 
 impl NumberColumn {
-    /// Opens a column of a segment with so many documents; `None` where it has no numbers.
+    /// Opens a column of a segment with this many documents; `None` where it has no numbers.
     pub(super) fn open(handle: &DynamicColumnHandle, documents: u32) -> io::Result<Option<NumberColumn>> {
         let new = |index, values| {
             Ok(Some(NumberColumn {
@@ -189,7 +189,7 @@ impl NumberColumn {
         }
     }
 
-    /// The addresses that its numbers stand for, where it has any.
+    /// The mapping from its codes to IP addresses, if it is an IP column.
     pub(crate) fn addresses(&self) -> Option<&CompactSpaceU64Accessor> {
         match &self.values {
             Values::Packed(_) => None,
@@ -296,7 +296,7 @@ impl NumberColumn {
                 let rows = self.index.docid_range_to_rowids(first..end);
                 let mut row = rows.len();
                 self.read(rows.start, into.get_mut(..row).unwrap_or_default());
-                // From the last on, because a row stands at or before its document.
+                // Work backwards, because a row's index is at most that of its document.
                 for (at, word) in present.iter().enumerate().rev() {
                     let mut word = *word;
                     while word != 0 && row > 0 {
@@ -330,7 +330,7 @@ pub(crate) fn first_bits(count: usize) -> BlockBits {
     bits
 }
 
-/// The documents of a block whose bits are set, as their places in it.
+/// Returns the offsets within a block of the documents whose bits are set.
 pub(crate) fn places(bits: &BlockBits) -> impl Iterator<Item = usize> + '_ {
     bits.iter().enumerate().flat_map(|(at, word)| {
         let mut word = *word;

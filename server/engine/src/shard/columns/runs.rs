@@ -1,7 +1,7 @@
 //! Runs of documents whose sequence numbers rise.
 //!
-//! A segment that was written is in the order of its sequence numbers, and a merge puts segments one behind the other. So a segment
-//! consists of a few runs, and of equal documents the first of each run are enough to find the first of all.
+//! A flushed segment is in sequence number order, and a merge concatenates segments. So a segment consists of a few runs, and among tied
+//! documents only the first of each run can be the first overall.
 
 use super::numbers::NumberColumn;
 use super::packed::BLOCK;
@@ -11,7 +11,7 @@ use tantivy::columnar::Cardinality;
 /// More runs than this are no help.
 const RUNS_MAX: usize = 256;
 
-/// Documents one behind the other, each with a higher sequence number than the one before.
+/// Consecutive documents with increasing sequence numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Run {
     pub(crate) start: DocId,
@@ -40,7 +40,7 @@ pub(super) fn find(column: &NumberColumn) -> Option<Box<[Run]>> {
     let mut numbers = [0; BLOCK];
     for (block, first_row) in (0..rows).step_by(BLOCK).enumerate() {
         let count = (rows - first_row).min(BLOCK as u32);
-        // Mostly they are counted up, and the head of the block says so.
+        // Usually the numbers are consecutive, which the block header shows.
         if let Some(first) = column.counted_from(block) {
             if !add(first_row, first, last) {
                 return None;

@@ -15,7 +15,7 @@ pub struct Digest {
     pub sum: u128,
 }
 
-/// FNV-1a with 128 bits: simple enough to be written down for ever. It is no defence against someone who wants to be fooled.
+/// 128-bit FNV-1a, which is simple enough to stay fixed forever. It does not resist deliberate collisions.
 #[derive(Clone, Copy)]
 struct Hash(u128);
 

@@ -1,4 +1,4 @@
-//! What the two sides say to each other, as plain structs that know their size.
+//! The messages of a delta resync, as plain structs that know their size.
 
 use super::super::seqno::Lineage;
 use super::SeqNoSet;
@@ -6,7 +6,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tandem_common::{PrimaryTerm, Result, SeqNo};
 
-/// What a message takes beside its texts and lists.
+/// The size of a message without its strings and lists.
 const MESSAGE_BYTES: usize = 16;
 
 /// The target asks whether and from where a delta is possible.
@@ -43,7 +43,7 @@ pub struct DeltaBegin {
     pub live_above: u64,
 }
 
-/// Which documents up to `shared` are live, from one place on.
+/// Which documents up to `shared` are live, from a sequence number on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LiveChunk {
     /// See [`SeqNoSet::encode`].

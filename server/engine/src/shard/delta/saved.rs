@@ -44,7 +44,7 @@ struct Line<'a> {
 }
 
 impl SavedFile {
-    /// Begins at `path`; what an earlier attempt has left there goes.
+    /// Creates the file at `path`, replacing any leftover of an earlier attempt.
     pub(super) fn begin(path: PathBuf) -> Result<SavedFile> {
         let partial = path.with_extension("partial");
         fs::remove_file_if_exists(&partial)?;
@@ -80,7 +80,7 @@ impl SavedFile {
         Ok(())
     }
 
-    /// Makes the file durable; its place, if it has a line.
+    /// Makes the file durable. Returns its path, unless it is empty.
     pub(super) fn finish(mut self) -> Result<Option<PathBuf>> {
         self.write()?;
         let Some(file) = &self.file else { return Ok(None) };

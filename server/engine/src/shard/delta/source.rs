@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, blocking};
 use tantivy::DocAddress;
 
-/// A pinned state of a shard. Dropping it lets go of the pin; the lease stays.
+/// A pinned state of a shard. Dropping it releases the pin; the lease stays.
 pub struct DeltaSource {
     begin: DeltaBegin,
     searcher: ShardSearcher,
@@ -236,7 +236,7 @@ impl ShardSearcher {
         Ok(found)
     }
 
-    /// A document at a place that was found, whole.
+    /// Reads the whole document at an address.
     pub(in crate::shard) fn document_at(&self, seq_no: SeqNo, address: DocAddress) -> Result<DeltaDocument> {
         let segment = self.searcher.segment_reader(address.segment_ord);
         let missing = || Error::Corrupt { reason: format!("the document of operation [{seq_no}] is not whole") };

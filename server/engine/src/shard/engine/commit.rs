@@ -1,4 +1,4 @@
-//! What a commit of the index says about itself, beside its documents.
+//! The user data of a commit.
 
 use crate::shard::seqno::Lineage;
 use serde::{Deserialize, Serialize};

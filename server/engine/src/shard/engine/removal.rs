@@ -1,8 +1,7 @@
-//! What leaves the segments of an index at a commit, all of it as one deletion of the library.
+//! The documents that a commit removes from the segments, applied as one tantivy delete query.
 //!
-//! The library makes a new segment see some of the deletions before it, depending on who looked last: those since the last
-//! commit, and more while the index is empty. So removals are numbered, and each passes over the segments that came with it or
-//! after it.
+//! tantivy may apply earlier deletes to a new segment, depending on timing: those since the last commit, and more while the index is empty.
+//! So removals are numbered, and each skips the segments that were added with it or after it.
 
 use crate::shard::delta::SeqNoSet;
 use parking_lot::Mutex;
@@ -54,7 +53,7 @@ impl Ages {
         self.of_segments.lock().insert(segment, self.removals);
     }
 
-    /// Whether so many segments are known that those which are gone should be forgotten.
+    /// Whether enough segments are tracked that the deleted ones should be pruned.
     pub(super) fn are_many(&self) -> bool {
         self.of_segments.lock().len() >= SEGMENTS_MANY
     }

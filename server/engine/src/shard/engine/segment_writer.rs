@@ -1,8 +1,8 @@
 //! Writes a segment in the format of tantivy.
 //!
-//! The library has a writer for this too, which takes any document and keeps the terms of all fields in one table. This one
-//! knows what our documents are made of, and how few of their terms come again ([`FieldTerms`]); columns and stored documents are
-//! left to the library. What both write is the same to the last byte, and the test beside this holds them to it.
+//! tantivy has its own segment writer, which takes any document and keeps the terms of all fields in one table. This one exploits the
+//! structure of our documents, and that few of their terms repeat ([`FieldTerms`]). Doc values and stored fields are left to tantivy. Both
+//! writers produce identical bytes, which a test checks.
 
 use super::field_terms::FieldTerms;
 use crate::shard::index_document::{IndexDocument, IndexValue};
@@ -19,7 +19,7 @@ use tantivy::{DocId, Segment, TantivyError, f64_to_u64, i64_to_u64};
 /// The name of the tokenizer that leaves a text as it is.
 const WHOLE: &str = "raw";
 
-/// The places that lie between two values of a field.
+/// The position gap between two values of a field.
 const POSITION_GAP: u32 = 1;
 
 pub(super) struct SegmentWriter {
@@ -36,16 +36,16 @@ pub(super) struct SegmentWriter {
 /// A field with terms.
 struct SearchedField {
     terms: FieldTerms,
-    /// What makes words of its texts; without it a text is one term.
+    /// The analyzer of its values. Without one, a value is a single term.
     analyzer: Option<TextAnalyzer>,
     has_norms: bool,
 }
 
-/// Where the words of a field are in the present document.
+/// The position state of a field in the current document.
 #[derive(Default)]
 struct Words {
     count: u32,
-    /// Where the next value begins.
+    /// The position at which the next value begins.
     begin: u32,
     end: u32,
 }
@@ -71,7 +71,7 @@ impl SearchedField {
         Ok(Some(SearchedField { terms: FieldTerms::new(with_positions), analyzer, has_norms: entry.has_fieldnorms() }))
     }
 
-    /// Takes all values that a document has in this field; returns how many words or numbers they are.
+    /// Indexes all values of a document in this field. Returns the number of tokens or numbers.
     fn add(&mut self, doc: DocId, values: &[(Field, IndexValue)]) -> u32 {
         let mut words = Words::default();
         for (_, value) in values {
@@ -122,7 +122,7 @@ impl Words {
     }
 }
 
-/// Words that are too long for the library are left out, as it does itself.
+/// Tokens that are too long for tantivy are dropped, as its own writer does.
 fn add_word(terms: &mut FieldTerms, doc: DocId, token: &Token, words: &mut Words) {
     if token.text.len() > MAX_TOKEN_LEN {
         return;
@@ -216,7 +216,7 @@ mod tests {
     use tantivy::schema::{FAST, INDEXED, IpAddrOptions, STORED, STRING, TextFieldIndexing, TextOptions};
     use tantivy::tokenizer::PreTokenizedString;
 
-    /// A word, a text with lengths, one without, and one of each number.
+    /// A keyword field, a text field with norms, one without, and a field of each numeric type.
     fn schema() -> Schema {
         let mut builder = Schema::builder();
         builder.add_text_field("word", STRING | FAST | STORED);

@@ -1,8 +1,8 @@
-//! How far each copy of a shard has come, seen from its primary.
+//! Tracks the local checkpoints of a shard's copies on its primary.
 //!
-//! The global checkpoint is the lowest local checkpoint among the in-sync copies: what lies at or below it is on every disk
-//! that counts. A copy that joins is *tracked* first; it counts once it is marked in sync, and until it has caught up the
-//! global checkpoint simply stands still. Before the primary is active nothing moves: the copy only knows what it was told.
+//! The global checkpoint is the lowest local checkpoint among the in-sync copies, so everything up to it is durable on all of them. A new
+//! copy is *tracked* first. It counts once it is marked in sync, and the global checkpoint does not advance until it has caught up. Before
+//! the primary is activated, the global checkpoint is only what the copy received.
 
 use std::collections::BTreeMap;
 use tandem_common::SeqNo;
@@ -36,7 +36,7 @@ impl ReplicationTracker {
         self.expect(others)
     }
 
-    /// These copies count as well; of one that is not known yet, nothing is known.
+    /// Adds these copies to the in-sync set. The checkpoint of a new one is unknown.
     pub fn expect<'a>(&mut self, others: impl IntoIterator<Item = &'a str>) -> SeqNo {
         for other in others {
             self.copies.entry(other.to_owned()).or_insert(CopyState { local_checkpoint: SeqNo::NONE, in_sync: true }).in_sync = true;
@@ -49,7 +49,7 @@ impl ReplicationTracker {
         self.active
     }
 
-    /// From here on the global checkpoint stands still: another copy decides.
+    /// Stops advancing the global checkpoint, because another copy is now the primary.
     pub fn deactivate(&mut self) {
         self.active = false;
     }
@@ -61,7 +61,7 @@ impl ReplicationTracker {
         }
     }
 
-    /// The log of `copy` was cut above `last`, which is never below the global checkpoint.
+    /// Records that the translog of `copy` was truncated above `last`, which is never below the global checkpoint.
     pub fn cut(&mut self, copy: &str, last: SeqNo) {
         debug_assert!(last >= self.global_checkpoint, "what is committed is never undone");
         if let Some(state) = self.copies.get_mut(copy) {
@@ -69,7 +69,7 @@ impl ReplicationTracker {
         }
     }
 
-    /// Adds a copy that does not count yet. Of one that is known already, what it holds is corrected, downwards too.
+    /// Tracks a copy that is not in sync yet. The checkpoint of a known copy is overwritten, even with a lower one.
     pub fn track(&mut self, copy: &str, local_checkpoint: SeqNo) {
         let state = CopyState { local_checkpoint, in_sync: false };
         self.copies.entry(copy.to_owned()).or_insert(state).local_checkpoint = local_checkpoint;
@@ -103,7 +103,7 @@ impl ReplicationTracker {
         self.active && self.copies.get(copy).is_some_and(caught_up)
     }
 
-    /// Everything up to here is durable on every copy that counts but `own`. Falls when a copy that is behind begins to count.
+    /// The lowest local checkpoint of the in-sync copies other than `own`. It falls when a lagging copy is marked in sync.
     pub fn others_checkpoint(&self, own: &str) -> SeqNo {
         if !self.active {
             return SeqNo::NONE;
@@ -112,7 +112,7 @@ impl ReplicationTracker {
         others.map(|(_, state)| state.local_checkpoint).min().unwrap_or(SeqNo(i64::MAX))
     }
 
-    /// The lowest operation that a copy which does not count yet still needs. One that counts has everything up to the global
+    /// The lowest operation that a tracked copy still needs before it is in sync. In-sync copies have everything up to the global
     /// checkpoint.
     pub fn lowest_needed(&self) -> Option<SeqNo> {
         let joining = self.copies.values().filter(|state| self.active && !state.in_sync);

@@ -1,4 +1,4 @@
-//! Who still needs the history of a shard, and from where on.
+//! Retention leases: who still needs the history of a shard, and from which sequence number.
 //!
 //! A lease names the lowest operation that its holder still needs. While it lives, the log keeps everything from there on.
 //! Leases age by the monotonic time since they were added, renewed or read back; the wall-clock timestamp is for people.
@@ -28,7 +28,7 @@ struct Held {
     renewed_at: Instant,
 }
 
-/// So many leases that were ended are remembered, for their holders to be told why.
+/// This many ended leases are remembered, so that their holders can learn the reason.
 const ENDED_MAX: usize = 100;
 
 /// The leases of one shard. Pure.
@@ -42,8 +42,8 @@ pub struct RetentionLeases {
 }
 
 impl RetentionLeases {
-    /// The leases that were stored; they age from `now` on, so that a restart never ends one early. One that asks for more
-    /// than there is, which begins at `lowest`, had ended before.
+    /// Restores the stored leases. They age from `now` on, so that a restart never expires one early. A lease below `lowest`, where the
+    /// history begins, had already ended.
     pub fn restore(leases: Vec<RetentionLease>, lowest: SeqNo, now: Instant) -> Self {
         let (held, ended): (Vec<_>, Vec<_>) = leases.into_iter().partition(|lease| lease.retaining_seq_no >= lowest);
         let reason = format!("the history below [{lowest}] was dropped");
@@ -59,7 +59,7 @@ impl RetentionLeases {
         self.version
     }
 
-    /// What was there before a change that failed, as another change.
+    /// Returns the state from before a failed change, as a new change.
     #[must_use]
     pub fn taken_back(&self, before: RetentionLeases) -> RetentionLeases {
         RetentionLeases { version: self.version + 1, ..before }
@@ -94,7 +94,7 @@ impl RetentionLeases {
         Ok(())
     }
 
-    /// Renews a lease, at the same place or further on.
+    /// Renews a lease at the same or a higher sequence number.
     ///
     /// # Errors
     /// [`Error::RetentionLeaseNotFound`], or [`Error::RetentionLeaseInvalid`] when it would move backwards.
@@ -142,8 +142,7 @@ impl RetentionLeases {
         gone
     }
 
-    /// Ends the leases that keep the lowest operation before their time; returns them. Their holders are told why when they
-    /// come back.
+    /// Ends the leases that retain the lowest operation early, and returns them. Their holders learn the reason when they come back.
     pub fn end_lowest(&mut self, reason: &str) -> Vec<RetentionLease> {
         let Some(lowest) = self.lowest() else { return Vec::new() };
         let ends: Vec<String> =

@@ -58,7 +58,7 @@ impl FrameReader {
         Ok(FrameReader { file, generation: range.generation, at, end, buffer: Bytes::new() })
     }
 
-    /// Goes on from a place that was read or written before.
+    /// Continues from a position that was read or written before.
     pub(super) fn seek(&mut self, position: Position) {
         self.at = position;
         self.buffer = Bytes::new();
@@ -142,7 +142,7 @@ impl FrameReader {
         Ok(highest)
     }
 
-    /// The error for damage at the present place.
+    /// The error for corruption at the current position.
     pub(super) fn corrupt(&self, detail: &str) -> Error {
         corrupt(self.file.path(), self.at.offset, detail)
     }

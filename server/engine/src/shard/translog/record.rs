@@ -4,9 +4,9 @@
 //! the payload, so that a record cannot be lost, doubled, moved or replaced without breaking the chain. The chain of a file
 //! starts from its header, which holds the end of the chain of the file before.
 //!
-//! Beside operations there are *sync marks*: they say up to which byte the file was known to be durable when they were
-//! written, and the global checkpoint of that moment. A mark can be recognised on its own, so that damage in front of it is
-//! told from a tail that never reached the disk.
+//! Besides operations there are *sync marks*. Each records up to which byte the file was known to be durable when it was written, and the
+//! global checkpoint at that time. A mark can be recognised on its own, so that corruption before it can be distinguished from a tail that
+//! never reached the disk.
 
 use crate::shard::operation::{LoggedKind, LoggedOperation};
 use bytes::{Buf as _, Bytes};

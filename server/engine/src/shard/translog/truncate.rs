@@ -1,8 +1,8 @@
 //! Cutting the log: a copy gives up what a new primary does not have.
 //!
-//! The file that holds the last operation to keep stays as it is; the checkpoint names it with a shorter length, and a new
-//! file goes on behind that place. So the cut happens as a whole with the one replacement of the checkpoint: a crash before
-//! it leaves the old log, a crash after it the new one, and no byte of what is kept is touched.
+//! The file with the last operation to keep is not changed. The checkpoint lists it with a shorter length, and a new file continues from
+//! there. So replacing the checkpoint makes the truncation atomic: a crash before it leaves the old translog, and a crash after it the new
+//! one.
 
 use super::checkpoint::{self, GenerationRange};
 use super::reader::{FrameReader, Next, Position};
@@ -17,7 +17,7 @@ use tandem_common::env::fs;
 use tandem_common::{Error, Result, SeqNo};
 
 impl Translog {
-    /// How often the log was cut since it was opened.
+    /// How often the translog was truncated since it was opened.
     pub(in crate::shard) fn cuts(&self) -> u64 {
         self.cuts.load(Ordering::Acquire)
     }
@@ -41,7 +41,7 @@ impl Translog {
             }
             std::mem::take(&mut queue.pending)
         };
-        // What is queued and stays goes into the file first, so that only files need to be cut.
+        // Queued operations that are kept are written first, so that only files need to be truncated.
         let kept: Vec<Arc<LoggedOperation>> = kept.into_iter().filter(|operation| operation.seq_no <= last).collect();
         if !kept.is_empty() {
             let written = writer.write(&kept)?;
@@ -68,7 +68,7 @@ impl Translog {
         Ok(())
     }
 
-    /// Where the log goes on behind `last`. Everything is in files.
+    /// Finds where the translog continues after `last`. All operations are in files by now.
     fn find_cut(&self, last: SeqNo) -> Result<Cut> {
         let (kept, newest, oldest) = {
             let queue = self.queue.lock();
@@ -106,16 +106,16 @@ impl Translog {
     }
 }
 
-/// A place between two operations.
+/// A position between two operations.
 struct Cut {
     /// The file that holds the operation before it, and its length from now on; none when no file keeps anything.
     kept: Option<(u64, u64)>,
-    /// The file that goes on behind it.
+    /// The file that continues after it.
     next: GenerationRange,
 }
 
 impl Queue {
-    /// Puts the cut into effect; returns the files that nothing needs any more.
+    /// Applies the truncation. Returns the files that are no longer needed.
     fn cut_files(&mut self, last: SeqNo, cut: &Cut) -> Vec<u64> {
         let now = clock::now();
         let mut dropped = Vec::new();

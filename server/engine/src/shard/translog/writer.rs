@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
 use tandem_common::{Error, Result, SeqNo};
 
-/// A place in the file is noted at least this often, so that a read never scans further.
+/// A file position is indexed at least this often, so that a read never scans further.
 const INDEX_STEP_BYTES: u64 = 64 << 10;
 
 /// The first room that is reserved for a file, at the first write into it: an index without documents takes none.
@@ -22,7 +22,7 @@ const ROOM_BYTES_MAX: u64 = 4 << 20;
 /// The encoded bytes that are written at once: so few that they are still at hand when the file system copies them.
 const WRITE_BYTES: usize = 256 << 10;
 
-/// What a log keeps of its buffer between two batches: there may be many logs.
+/// The buffer capacity that is kept between batches. It is small because there may be many translogs.
 const BUFFER_KEPT_BYTES: usize = 16 << 10;
 
 /// The newest file of the log.
@@ -45,7 +45,7 @@ pub(super) struct LogWriter {
 pub(super) struct Written {
     /// The file with its present end.
     pub(super) range: GenerationRange,
-    /// Places from which it can be read.
+    /// The indexed positions from which it can be read.
     pub(super) places: Vec<(SeqNo, Position)>,
 }
 
@@ -63,7 +63,7 @@ impl LogWriter {
         Ok(Self::at(folder, file, range, end))
     }
 
-    /// Goes on in a file that ends at `end` and is known to be durable up to `durable`; what lies behind the end is cut off.
+    /// Resumes writing a file that ends at `end` and is known to be durable up to `durable`. Anything after the end is truncated.
     pub(super) fn resume(folder: &Path, mut range: GenerationRange, end: Position, durable: u64) -> Result<LogWriter> {
         let file = File::open(&generation_path(folder, range.generation))?;
         if file.len()? != end.offset {
@@ -213,7 +213,7 @@ impl LogWriter {
             return;
         }
         let room = length + length.clamp(ROOM_BYTES_MIN, ROOM_BYTES_MAX);
-        // Without room, on a full disk or one that cannot reserve any, a write makes the file longer as it always can.
+        // If preallocation fails, on a full disk or one that does not support it, writes extend the file as usual.
         self.allocated = if self.file.allocate(room).is_ok() { room } else { length };
     }
 
@@ -242,8 +242,8 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Makes this file durable and begins the next one: what this one is now, and the writer of the next. This one can still
-    /// be written to, should the next not become known.
+    /// Syncs this file and starts the next generation. Returns this file's range and the next writer. This file stays writable, in case the
+    /// next one is not recorded.
     pub(super) fn begin_next(&mut self) -> Result<(GenerationRange, LogWriter)> {
         if self.needs_sync() {
             self.sync()?;

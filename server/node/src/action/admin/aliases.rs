@@ -94,7 +94,7 @@ pub async fn update(services: &Services, context: &Context, actions: &[AliasActi
     Ok(Acknowledged { acknowledged: true })
 }
 
-/// The aliases that a request is only there to remove, unless it says that they need not exist.
+/// Returns the named aliases if every action is a removal without `must_exist`.
 fn only_missing(actions: &[AliasAction]) -> Option<Vec<String>> {
     let mut missing = Vec::new();
     for action in actions {
@@ -147,7 +147,7 @@ fn concrete(state: &ClusterState, indices: &[String]) -> Result<Vec<Arc<IndexMet
     Ok(found)
 }
 
-/// What was found of aliases.
+/// The aliases that a request found.
 #[derive(Clone, Debug, Default)]
 pub struct GetAliasesResponse {
     /// By index, in the order of names, the aliases that were asked for.
@@ -190,7 +190,7 @@ pub async fn get(services: &Services, indices: IndexNames, names: &[String]) -> 
 enum NamePart<'a> {
     Name(&'a str),
     Pattern(&'a str),
-    /// Only behind a pattern; in front of it a name may begin with a minus.
+    /// An exclusion, which is recognised only after a pattern. Before one, a name may begin with a minus.
     Excluded(&'a str),
 }
 

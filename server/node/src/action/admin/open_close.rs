@@ -9,7 +9,7 @@ use tandem_cluster::state::IndexState;
 use tandem_cluster::{Command, IndexMetadata};
 use tandem_common::{Context, Result};
 
-/// What came of it.
+/// The outcome of opening or closing indices.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenCloseResponse {
     /// Whether enough copies were there in time.

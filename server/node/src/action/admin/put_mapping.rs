@@ -15,7 +15,7 @@ const MERGE_TRIES_MAX: usize = 50;
 /// Merges `body` into the mapping of every index that the expression names.
 ///
 /// # Errors
-/// No such index; a block; what contradicts the mapping.
+/// No such index, a block, or a conflict with the mapping.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, indices: IndexNames, body: Value) -> Result<Acknowledged> {
     let state = services.cluster.state();

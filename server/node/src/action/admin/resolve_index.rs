@@ -1,4 +1,4 @@
-//! `indices:admin/resolve/index`: what names mean.
+//! `indices:admin/resolve/index`: resolves index expressions.
 
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, IndicesOptions, Services};
@@ -17,7 +17,7 @@ pub struct ResolvedIndex {
     pub attributes: Vec<&'static str>,
 }
 
-/// What an expression means.
+/// The result of resolving an expression.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Resolved {
     /// Indices that are named, in the order of their names.
@@ -26,10 +26,10 @@ pub struct Resolved {
     pub aliases: BTreeMap<String, Vec<String>>,
 }
 
-/// What the names and patterns of an expression mean.
+/// Resolves the names and patterns of an expression.
 ///
 /// # Errors
-/// None: what is not there is left out.
+/// Never: missing names are left out.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, _context: &Context, names: IndexNames) -> Result<Resolved> {
     let state = services.cluster.state();

@@ -1,7 +1,7 @@
 //! `cluster:admin/voting_config/*`: nodes that are to have no vote.
 //!
-//! Names of nodes that are not here are only written down. A member loses its vote, and who asks waits for that: the cluster
-//! manager takes another voter instead, or fewer.
+//! The name of an absent node is only recorded. A member loses its vote, and the request waits for that: the cluster manager picks another
+//! voter, or shrinks the voting configuration.
 
 use super::Acknowledged;
 use crate::action::Services;
@@ -10,7 +10,7 @@ use tandem_cluster::state::VotingExclusion;
 use tandem_cluster::{ClusterState, Command};
 use tandem_common::{Context, Error, NodeId, Result};
 
-/// What stands for the part of a node that is not known.
+/// The placeholder for an unknown node id or name.
 const ABSENT: &str = "_absent_";
 
 /// Writes nodes down, by their ids or by their names, and waits until none of them votes.

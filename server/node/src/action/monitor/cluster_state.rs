@@ -1,4 +1,4 @@
-//! `cluster:monitor/state`: what the cluster agrees on, as far as it is asked for.
+//! `cluster:monitor/state`: the requested parts of the cluster state.
 
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
@@ -16,9 +16,9 @@ pub struct ClusterStateView {
     pub indices: Vec<Arc<IndexMetadata>>,
     /// Whether only some indices were asked for.
     pub only_some: bool,
-    /// Who manages the cluster, if that is known.
+    /// The cluster manager, if it is known.
     pub manager: Option<NodeId>,
-    /// Who votes.
+    /// The voting configuration.
     pub coordination: Coordination,
 }
 

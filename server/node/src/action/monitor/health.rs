@@ -12,7 +12,7 @@ use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
 
-/// How long the cluster manager may take to tell what waits there.
+/// How long the cluster manager may take to report its pending tasks.
 const PENDING_LIMIT: Duration = Duration::from_millis(500);
 
 /// What to wait for; the deadline is the context's.
@@ -36,7 +36,7 @@ pub struct HealthRequest {
     pub attributes: Attributes,
 }
 
-/// Of which attributes of nodes the health tells.
+/// The node attributes by which the health is broken down.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Attributes {
     /// None.
@@ -64,7 +64,7 @@ impl Default for HealthRequest {
     }
 }
 
-/// How the cluster is.
+/// The health of the cluster.
 #[derive(Clone, Debug)]
 pub struct HealthResponse {
     /// Its name.
@@ -85,7 +85,7 @@ pub struct HealthResponse {
     pub indices: BTreeMap<String, IndexHealth>,
     /// Per attribute that was asked for and its values: the nodes that have it.
     pub attributes: Vec<(String, BTreeMap<String, NodesOfValue>)>,
-    /// Changes that wait at the cluster manager, as far as it tells in time.
+    /// The pending tasks of the cluster manager, if it reports them in time.
     pub pending_changes: u32,
     /// How long the first of them has waited, milliseconds.
     pub pending_millis: u64,
@@ -137,8 +137,8 @@ pub struct IndexHealth {
 
 /// Waits as asked and answers; a wait that runs out is an answer with `timed_out`.
 ///
-/// A wait is over only on a state that the cluster manager has confirmed since it was asked for. So is any answer of a process
-/// that has not joined yet: it knows the cluster as the last one left it.
+/// A wait ends only on a state that the cluster manager has confirmed since the request began. The same holds for any response of a process
+/// that has not joined yet, whose state is that of its previous run.
 ///
 /// # Errors
 /// A `wait_for_nodes` or `wait_for_active_shards` that cannot be read.
@@ -191,7 +191,7 @@ async fn found(services: &Services, request: &HealthRequest, wait: &Wait) -> Hea
     }
 }
 
-/// What a request waits for, read.
+/// The parsed wait conditions of a request.
 struct Wait {
     status: Option<HealthStatus>,
     nodes: Option<(Comparison, u32)>,

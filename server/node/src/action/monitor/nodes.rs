@@ -1,4 +1,4 @@
-//! `cluster:monitor/nodes/info`, `cluster:monitor/main`: who is here.
+//! `cluster:monitor/nodes/info`, `cluster:monitor/main`: descriptions of the nodes.
 
 use crate::action::Services;
 use tandem_cluster::state::DiscoveryNode;
@@ -17,9 +17,9 @@ pub struct NodeDescription {
     pub roles: Vec<String>,
     /// `node.attr.*`.
     pub attributes: Vec<(String, String)>,
-    /// `host:port` of its REST door.
+    /// `host:port` of its REST listener.
     pub http_address: String,
-    /// `host:port` of its gRPC door.
+    /// `host:port` of its gRPC listener.
     pub transport_address: String,
     /// Whether it manages the cluster.
     pub is_cluster_manager: bool,

@@ -1,7 +1,7 @@
 //! The documents of one shard go to its primary, wherever that is, and are sent again while that may help.
 //!
-//! Every document keeps its operation id over all attempts, so what was written is not written again, whatever became of the
-//! answer: a conflict is a conflict with somebody else's write.
+//! Every document keeps its operation id over all retries, so a write is not repeated even if its response was lost. A conflict is
+//! therefore always with another write.
 
 use super::shard_bulk::{self, Outcome, ShardBulk, ShardItem};
 use super::wire;
@@ -42,7 +42,7 @@ fn may_pass(error: &Error) -> bool {
 /// Writes them; one outcome for each, in any order.
 pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
     let mut bulk = ShardBulk { first_operation_id: operation_id(), ..bulk };
-    // Alone there is nobody to send anything to, and nothing to keep for that.
+    // A single node sends nothing to others, so nothing needs to be kept for that.
     if services.cluster.state().nodes.len() <= 1 {
         return shard_bulk::execute(services, context, bulk, wait_for).await;
     }
@@ -94,7 +94,7 @@ async fn newer_than(mut states: tokio::sync::watch::Receiver<std::sync::Arc<Clus
     }
 }
 
-/// What the client is told once waiting no longer helps.
+/// The error for the client once retries are exhausted.
 fn in_the_end(services: &Services, bulk: &ShardBulk, context: &Context, error: Error) -> Error {
     if !matches!(error, Error::NoShardAvailable { .. } | Error::ConnectTransport { .. }) {
         return error;

@@ -1,5 +1,5 @@
-//! The leader's templates that a rule names are kept here as they are there. One that goes there stays here: it may have been this
-//! cluster's before.
+//! Copies the leader's templates that a rule names. A template that the leader deletes is kept, because it may have been this cluster's
+//! before.
 
 use crate::action::Services;
 use std::collections::BTreeSet;
@@ -13,7 +13,7 @@ const ACTION: Action = Action("indices:admin/index_template/put");
 /// How long storing one may take.
 const PUT_LIMIT: Duration = Duration::from_secs(30);
 
-/// Stores what differs of the templates whose names fit. All are tried; the first failure is told.
+/// Stores the matching templates that differ. All are tried, and the first failure is returned.
 ///
 /// # Errors
 /// Templates that cannot be read, or do not go with those that are here.
@@ -32,7 +32,7 @@ pub(super) async fn take_over(services: &Services, patterns: &[String], there: &
     first
 }
 
-/// What has to be stored so that the templates that fit are here as they are there: components before what they are part of. Pure.
+/// Returns the matching templates that differ from the leader's, components before the templates that use them. Pure.
 fn differences(patterns: &[String], there: &Templates, here: &Templates) -> Vec<PutTemplate> {
     let fits = |name: &&String| patterns.iter().any(|wanted| pattern::matches(wanted, name));
     let composable: BTreeSet<&String> = there.composable.keys().filter(fits).collect();

@@ -1,11 +1,11 @@
-//! Leases: renewed, taken anew while the history is still there, removed.
+//! Renews and removes retention leases, and re-creates them while the history is still retained.
 
 use super::{elsewhere, shard_of};
 use crate::action::Services;
 use tandem_common::{Context, Error, Result, SeqNo};
 use tandem_proto::history as wire;
 
-/// Moves a lease on. A lease that has expired is taken anew when everything from its place on is still retained.
+/// Advances a retention lease. An expired one is re-created if all operations from its sequence number on are still retained.
 ///
 /// # Errors
 /// `retention_lease_not_found_exception` when it is gone and its history too.
@@ -29,7 +29,7 @@ pub async fn renew(services: &Services, context: &Context, request: wire::RenewL
     Ok(wire::RenewLeaseResponse {})
 }
 
-/// Gives a lease up; one that is not there is no error.
+/// Removes a retention lease. A missing one is not an error.
 #[tandem_common::boxed]
 pub async fn remove(services: &Services, context: &Context, request: wire::RemoveLeaseRequest) -> Result<wire::RemoveLeaseResponse> {
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {

@@ -1,4 +1,4 @@
-//! Operations from a place on, and only if both logs agree on the place before it.
+//! Serves operations from a sequence number on, but only if both translogs agree on the operation before it.
 
 use super::{elsewhere, shard_key, shard_of};
 use crate::action::Services;
@@ -52,7 +52,7 @@ pub async fn read(services: &Services, context: &Context, request: wire::ReadOpe
     } else {
         Vec::new()
     };
-    // What was written since the shard went over to another history is not for a follower of the old one.
+    // Operations written since the shard forked to another history must not reach a follower of the old one.
     check(&shard)?;
     if request.operations_max > 0 {
         operations.truncate(request.operations_max as usize);
@@ -84,7 +84,7 @@ pub(crate) fn bytes_behind(from: SeqNo, checkpoint: SeqNo, operations: u64, byte
     u64::try_from(estimate).unwrap_or(u64::MAX)
 }
 
-/// What an operation is worth, in bytes.
+/// The size of an operation, in bytes.
 fn operation_bytes(operation: &LoggedOperation) -> usize {
     let source = match &operation.kind {
         LoggedKind::Index { source } => source.len(),
@@ -126,7 +126,7 @@ fn check_match(here: &HistoryState, from: SeqNo, previous: Option<PrimaryTerm>, 
     }
 }
 
-/// What is behind it, for whoever has to do something.
+/// The likely cause, for the operator.
 const OLDER: &str = "it has lost what was followed, or was put back to an older state";
 
 fn mismatch(seq_no: SeqNo, detail: String) -> Error {

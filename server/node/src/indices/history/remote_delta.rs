@@ -15,7 +15,7 @@ use wire::read_delta_request::Part;
 const BEGIN_LIMIT: Duration = Duration::from_secs(300);
 /// How long it may take for a part.
 const READ_LIMIT: Duration = Duration::from_secs(60);
-/// How long it may take to let go.
+/// How long releasing the pinned state may take.
 const END_LIMIT: Duration = Duration::from_secs(10);
 
 /// A state that is pinned elsewhere.
@@ -30,7 +30,7 @@ impl<'a> RemoteDelta<'a> {
     /// Has the present state pinned.
     ///
     /// # Errors
-    /// Nobody answers, or nothing is shared.
+    /// The source does not respond, or shares no history.
     pub(crate) async fn begin(
         calls: &'a HistoryCalls,
         shard: wire::ShardRef,

@@ -1,4 +1,4 @@
-//! How far a copy has come, for the status.
+//! The progress of a recovery, for the status APIs.
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -46,12 +46,12 @@ impl Numbers {
     }
 }
 
-/// How many bytes come in a second when so many came in these milliseconds; 0 before any time has passed. Pure.
+/// Returns the rate in bytes per second; 0 before any time has passed. Pure.
 pub fn rate(bytes: u64, millis: i64) -> u64 {
     bytes.saturating_mul(1_000).checked_div(u64::try_from(millis).unwrap_or(0)).unwrap_or(0)
 }
 
-/// How long so many bytes take at a rate in bytes per second. Pure.
+/// Returns how long `bytes` take at a rate in bytes per second. Pure.
 pub fn time_left(bytes: u64, rate: u64) -> Option<Duration> {
     if bytes == 0 { Some(Duration::ZERO) } else { bytes.saturating_mul(1_000).checked_div(rate).map(Duration::from_millis) }
 }
@@ -69,7 +69,7 @@ impl RecoveryProgress {
         *numbers = Numbers { bytes_total: bytes, files_total: files, start_time: clock::wall_millis(), from_leader, ..Numbers::default() };
     }
 
-    /// What comes is another cluster's.
+    /// Records that the data comes from another cluster.
     pub fn comes_from_leader(&self) {
         self.inner.lock().from_leader = true;
     }
@@ -91,7 +91,7 @@ impl RecoveryProgress {
         self.inner.lock().files_recovered += 1;
     }
 
-    /// It is done: what has not come was expected in vain.
+    /// Ends the recovery, and sets the expected bytes to those that were recovered.
     pub fn end(&self) {
         let mut numbers = self.inner.lock();
         numbers.end_time = clock::wall_millis();

@@ -16,7 +16,7 @@ pub(super) struct Bounds {
 
 impl Bounds {
     /// # Errors
-    /// Something else than `min` and `max`.
+    /// There is a key other than `min` and `max`.
     pub(super) fn read(params: &Params<'_>, key: &'static str) -> Result<Option<Self>> {
         let Some(node) = params.object(key)? else { return Ok(None) };
         let mut bounds = Bounds::default();
@@ -30,7 +30,7 @@ impl Bounds {
     }
 }
 
-/// Extended bounds that hard ones cut off.
+/// The error for extended bounds that exceed the hard bounds.
 pub(super) fn outside(hard: &Bounds, extended: &Bounds) -> Error {
     let shown = |bounds: &Bounds| {
         let end = |end: &Option<Value>| match end {
@@ -44,7 +44,7 @@ pub(super) fn outside(hard: &Bounds, extended: &Bounds) -> Error {
     Error::illegal_argument(format!("{reason}: [{}], extended bounds: [{}]", shown(hard), shown(extended)))
 }
 
-/// Adds the buckets that lack between `first` and `last`, and between those that are there.
+/// Adds the missing empty buckets between `first` and `last`, and between the existing buckets.
 ///
 /// # Errors
 /// More buckets than are allowed.

@@ -1,4 +1,4 @@
-//! Applies `include` and `exclude` to the `u64` codes that stand for bucket keys.
+//! Applies `include` and `exclude` to the `u64` codes of bucket keys.
 
 use super::include::Include;
 use crate::search::aggregations::collector::CollectorContext;

@@ -3,10 +3,10 @@
 use crate::search::aggregations::params::Params;
 use tandem_common::{Error, Result};
 
-/// Reads an integer; `misfit` says what is wrong with one that cannot be used.
+/// Reads an integer. `misfit` returns the error for an unacceptable value.
 ///
 /// # Errors
-/// What is no number, and what `misfit` says.
+/// The value is not a number, or `misfit` rejects it.
 pub(super) fn whole(params: &Params<'_>, key: &'static str, misfit: impl Fn(i64) -> Option<String>) -> Result<Option<i64>> {
     let Some(number) = params.long(key)? else { return Ok(None) };
     match misfit(number) {
@@ -18,7 +18,7 @@ pub(super) fn whole(params: &Params<'_>, key: &'static str, misfit: impl Fn(i64)
 /// As [`whole`], for numbers above 0 whose errors begin with `[label] must be greater than 0`.
 ///
 /// # Errors
-/// The same.
+/// As [`whole`].
 pub(super) fn positive(params: &Params<'_>, key: &'static str, label: &str, name: &str) -> Result<Option<usize>> {
     let misfit = |number| (number <= 0).then(|| format!("[{label}] must be greater than 0. Found [{number}] in [{name}]"));
     Ok(whole(params, key, misfit)?.and_then(|number| usize::try_from(number).ok()))
@@ -27,13 +27,13 @@ pub(super) fn positive(params: &Params<'_>, key: &'static str, label: &str, name
 /// As [`whole`], for numbers from 0 on.
 ///
 /// # Errors
-/// The same.
+/// As [`whole`].
 pub(super) fn not_negative(params: &Params<'_>, key: &'static str, label: &str, name: &str) -> Result<Option<u64>> {
     let misfit = |number| (number < 0).then(|| format!("[{label}] must be greater than or equal to 0. Found [{number}] in [{name}]"));
     Ok(whole(params, key, misfit)?.and_then(|number| u64::try_from(number).ok()))
 }
 
-/// `shard_size` unless given.
+/// The default `shard_size`.
 pub(super) fn shard_size_of(size: usize) -> usize {
     size.saturating_add(size / 2).saturating_add(10)
 }

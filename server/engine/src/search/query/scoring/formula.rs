@@ -35,11 +35,11 @@ pub(in crate::search) trait Formula: Debug + Send + Sync {
 #[derive(Clone, Debug)]
 pub(in crate::search) struct FormulaQuery {
     pub(in crate::search) inner: Arc<dyn IndexQuery>,
-    /// Queries of which the formula needs to know whether they match.
+    /// The queries whose matches the formula needs to know.
     pub(in crate::search) filters: Vec<Arc<dyn IndexQuery>>,
     /// Documents with a lower score do not match.
     pub(in crate::search) min_score: Option<Score>,
-    /// The query's own boost. It counts for `min_score`, also where scores are not wanted.
+    /// The query's own boost. It applies before `min_score`, even if scores are not needed.
     pub(in crate::search) boost: Score,
     /// Queries that every relevant document matches.
     pub(super) guards: Vec<Arc<dyn IndexQuery>>,
@@ -176,7 +176,7 @@ struct FormulaScorer {
 }
 
 impl FormulaScorer {
-    /// Moves to the first match from `doc` on, where the inner scorer is.
+    /// Moves to the first match at or after `doc`, the current document of the inner scorer.
     fn settle(&mut self, mut doc: DocId) -> DocId {
         loop {
             (self.doc, self.score) = (if self.failure.is_recorded() { TERMINATED } else { doc }, None);

@@ -1,14 +1,14 @@
-//! Every script, crashed at every moment, in every way that a disk may end up.
+//! Crashes every script at every point, with every state that the disk may be left in.
 
 use super::scripts::{SCRIPTS, Script, script};
 use super::*;
 use std::collections::HashSet;
 use tandem_common::env::disk::{Replay, Variant};
 
-/// No more states than this are opened for one script; what lies beyond is left out evenly.
+/// The maximum number of states that are opened for one script. Beyond it, they are sampled evenly.
 const STATES_MAX: usize = 80;
 
-/// Every so many states, the crash happens again while the shard is being opened.
+/// Once per this many states, a second crash happens while the shard is being opened.
 const SECOND_CRASH_EVERY: usize = 5;
 
 /// The rounds of the random variants.

@@ -1,4 +1,5 @@
-//! One call fails, or all from one on: nothing acknowledged is lost, a failed sync is final and told, a full disk heals.
+//! Injects one failing call, or failures from one call on. Nothing acknowledged may be lost, a failed sync is final and is reported, and
+//! the shard recovers from a full disk.
 
 use super::crash_states::{cases_max, is_chosen};
 use super::scripts::{SCRIPTS, Script, script};
@@ -76,7 +77,7 @@ async fn fail_once(script: &Script, fault: Fault) -> Result<(), String> {
     Ok(())
 }
 
-/// A sync that failed is told: by the call that needed it, and by the shard for ever after.
+/// A failed sync is reported by the call that needed it, and by the shard from then on.
 async fn told(rig: &Rig, outcome: &Result<()>) -> Result<(), String> {
     let synced = rig.disk.refused().iter().any(|kind| matches!(kind, Kind::Sync | Kind::SyncFolder));
     let Some(shard) = rig.shard.as_ref().filter(|_| synced) else { return Ok(()) };
@@ -84,7 +85,7 @@ async fn told(rig: &Rig, outcome: &Result<()>) -> Result<(), String> {
     while shard.failure().is_none() && outcome.is_ok() && clock::now() < deadline {
         tokio::task::yield_now().await;
     }
-    // A copy that was being closed has told its caller, and takes nothing any more.
+    // A copy that was closing has reported it to its caller, and accepts nothing more.
     if shard.inner.sequencer.lock().role == Role::Closed && outcome.is_err() {
         return Ok(());
     }

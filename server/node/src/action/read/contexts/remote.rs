@@ -65,7 +65,7 @@ pub(crate) fn names_remote(services: &Services, indices: &IndexNames) -> bool {
 /// Opens contexts in another cluster. Returns `None` if the cluster is skipped.
 pub(super) async fn open(context: &Context, cluster: &RemoteCluster, request: OpenRequest) -> Result<Option<Outcomes>> {
     let alias = cluster.alias();
-    // A silent cluster must leave time to search the others.
+    // A cluster that does not respond must leave time to search the others.
     let mut outcomes: Outcomes = match send(cluster, &RemoteQuestion::Open(request), context.remaining() / 2).await {
         Ok(answer) => decode(&answer)?,
         Err(error) if cluster.settings().skip_unavailable => {
