@@ -9,7 +9,7 @@ use tandem_common::env::memory;
 use tandem_common::{Error, Result};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// How long blocking work that was given up may hold the process at its end.
+/// How long abandoned blocking work may delay the exit of the process.
 const LEFTOVER_WAIT_MAX: Duration = Duration::from_millis(100);
 
 /// Runs the command that the arguments give, and returns its exit code.

@@ -24,7 +24,7 @@ where
     outcome.unwrap_or_else(|| Err(without_outcome(ended)))
 }
 
-/// Does `work` on this thread, although it may serve the network: only for what takes no longer than a change of threads. A panic
+/// Runs `work` inline, even on a network thread. It is only for work that takes no longer than a hand-off to another thread. A panic
 /// becomes an error of this call.
 ///
 /// # Errors
@@ -71,10 +71,10 @@ pub fn thread(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Resu
     std::thread::Builder::new().name(name.to_owned()).spawn(work)
 }
 
-/// How much this thread leaves to others: at this nice level it gets about a third of what one of them gets.
+/// The nice level of background threads, at which one gets about a third of the CPU time of a normal thread.
 const NICE_IN_BACKGROUND: i32 = 5;
 
-/// From here on the other threads of the machine come before this one where there are not processors enough for all.
+/// Lowers the scheduling priority of this thread.
 pub fn yield_to_others() {
     if let Err(error) = rustix::process::setpriority_process(Some(rustix::thread::gettid()), NICE_IN_BACKGROUND) {
         tracing::debug!(%error, "a thread keeps its priority");

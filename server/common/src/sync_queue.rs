@@ -1,4 +1,4 @@
-//! Whose turn it is to sync: the logs of all shards of a disk, and the log of the cluster state, share one queue per disk.
+//! Limits concurrent syncs. The translogs of all shards and the Raft log share one queue per disk.
 //!
 //! Each log has at most one group commit under way, so the queue is never longer than the number of logs. A disk merges concurrent flushes,
 //! but more than [`SYNCS_AT_ONCE`] gain nothing, and would only tie up the blocking pool when a disk is slow.
@@ -40,10 +40,10 @@ impl SyncQueue {
     /// Runs work that ends with a sync, on the blocking pool, when it is its turn.
     ///
     /// # Errors
-    /// Those of the work.
+    /// `work` fails.
     ///
     /// # Cancel safety
-    /// Dropped before its turn the work never runs; after that it runs to its end.
+    /// If the future is dropped before its turn, the work never runs. Otherwise it runs to completion.
     pub async fn run<T, F>(&self, work: F) -> Result<T>
     where
         T: Send + 'static,
@@ -56,7 +56,7 @@ impl SyncQueue {
     /// at a time.
     ///
     /// # Errors
-    /// Those of the work.
+    /// `work` fails.
     pub async fn run_ahead<T, F>(&self, work: F) -> Result<T>
     where
         T: Send + 'static,

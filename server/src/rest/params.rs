@@ -1,4 +1,4 @@
-//! The query string of a request: decoding, reading, and the refusal of parameters that a route does not take.
+//! The query string of a request: decoding, typed access, and the rejection of parameters that a route does not accept.
 
 use percent_encoding::percent_decode_str;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use tandem_common::{Error, Result, units};
 /// The parameters that every route accepts.
 pub(crate) const COMMON: &[&str] = &["pretty", "human", "error_trace", "filter_path", "format", "source", "source_content_type"];
 
-/// The parameters of a request. Of a parameter that was given twice the last value counts.
+/// The parameters of a request. If a parameter is given twice, the last value wins.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Params {
     values: Vec<(String, String)>,
@@ -46,7 +46,7 @@ impl Params {
         self.get(name).filter(|value| !value.is_empty())
     }
 
-    /// The value as its own text, unless it is empty.
+    /// The value as an owned string, unless it is empty.
     pub(crate) fn owned(&self, name: &str) -> Option<String> {
         self.text(name).map(str::to_owned)
     }
@@ -78,12 +78,12 @@ impl Params {
         })
     }
 
-    /// A time with its unit; `None` when it was not given or is without limit.
+    /// A duration with its unit; `None` if it is absent or unlimited.
     pub(crate) fn time(&self, name: &str) -> Result<Option<Duration>> {
         self.get(name).map_or(Ok(None), |text| units::parse_time(text, name))
     }
 
-    /// A list with commas; empty when it was not given.
+    /// A comma-separated list; empty if it is absent.
     pub(crate) fn list(&self, name: &str) -> Vec<String> {
         split_list(self.get(name).unwrap_or_default())
     }
@@ -110,7 +110,7 @@ pub(crate) fn split_list(text: &str) -> Vec<String> {
     text.split(',').map(str::trim).filter(|part| !part.is_empty()).map(str::to_owned).collect()
 }
 
-/// Close means: more than half of the characters may stay.
+/// Suggests similar names. A name is similar if its edit distance is less than half of its length.
 pub(super) fn did_you_mean<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
     let mut close: Vec<(usize, usize, &str)> = Vec::new();
     for candidate in known {
@@ -129,7 +129,7 @@ pub(super) fn did_you_mean<'a>(name: &str, known: impl Iterator<Item = &'a str>)
     }
 }
 
-/// Decodes `%41`, and `+` as a blank where `plus_is_blank`.
+/// Decodes `%41`, and `+` as a space if `plus_is_blank`.
 ///
 /// # Errors
 /// An escape is malformed, or the bytes are not UTF-8.

@@ -11,9 +11,9 @@ pub(crate) struct NodeView {
     pub(crate) node: DiscoveryNode,
     /// Copies on it, without those that are moving away.
     pub(crate) copies: usize,
-    /// Copies that it is getting from other nodes.
+    /// Incoming peer recoveries.
     pub(crate) incoming: usize,
-    /// Copies that others are getting from primaries on it.
+    /// Outgoing peer recoveries.
     pub(crate) outgoing: usize,
     /// Primaries that it is opening or creating.
     pub(crate) initial_primaries: usize,
@@ -39,15 +39,15 @@ impl Tally {
 pub(crate) struct Landscape {
     pub(crate) rules: Rules,
     pub(crate) nodes: BTreeMap<NodeId, NodeView>,
-    /// Copies on the move.
+    /// Relocating copies.
     pub(crate) relocating: usize,
-    /// Those of open indices that have no node.
+    /// The unassigned copies of open indices.
     pub(crate) unassigned: Tally,
-    /// Those of open indices that do not serve yet; those on the move do.
+    /// The inactive copies of open indices. Relocating copies are active.
     pub(crate) inactive: Tally,
 }
 
-/// A copy and all that the rules may ask about it.
+/// A copy and all that the deciders may ask about it.
 #[derive(Clone, Copy)]
 pub(crate) struct Subject<'a> {
     pub(crate) index: &'a IndexMetadata,
@@ -57,7 +57,7 @@ pub(crate) struct Subject<'a> {
     pub(crate) copy: &'a ShardRouting,
     /// The copies of the index by node, without those that are moving away.
     pub(crate) of_index: &'a BTreeMap<NodeId, usize>,
-    /// Whether an operator moves it by hand.
+    /// Whether a reroute command moves it.
     pub(crate) by_hand: bool,
 }
 
@@ -101,7 +101,7 @@ impl Landscape {
         landscape
     }
 
-    /// Counts the copies of an index, which is `open` or not: `by` 1 when they come in, by -1 when they go out.
+    /// Adds the copies of an index to the counts if `by` is 1, or subtracts them if it is -1.
     pub(crate) fn count(&mut self, routing: &IndexRouting, open: bool, by: isize) {
         for copies in &routing.shards {
             for copy in copies {
@@ -132,7 +132,7 @@ impl Landscape {
         }
     }
 
-    /// Counts what a copy that is coming up keeps busy.
+    /// Counts the recovery of an initializing copy against the nodes involved.
     fn busy(&mut self, copies: &[ShardRouting], copy: &ShardRouting, by: isize) {
         let Some(node) = copy.node.as_ref().filter(|_| copy.state == CopyState::Initializing) else { return };
         if copy.primary {
@@ -150,12 +150,12 @@ impl Landscape {
         }
     }
 
-    /// A copy was given a node.
+    /// Records that a copy was allocated.
     pub(crate) fn placed(&mut self, copies: &[ShardRouting], copy: &ShardRouting) {
         if let Some(view) = copy.node.as_ref().and_then(|node| self.nodes.get_mut(node)) {
             view.copies += 1;
         }
-        // It leaves what it is to replace.
+        // The source of a relocation no longer counts.
         if let Some(source) = copy.source_in(copies) {
             self.relocating += 1;
             if let Some(view) = source.node.as_ref().and_then(|node| self.nodes.get_mut(node)) {

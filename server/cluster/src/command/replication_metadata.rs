@@ -14,7 +14,7 @@ use tandem_common::{Error, Result, Settings};
 pub struct SyncFollower {
     /// The follower index's name.
     pub follower_index: String,
-    /// The entry as the submitter knew it.
+    /// The epoch of the replication entry that the submitter saw.
     pub epoch: u64,
     /// The changed settings; null removes one.
     pub changes: Settings,
@@ -26,7 +26,7 @@ pub struct SyncFollower {
     pub taken_over: LeaderVersions,
 }
 
-/// Other settings override the leader's from now on. They are applied by the next [`SyncFollower`].
+/// Replaces the settings that override the leader's. The next [`SyncFollower`] applies them.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ChangeOverrides {
     /// The follower index's name.
@@ -35,12 +35,12 @@ pub struct ChangeOverrides {
     pub overrides: Settings,
 }
 
-/// The leader index was deleted, and its follower is to go with it.
+/// The leader index was deleted, so its follower is to be deleted too.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct AbandonReplication {
     /// The follower index's name.
     pub follower_index: String,
-    /// The entry as the submitter knew it.
+    /// The epoch of the replication entry that the submitter saw.
     pub epoch: u64,
 }
 
@@ -91,7 +91,7 @@ impl ChangeOverrides {
         }
         let entry = Arc::make_mut(entry);
         entry.overrides = self.overrides.clone();
-        // The task of this epoch waits for news of the leader; the one of the next begins with a comparison.
+        // The task of this epoch waits for changes on the leader, whereas that of the next epoch starts with a comparison.
         entry.taken_over.settings = 0;
         entry.epoch += 1;
         Ok(())

@@ -1,4 +1,4 @@
-//! Whom a process has reached while it looks for its cluster for the first time: for its log, and for its clients.
+//! The hosts that a process has contacted before its first join, for log messages and client errors.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -43,7 +43,7 @@ impl Contacts {
         self.outcomes.borrow().is_none()
     }
 
-    /// Resolves once hosts were asked and none of them is a node of this cluster that answers.
+    /// Resolves once hosts were contacted and none of them is a responding node of this cluster.
     pub(crate) async fn isolated(&self) {
         clock::sleep((self.started + START_GRACE).saturating_duration_since(clock::now())).await;
         // The sender is a field of `self`: the wait cannot fail.

@@ -8,14 +8,14 @@ pub(crate) struct Found {
     pub(crate) name: String,
     pub(crate) raft_id: u64,
     pub(crate) address: String,
-    /// Whether it has ever agreed on anything.
+    /// Whether it has any Raft state.
     pub(crate) initialized: bool,
     pub(crate) manager_eligible: bool,
     /// Whether this process of it is a member, as far as this node knows.
     pub(crate) member: bool,
 }
 
-/// The voters with which this node is to begin a cluster now; `None` when it is not its turn, or not yet.
+/// Returns the voters with which this node should bootstrap a cluster now, or `None` if it should not.
 ///
 /// Only the first of the configured names in order ever bootstraps, because two nodes that did so at the same time would form two clusters.
 /// It waits for a majority of the names, none of which may know of a cluster, so that a node that has lost its disk does not bootstrap a

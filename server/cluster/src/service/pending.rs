@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tandem_common::env::clock;
 
-/// A change that waits, or is being agreed on.
+/// A change that is queued or being committed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingChange {
     /// Its insertion order.
@@ -16,7 +16,7 @@ pub struct PendingChange {
     pub source: String,
     /// Its priority, by OpenSearch's name.
     pub priority: String,
-    /// Whether it is being agreed on.
+    /// Whether it is being committed.
     pub executing: bool,
     /// For how long it has waited, milliseconds.
     pub in_queue_millis: u64,

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// A watermark that a disk has reached, in OpenSearch's words.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum DiskLevel {
-    /// No more copies are put on it, but for new primaries.
+    /// No more copies are allocated to it, except new primaries.
     Low,
     /// Copies move away from it.
     High,
@@ -13,7 +13,7 @@ pub enum DiskLevel {
     Flood,
 }
 
-/// A disk that is full to a watermark.
+/// A disk that has reached a watermark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiskPressure {
     /// The highest watermark that it has reached.

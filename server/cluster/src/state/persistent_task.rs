@@ -1,19 +1,19 @@
 //! The names of OpenSearch's persistent tasks for replication. Here they are derived from the cluster state and not stored. Clients see
 //! them in the cluster state, and as the parents of running tasks.
 
-/// One of them.
+/// A persistent task.
 #[derive(Clone, Copy, Debug)]
 pub enum PersistentTask<'a> {
-    /// A follower index follows.
+    /// The replication of a follower index.
     Index(&'a str),
-    /// One of its shards does.
+    /// The replication of one of its shards.
     Shard(&'a str, u32),
-    /// A rule, by its key, looks for new indices.
+    /// An auto-follow rule, by its key.
     Rule(&'a str),
 }
 
 impl PersistentTask<'_> {
-    /// Its name among all of them.
+    /// Its task id.
     pub fn id(self) -> String {
         match self {
             PersistentTask::Index(index) => format!("replication:index:{index}"),

@@ -20,17 +20,17 @@ pub struct ShardRouting {
     pub primary: bool,
     /// What it is doing.
     pub state: CopyState,
-    /// Where; `None` while unassigned.
+    /// Its node; `None` while unassigned.
     pub node: Option<NodeId>,
-    /// The name of its data; `None` while it has none.
+    /// Its allocation id; `None` while it has no data.
     pub allocation_id: Option<AllocationId>,
-    /// The opening of its store that was reported started.
+    /// The session of its store that was reported as started.
     pub session: Option<SessionId>,
     /// Why it has no node, while it has none.
     pub unassigned: Option<Unassigned>,
-    /// The copy that this one replaces once it serves.
+    /// The source of the relocation, if this copy is a target.
     pub relocates: Option<AllocationId>,
-    /// How often in a row it could not be moved.
+    /// The number of consecutive failed relocations.
     #[serde(default)]
     pub failed_moves: u32,
 }
@@ -42,13 +42,13 @@ pub struct Unassigned {
     pub reason: UnassignedReason,
     /// When, epoch milliseconds.
     pub at_millis: i64,
-    /// More about it, for people.
+    /// Human-readable details.
     pub details: String,
     /// The node that last had it, which may still have its data.
     pub last_node: Option<NodeId>,
-    /// How often in a row it could not be brought up.
+    /// The number of consecutive failed allocations.
     pub failed_attempts: u32,
-    /// Until when its old node is waited for, epoch milliseconds.
+    /// The end of its delayed allocation, in epoch milliseconds.
     pub delayed_until: Option<i64>,
     /// The outcome of the last attempt to allocate it.
     #[serde(default)]
@@ -61,11 +61,11 @@ pub enum AllocationAttempt {
     /// There was none.
     #[default]
     None,
-    /// No node may have it.
+    /// The deciders refused every node.
     Refused,
     /// A node may take it once it is less busy. Allocation is retried with every change.
     Throttled,
-    /// It may be made only of data that is on no node.
+    /// No node has a valid copy of its data.
     NoData,
 }
 
@@ -104,13 +104,13 @@ pub enum UnassignedReason {
     NodeLeft,
     /// It failed.
     AllocationFailed,
-    /// It was moved away by hand.
+    /// A reroute command cancelled it.
     RerouteCancelled,
     /// Its node starts again.
     NodeRestarting,
-    /// It was made empty by hand.
+    /// A reroute command allocated an empty primary.
     ForcedEmptyPrimary,
-    /// The primary that it was being made of is gone.
+    /// The primary that it was recovering from has failed.
     PrimaryFailed,
 }
 
@@ -164,7 +164,7 @@ pub enum CopyState {
 }
 
 impl CopyState {
-    /// Whether the drawing allows the step.
+    /// Whether the diagram allows the transition.
     pub fn can_become(self, next: CopyState) -> bool {
         use CopyState::{Initializing, Started, Unassigned};
         matches!((self, next), (Unassigned, Initializing) | (Initializing, Started) | (Initializing | Started, Unassigned))
@@ -195,7 +195,7 @@ impl ShardRouting {
         }
     }
 
-    /// It gets a node, where it is opened, created or copied under this name.
+    /// Assigns it to a node, where it initializes under this allocation id.
     pub fn assign(&mut self, node: NodeId, id: AllocationId) {
         assert!(self.state.can_become(CopyState::Initializing), "only an unassigned copy is allocated");
         self.state = CopyState::Initializing;
@@ -204,7 +204,7 @@ impl ShardRouting {
         self.session = None;
     }
 
-    /// It loses its node; its name stays, because the data may be there still.
+    /// Unassigns it. It keeps its allocation id, because its data may still exist.
     pub fn unassign(&mut self, why: Unassigned) {
         assert!(self.state.can_become(CopyState::Unassigned), "an unassigned copy has no node to lose");
         let last_node = self.node.take();

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The time between two looks at the processors from which a share is computed; in between the last one holds.
+/// The minimum interval over which CPU usage is computed. In between, the last value is reused.
 const CPU_WINDOW: Duration = Duration::from_millis(500);
 /// How many parts of a second the kernel counts processor time in (`USER_HZ`, the same on every Linux).
 const TICKS_PER_SECOND: u64 = 100;
@@ -42,7 +42,7 @@ pub struct MachineFigures {
     pub open_files_max: u64,
 }
 
-/// Looks at the kernel's figures; remembers the last look, because processor shares are differences.
+/// Samples the kernel's statistics. It keeps the last sample, because CPU usage is computed from differences.
 #[derive(Debug)]
 pub struct Machine {
     started: Instant,
@@ -185,7 +185,7 @@ mod tests {
     fn a_share_of_the_processors_is_the_difference_of_two_looks() {
         let machine = Machine::default();
         assert_eq!(machine.shares("cpu 50 0 0 50 0", 20), (50, 20));
-        // Too soon: the last look holds.
+        // Too soon: the last sample is reused.
         assert_eq!(machine.shares("cpu 60 0 0 50 0", 20), (50, 20));
     }
 }

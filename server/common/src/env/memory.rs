@@ -3,9 +3,8 @@
 /// The memory that is assumed if the machine does not report it.
 const ASSUMED_BYTES: u64 = 4 << 30;
 
-/// Asks the kernel for ordinary pages only. The buffers of indexing and of request bodies come and go within fractions of a
-/// second; with huge pages each of them costs the zeroing of far more memory than it uses. Without effect where the kernel
-/// knows no such switch.
+/// Disables transparent huge pages. The buffers of indexing and of request bodies are short-lived, and with huge pages each costs the
+/// zeroing of far more memory than it uses. It has no effect on a kernel without that option.
 pub fn use_ordinary_pages() {
     if let Err(error) = nix::sys::prctl::set_thp_disable(true) {
         tracing::debug!(%error, "huge pages could not be turned off");

@@ -1,8 +1,8 @@
 //! The interface through which a simulation replaces sockets, the wall clock, randomness and threads.
 //!
-//! Nothing is installed in production, and then each question for it is one load of a pointer that never changes. A world is
-//! for the whole process and for good: whatever a seed determines must not depend on what ran before it in the same process.
-//! Monotonic time is tokio's, which a simulation pauses and moves itself; files stay real, below a [`super::disk::TestDisk`].
+//! Nothing is installed in production, where each check costs one load of a pointer that never changes. A world applies to the whole
+//! process and is never removed, because a seeded run must not depend on what ran before it in the same process. Monotonic time is tokio's,
+//! which a simulation pauses and advances itself. Files stay real, below a [`super::disk::TestDisk`].
 
 use super::fs::DiskSpace;
 use std::io;
@@ -34,7 +34,7 @@ pub trait Listener: Send + Sync {
     fn local_addr(&self) -> io::Result<SocketAddr>;
 }
 
-/// A world.
+/// A simulated environment.
 pub trait World: Send + Sync {
     /// Listens on an address.
     fn listen(&self, address: SocketAddr) -> Later<'_, io::Result<Box<dyn Listener>>>;
@@ -51,17 +51,17 @@ pub trait World: Send + Sync {
     /// Epoch milliseconds.
     fn wall_millis(&self) -> i64;
 
-    /// Fills `bytes` with what only looks random.
+    /// Fills `bytes` with pseudorandom data.
     fn fill(&self, bytes: &mut [u8]);
 
-    /// How long the next piece of blocking work waits before it is done, which takes no time then.
+    /// The delay before the next piece of blocking work, which itself takes no simulated time.
     fn work_wait(&self) -> Duration;
 
     /// How much room each disk has.
     fn disk_space(&self) -> DiskSpace;
 }
 
-/// Lives in `world` from now on. False when there is one already, which stays.
+/// Installs `world`. Returns false and changes nothing if one is already installed.
 pub fn install(world: Box<dyn World>) -> bool {
     WORLD.set(world).is_ok()
 }

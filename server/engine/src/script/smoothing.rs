@@ -94,7 +94,7 @@ impl Model {
     /// Reads the model with this name. Returns `None` if the name is unknown.
     ///
     /// # Errors
-    /// Settings that it does not have.
+    /// A setting is not one of this model.
     pub(crate) fn read(name: &str, mut settings: Map<String, Value>) -> Result<Option<Self>> {
         let mut get = |name: &str, usual: f64| coefficient(&mut settings, name, usual);
         let model = match name {
@@ -115,7 +115,7 @@ impl Model {
         Ok(Some(model))
     }
 
-    /// How many values it needs.
+    /// The minimum number of values.
     pub(crate) fn least(&self) -> usize {
         if let Model::HoltWinters(_, seasons) = self { seasons.period.saturating_mul(2) } else { 1 }
     }
@@ -138,7 +138,7 @@ impl Model {
         match self {
             Model::Simple => vec![values.iter().sum::<f64>() / values.len() as f64; count],
             Model::Linear => {
-                // OpenSearch begins with a weight of 1 for nothing.
+                // OpenSearch starts the sum of weights at 1.
                 let weighted = (1_u32..).zip(values).fold((0.0, 1.0), |(sum, weights), (weight, value)| {
                     let weight = f64::from(weight);
                     (sum + value * weight, weights + weight)

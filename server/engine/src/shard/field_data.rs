@@ -83,7 +83,7 @@ type Key = (SegmentId, Field);
 #[derive(Default)]
 pub struct FieldDataCache {
     kept: Mutex<HashMap<Key, Arc<FieldData>>>,
-    /// The bytes of the dictionaries that were measured.
+    /// The cached sizes of term dictionaries.
     dictionaries: Mutex<HashMap<Key, u64>>,
 }
 

@@ -29,16 +29,16 @@ pub struct RequestCache {
     misses: AtomicU64,
 }
 
-/// The numbers of a cache.
+/// The statistics of a request cache.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestCacheStats {
     /// The memory that it takes.
     pub bytes: u64,
-    /// How many results went for others.
+    /// The number of evicted results.
     pub evictions: u64,
-    /// How many searches found their result.
+    /// The number of cache hits.
     pub hits: u64,
-    /// How many did not.
+    /// The number of cache misses.
     pub misses: u64,
 }
 

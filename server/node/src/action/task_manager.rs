@@ -87,7 +87,7 @@ impl TaskInfo {
         if self.parent.is_some() { "persistent" } else { "transport" }
     }
 
-    /// The name of its parent, which is no request of a node.
+    /// The id of its parent, which is a persistent task.
     pub fn parent_name(&self) -> Option<String> {
         self.parent.map(|number| format!("{CLUSTER}:{number}"))
     }
@@ -118,7 +118,7 @@ pub struct TaskFilter {
     pub id: Option<u64>,
     /// Patterns of actions; empty for all.
     pub actions: Vec<String>,
-    /// Those that carry out this task of the cluster.
+    /// Only the children of this persistent task.
     #[serde(default)]
     pub parent: Option<u64>,
 }
@@ -148,12 +148,12 @@ impl Running {
 }
 
 impl TaskManager {
-    /// Lists the request of `context` until the answer is dropped.
+    /// Registers the request of `context` until the returned guard is dropped.
     pub fn begin(self: &Arc<Self>, context: &Context, cancellable: bool) -> TaskGuard {
         self.add(context, cancellable, None)
     }
 
-    /// Lists what carries out a task of the cluster, which can be cancelled, until the answer is dropped.
+    /// Registers a cancellable child of a persistent task until the returned guard is dropped.
     pub fn begin_for_cluster(self: &Arc<Self>, context: &Context, task: PersistentTask<'_>) -> TaskGuard {
         self.add(context, true, Some(task.allocation_id()))
     }
@@ -215,7 +215,7 @@ impl TaskManager {
         chosen.iter().map(|task| task.info()).collect()
     }
 
-    /// Waits until these requests have ended; whether they did so by `deadline`.
+    /// Waits until these tasks have ended. Returns whether they did so by `deadline`.
     #[tandem_common::boxed]
     pub async fn wait(&self, ids: &[u64], deadline: Instant) -> bool {
         for id in ids {
@@ -228,7 +228,7 @@ impl TaskManager {
         true
     }
 
-    /// Runs `work` under a task of its own and keeps its answer; gives back the number of the task.
+    /// Runs `work` as a background task and keeps its result. Returns the task id.
     pub fn detach<F>(self: &Arc<Self>, tasks: &Tasks, context: &Context, description: String, work: F) -> u64
     where
         F: Future<Output = Result<Value>> + Send + 'static,
@@ -252,10 +252,10 @@ pub struct TaskGuard {
 }
 
 impl TaskGuard {
-    /// Returns when the request was cancelled, with the reason; never otherwise.
+    /// Resolves with the reason once the request is cancelled.
     ///
     /// # Cancel safety
-    /// It may be dropped and asked again at any time.
+    /// It is cancellation safe.
     #[tandem_common::boxed]
     pub async fn cancelled(&self) -> String {
         self.task.cancel.cancelled().await;

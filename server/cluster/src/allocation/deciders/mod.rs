@@ -1,8 +1,8 @@
-//! The rules of allocation: one file each, with its verdict and the sentence that `_cluster/allocation/explain` shows.
+//! The allocation deciders, one per file, each with its verdict and the explanation that `_cluster/allocation/explain` shows.
 //!
 //! *What it is*: the list [`DECIDERS`], and the ways to ask it. · *Types to know*: [`Decision`], [`Subject`], [`Landscape`]. ·
-//! **Invariants**: pure; each rule answers for itself, and the most severe answer counts; names and sentences are
-//! OpenSearch's. · *How it fails*: it does not. · *How it is tested*: a table for each rule.
+//! **Invariants**: pure; each decider answers for itself, and the most severe answer counts; names and sentences are OpenSearch's. · *How
+//! it fails*: it does not. · *How it is tested*: a table for each decider.
 
 mod awareness;
 mod disk_threshold;
@@ -45,10 +45,10 @@ impl Verdict {
     }
 }
 
-/// The verdict of one rule, and why.
+/// The verdict of one decider, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decision {
-    /// The rule.
+    /// The decider.
     pub decider: &'static str,
     /// The decider's verdict.
     pub verdict: Verdict,
@@ -71,12 +71,12 @@ fn no<'a>(sentence: impl FnOnce() -> String + 'a) -> Said<'a> {
     (Verdict::No, Box::new(sentence))
 }
 
-/// One rule.
+/// One decider.
 struct Decider {
     name: &'static str,
     /// Whether the copy may be put on the node.
     allocate: for<'a> fn(&'a Landscape, &'a Subject<'a>, &'a NodeView) -> Said<'a>,
-    /// Whether it may stay there; `None` for a rule that does not mind.
+    /// Whether it may remain there; `None` for a decider that does not check that.
     remain: Option<Remain>,
 }
 
@@ -89,7 +89,7 @@ struct Remain {
     minds: fn(&Landscape, &IndexMetadata) -> bool,
 }
 
-/// The rules, in OpenSearch's order.
+/// The deciders, in OpenSearch's order.
 const DECIDERS: &[Decider] = &[
     Decider { name: "max_retry", allocate: max_retry::allocate, remain: None },
     Decider { name: "replica_after_primary_active", allocate: replica_after_primary::allocate, remain: None },
@@ -115,7 +115,7 @@ const DECIDERS: &[Decider] = &[
     },
 ];
 
-/// A rule about moving for the sake of balance.
+/// A decider for rebalancing.
 type RebalanceRule = for<'a> fn(&'a Landscape, &'a Subject<'a>) -> Said<'a>;
 
 const REBALANCE_DECIDERS: &[(&str, RebalanceRule)] = &[
@@ -142,17 +142,17 @@ pub(crate) fn may_remain(landscape: &Landscape, subject: &Subject<'_>, node: &No
     DECIDERS.iter().filter_map(|decider| decider.remain).all(|remain| (remain.judge)(landscape, subject, node).0 != Verdict::No)
 }
 
-/// Whether there may be a copy of the index that may not stay where it is.
+/// Whether any copy of the index might have to move.
 pub(crate) fn may_mind(landscape: &Landscape, index: &IndexMetadata) -> bool {
     DECIDERS.iter().filter_map(|decider| decider.remain).any(|remain| (remain.minds)(landscape, index))
 }
 
-/// Whether anything may be moved for the sake of balance, as the cluster is.
+/// Whether the state of the cluster allows rebalancing.
 pub(crate) fn cluster_may_rebalance(landscape: &Landscape) -> bool {
     rebalance::refused(landscape).is_none()
 }
 
-/// The most severe verdict on moving a copy for the sake of balance.
+/// The most severe verdict on rebalancing a copy.
 pub(crate) fn may_rebalance(landscape: &Landscape, subject: &Subject<'_>) -> Verdict {
     REBALANCE_DECIDERS.iter().map(|(_, rule)| rule(landscape, subject).0).max().unwrap_or(Verdict::Yes)
 }

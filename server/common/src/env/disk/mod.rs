@@ -1,4 +1,4 @@
-//! A disk under test: it remembers everything that is done to the files below a folder, and can refuse.
+//! A test disk: it records every change to the files below a folder, and can inject failures.
 //!
 //! *What it is*: a hook in [`super::fs`]. Nothing is installed in production, and then it costs one relaxed load of a number
 //! that never changes. A test installs a [`TestDisk`] over a temporary folder; from then on every call that changes
@@ -61,9 +61,9 @@ pub enum Event {
     Write {
         /// Which file.
         file: FileId,
-        /// Where.
+        /// The offset of the write.
         offset: u64,
-        /// What.
+        /// The written bytes.
         bytes: Arc<[u8]>,
     },
     /// A file cut or extended.
@@ -129,7 +129,7 @@ pub enum Failure {
 /// Which calls fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fault {
-    /// How.
+    /// The kind of failure.
     pub failure: Failure,
     /// From which call on, counted from 0 since the disk was installed.
     pub at: usize,

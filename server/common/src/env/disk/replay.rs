@@ -1,7 +1,7 @@
 //! What a crash may leave on a disk, from the record of what was done to it.
 //!
-//! The rules are those that programs may count on: a completed sync of a file keeps its bytes and its length, a completed
-//! sync of a folder keeps its entries, and of everything else any part may be there or not.
+//! It follows the guarantees that programs may rely on: a completed sync of a file keeps its bytes and its length, a completed sync of a
+//! folder keeps its entries, and any part of anything else may be lost.
 
 use super::{Event, FileId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +27,7 @@ pub enum Variant {
     Torn(u64),
     /// Everything, but of the last write only its end, from a multiple of so many bytes on.
     Headless(u64),
-    /// Of the names those that came first, some; every byte.
+    /// A prefix of the changes to names, and every byte.
     NamePrefix(u64),
     /// Everything but the oldest name that is not durable: nothing orders one entry of a folder after another.
     OldestNameLost,
@@ -157,7 +157,7 @@ fn changed(bytes: &mut Vec<u8>, change: &Change) {
     }
 }
 
-/// A number that looks random, from two others.
+/// Mixes two numbers into a pseudorandom one.
 fn mixed(a: u64, b: u64) -> u64 {
     let mut x = a.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ b.wrapping_mul(0xc2b2_ae3d_27d4_eb4f);
     x ^= x >> 29;
@@ -355,7 +355,7 @@ impl CrashState {
         Ok(())
     }
 
-    /// The same folder with some bits of one byte turned.
+    /// The same folder with some bits of one byte flipped.
     pub fn with_flipped(&self, path: &Path, at: usize, bits: u8) -> CrashState {
         let mut flipped = self.clone();
         if let Some(byte) = flipped.files.get_mut(path).and_then(|bytes| bytes.get_mut(at)) {

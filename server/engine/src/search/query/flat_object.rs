@@ -1,4 +1,4 @@
-//! Searches below the name of a flat object: every leaf is an entry of one field, its path and its value.
+//! Queries on paths in a flat object. Every leaf value is indexed in one field, as an entry with its path.
 
 use super::field::FieldTarget;
 use super::transparent::Between;
@@ -30,12 +30,12 @@ impl<'m> FlatPath<'m> {
         Term::from_field_text(self.entries, &flat_entry(self.path, value))
     }
 
-    /// One value.
+    /// Builds the query for one value.
     pub(super) fn value(&self, value: &str) -> Built {
         constant(Box::new(TermQuery::new(self.term(value), IndexRecordOption::Basic)))
     }
 
-    /// Any value between two, or any at all.
+    /// Builds the query for a range of values, which may be unbounded.
     pub(super) fn between(&self, lower: Bound<&str>, upper: Bound<&str>) -> Built {
         let (first, last) = flat_path_bounds(self.path);
         let bound = |bound: Bound<&str>, open: Bound<Term>| match bound {

@@ -9,19 +9,19 @@ use tandem_common::env::memory;
 
 /// How many filters a segment remembers.
 const REMEMBERED: usize = 128;
-/// After how many questions the answer is kept. A search asks twice at most.
+/// A filter is cached after this many uses. One search uses it at most twice.
 const QUESTIONS: u32 = 4;
-/// All that is kept takes no more than this part of the memory.
+/// All filter caches together take at most one part in this many of the memory.
 const MEMORY_PART: u64 = 10;
 
-/// The bytes that all segments of the process keep.
+/// The bytes that the filter caches of this process use.
 static USED: AtomicU64 = AtomicU64::new(0);
 
-/// Memory for what is kept; given back when it is dropped.
+/// A reservation of cache memory, released on drop.
 pub(super) struct Reserved(u64);
 
 impl Reserved {
-    /// `None` where there is no more.
+    /// Returns `None` if the cache memory is exhausted.
     pub(super) fn new(bytes: usize) -> Option<Self> {
         let reserved = Reserved(bytes as u64);
         let used = USED.fetch_add(reserved.0, Ordering::Relaxed) + reserved.0;
@@ -43,7 +43,7 @@ pub(crate) struct KeptMatches {
 }
 
 impl KeptMatches {
-    /// `None` where there is no more memory for it.
+    /// Returns `None` if the cache memory is exhausted.
     pub(crate) fn new(blocks: Vec<BlockBits>) -> Option<Arc<Self>> {
         let count = blocks.iter().flatten().map(|word| word.count_ones()).sum();
         Reserved::new(size_of_val(blocks.as_slice())).map(|memory| Arc::new(KeptMatches { blocks, count, _memory: memory }))
@@ -52,9 +52,9 @@ impl KeptMatches {
 
 /// The result of a cache lookup.
 pub(crate) enum Asked {
-    /// Not much: it has not come often.
+    /// A miss, for a filter that is too rare to cache.
     Seldom,
-    /// Nothing so far, and it is worth finding out.
+    /// A miss, for a filter that is frequent enough to cache.
     Often,
     Kept(Arc<KeptMatches>),
 }
@@ -96,7 +96,7 @@ impl KeptFilters {
         asked
     }
 
-    /// Keeps what a filter matches.
+    /// Caches the matches of a filter.
     pub(crate) fn keep(&self, key: &str, matches: &Arc<KeptMatches>) {
         let hash = hash_of(key);
         if let Some(found) = self.0.lock().iter_mut().find(|one| one.hash == hash && *one.key == *key) {

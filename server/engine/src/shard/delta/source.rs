@@ -1,4 +1,4 @@
-//! The source of a delta: a searcher that does not change, and what the target asks of it.
+//! The source side of a delta resync: a pinned searcher, and the requests that the target makes of it.
 
 use super::messages::{DeltaBegin, DeltaDocument, DeltaPeer, DeltaRequest, DocumentChunk, LiveChunk, Tombstone, TombstoneChunk};
 use super::{ANSWER_BYTES, DOCUMENTS_ABOVE_MAX, SeqNoSet};
@@ -23,7 +23,7 @@ fn failed(error: impl std::fmt::Display) -> Error {
     Error::internal(format!("cannot read the index: {error}"))
 }
 
-/// Takes from an ordered list, at least one, then no more than about a message full.
+/// Takes the next page of an ordered list: at least one item, and at most about one message.
 fn page<T, U>(items: &[T], bytes: impl Fn(&U) -> usize, read: impl Fn(&T) -> Result<U>) -> Result<(Vec<U>, Option<&T>)> {
     let (mut taken, mut total) = (Vec::new(), 0);
     for item in items {
@@ -158,7 +158,7 @@ impl IndexShard {
     pub async fn begin_delta(&self, request: DeltaRequest) -> Result<Arc<DeltaSource>> {
         let inner = self.inner.clone();
         self.refresh().await?;
-        // Leased before the pin, which can only lie further on; an older lease of this name moves up to the pin.
+        // The lease is taken before the pin, which can only be at a later operation. An older lease with this name advances to the pin.
         let (lease, whole_log) = (request.lease.clone(), request.whole_log);
         let from = if whole_log { self.history().lowest_retained } else { inner.searcher.load().checkpoint.next() };
         match self.add_lease(&lease, from, &request.lease_source).await {
@@ -201,7 +201,7 @@ impl ShardSearcher {
             let seq_nos = segment.fast_fields().i64(self.name(self.schema.seq_no())).map_err(failed)?;
             let versions = segment.fast_fields().i64(self.name(self.schema.version())).map_err(failed)?;
             for doc in segment.doc_ids_alive() {
-                // Parts of documents have no version of their own.
+                // Nested documents have no version of their own.
                 if versions.first(doc).is_none() {
                     continue;
                 }
@@ -223,7 +223,7 @@ impl ShardSearcher {
             within.clear();
             seq_nos.get_docids_for_value_range(lowest.0..=highest.0, 0..segment.max_doc(), &mut within);
             for doc in &within {
-                // Parts of documents have no version of their own.
+                // Nested documents have no version of their own.
                 if let Some(seq_no) = seq_nos.first(*doc).map(SeqNo)
                     && wanted.contains(seq_no)
                     && !segment.is_deleted(*doc)

@@ -13,7 +13,7 @@ use tantivy::query::{ConstScorer, EmptyScorer, EnableScoring, Explanation, Query
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError, Term};
 
-/// More segments than an index has for long.
+/// More segments than an index normally has.
 const SEGMENTS_MANY: usize = 256;
 
 /// What was removed since the last commit.
@@ -40,7 +40,7 @@ impl Removal {
     }
 }
 
-/// How many removals there were before each segment, for those that may still see one of them.
+/// For each segment that an earlier removal could still reach, the number of removals before it.
 #[derive(Debug, Default)]
 pub(super) struct Ages {
     removals: u64,
@@ -48,7 +48,7 @@ pub(super) struct Ages {
 }
 
 impl Ages {
-    /// A segment is given to the library now: no removal before this is for it.
+    /// Records that a segment is added to tantivy now, so that no earlier removal applies to it.
     pub(super) fn begin(&mut self, segment: SegmentId) {
         self.of_segments.lock().insert(segment, self.removals);
     }
@@ -120,7 +120,7 @@ impl Query for Removed {
 
 impl Weight for Removed {
     fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
-        // A merged segment is of no age: it has seen what was before it.
+        // A merged segment has no age, because the earlier removals were already applied to it.
         if self.0.of_segments.lock().get(&segment.segment_id()).is_some_and(|age| *age >= self.0.number) {
             return Ok(Box::new(EmptyScorer));
         }
@@ -197,11 +197,11 @@ mod tests {
             (count(id).unwrap(), count(root).unwrap())
         };
         let set = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<BTreeSet<_>>();
-        // Nothing is there that could look at this one, so the next segment sees it too.
+        // No segment exists yet to consume this removal, so the next segment sees it too.
         add(&mut writer, Removal { ids: set(&["a"]), ..Removal::default() }, &[]);
         add(&mut writer, Removal { ids: set(&["z"]), ..Removal::default() }, &[("a", 0), ("b", 1), ("c", 2)]);
         writer.commit().unwrap();
-        // Two segments before one commit: the second takes from the first, and is not taken from.
+        // Two segments before one commit: the removal of the second applies to the first, but not to itself.
         add(&mut writer, Removal { ids: set(&["a", "e", "x"]), ..Removal::default() }, &[("a", 3), ("d", 4)]);
         add(&mut writer, Removal { ids: set(&["d", "e"]), ..Removal::default() }, &[("e", 5)]);
         writer.commit().unwrap();

@@ -25,7 +25,7 @@ const POSITION_GAP: u32 = 1;
 pub(super) struct SegmentWriter {
     segment: Segment,
     schema: Schema,
-    /// The searched fields that a document had so far, by number.
+    /// The indexed fields that have occurred so far, by number.
     fields: Vec<Option<Box<SearchedField>>>,
     norms: FieldNormsWriter,
     columns: FastFieldsWriter,
@@ -51,7 +51,7 @@ struct Words {
 }
 
 impl SearchedField {
-    /// `None` for a field that is not searched by terms.
+    /// `None` for a field that is not indexed.
     fn begin(segment: &Segment, schema: &Schema, field: Field) -> tantivy::Result<Option<Self>> {
         let entry = schema.get_field_entry(field);
         if !entry.is_indexed() {
@@ -188,7 +188,7 @@ impl SegmentWriter {
         let segment = self.segment;
         self.norms.fill_up_to_max_doc(self.max_doc);
         self.norms.serialize(FieldNormsSerializer::from_write(segment.open_write(SegmentComponent::FieldNorms)?)?, None)?;
-        // The serializer of terms wants to know how long texts are.
+        // The postings serializer needs the norms.
         let norms = FieldNormReaders::open(segment.open_read(SegmentComponent::FieldNorms)?)?;
         let mut serializer = InvertedIndexSerializer::open(&segment)?;
         let searched = (0..).zip(self.fields).filter_map(|(number, field)| Some((number, field?)));

@@ -1,4 +1,4 @@
-//! Sequence numbers: which copies hold what, which history they belong to, and what must be kept for others.
+//! Sequence numbers: the checkpoints of copies, their lineage, and retention leases.
 //!
 //! *What it is*: the pure bookkeeping of a shard's log. · *Types to know*: [`ReplicationTracker`], [`Lineage`],
 //! [`RetentionLeases`]. · **Invariants**: no clock, no I/O, no randomness (time comes in as an argument); the global

@@ -23,7 +23,7 @@ pub(super) enum Next {
     Entry(Entry),
     /// The end, exactly after a frame.
     End,
-    /// Bytes that are no frame of this chain, and why.
+    /// Bytes that are not a valid frame of this chain, with the reason.
     Broken(&'static str),
 }
 
@@ -123,7 +123,7 @@ impl FrameReader {
         Ok(Next::Entry(entry))
     }
 
-    /// Whether here, where no frame is, lies what was reserved for frames to come: zeros.
+    /// Whether the bytes here are the zeros of preallocated space.
     pub(super) fn at_reserved_room(&self) -> bool {
         self.buffer.iter().take(FRAME_HEADER).all(|byte| *byte == 0)
     }

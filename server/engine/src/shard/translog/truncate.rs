@@ -1,4 +1,4 @@
-//! Cutting the log: a copy gives up what a new primary does not have.
+//! Truncation of the translog: a copy discards the operations that a new primary does not have.
 //!
 //! The file with the last operation to keep is not changed. The checkpoint lists it with a shorter length, and a new file continues from
 //! there. So replacing the checkpoint makes the truncation atomic: a crash before it leaves the old translog, and a crash after it the new
@@ -22,8 +22,7 @@ impl Translog {
         self.cuts.load(Ordering::Acquire)
     }
 
-    /// Forgets every operation above `last`, durably. Nothing is appended meanwhile. Blocking. An error after the first check
-    /// is final.
+    /// Discards every operation above `last`, durably. Nothing is appended meanwhile. Blocking. An error after the first check is final.
     ///
     /// # Errors
     /// [`Error::HistoryMismatch`] when `last` lies below the global checkpoint: what is committed is never undone.

@@ -13,13 +13,13 @@ use tandem_common::{Error, Result, SeqNo};
 /// A file position is indexed at least this often, so that a read never scans further.
 const INDEX_STEP_BYTES: u64 = 64 << 10;
 
-/// The first room that is reserved for a file, at the first write into it: an index without documents takes none.
+/// The first preallocation of a file. It happens at the first write, so an empty index takes no space.
 const ROOM_BYTES_MIN: u64 = 64 << 10;
 
-/// No more room than this is reserved beyond what is needed. In between, the room doubles with the file.
+/// The maximum preallocation beyond what is needed. Below it, the preallocation doubles with the file.
 const ROOM_BYTES_MAX: u64 = 4 << 20;
 
-/// The encoded bytes that are written at once: so few that they are still at hand when the file system copies them.
+/// The encoded bytes per write call, few enough to still be in the CPU cache when the file system copies them.
 const WRITE_BYTES: usize = 256 << 10;
 
 /// The buffer capacity that is kept between batches. It is small because there may be many translogs.
@@ -32,11 +32,11 @@ pub(super) struct LogWriter {
     range: GenerationRange,
     end: Position,
     synced_length: u64,
-    /// The length of the file with the room that is reserved: a sync of content below it has no length to make durable.
+    /// The length of the file including preallocated space. A sync below it need not persist a new length.
     allocated: u64,
     noted: u64,
     broken: bool,
-    /// The copy is closed: the file may be another's by now.
+    /// Whether the copy is closed, after which another may own the file.
     closed: bool,
     buffer: Vec<u8>,
 }
@@ -69,8 +69,8 @@ impl LogWriter {
         if file.len()? != end.offset {
             file.set_len(end.offset)?;
         }
-        // Should a sync of what follows have failed before, then it may be in the memory of the kernel only, and no other sync
-        // would write it. Writing it again makes the sync below one of its own.
+        // If an earlier sync of the tail failed, it may be only in the page cache, and no later sync would write it. Writing it again makes
+        // the sync below cover it.
         let mut offset = if planted::is(Bug::TailNotWrittenAgain, folder) { end.offset } else { durable };
         while offset < end.offset {
             let left = usize::try_from(end.offset - offset).unwrap_or(usize::MAX);
@@ -150,7 +150,7 @@ impl LogWriter {
         Ok(Written { range: self.range, places })
     }
 
-    /// Notes what is durable by now and the global checkpoint. Not durable itself, and left out on a full disk.
+    /// Appends a sync mark with the durable length and the global checkpoint. The mark is not synced, and is skipped on a full disk.
     pub(super) fn mark(&mut self, global_checkpoint: SeqNo) -> Result<()> {
         let mark = SyncMark { synced_length: self.synced_length, global_checkpoint };
         let marked = self.all_or_nothing(|writer| {
@@ -169,7 +169,7 @@ impl LogWriter {
         self.closed = true;
     }
 
-    /// Does something to the file; after an error nothing more is done, unless only space was missing.
+    /// Runs an operation on the file. Any error other than a full disk makes the writer unusable.
     pub(super) fn guarded<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         if self.closed {
             return Err(Error::ShardNotReady { reason: format!("the log [{}] is closed", self.file.path().display()) });
@@ -177,7 +177,7 @@ impl LogWriter {
         if self.broken {
             return Err(Error::Io { reason: format!("an earlier write or sync of [{}] failed", self.file.path().display()) });
         }
-        // The flag is taken back only by the outcome: a panic in between leaves the writer unusable, as it must.
+        // Only the outcome resets the flag, so a panic in between leaves the writer unusable.
         self.broken = true;
         let outcome = work(self);
         self.broken = !matches!(outcome, Ok(_) | Err(Error::DiskFull { .. }));
@@ -207,7 +207,7 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Reserves room for the file up to `length` and some more.
+    /// Preallocates the file up to `length` and somewhat beyond.
     fn make_room(&mut self, length: u64) {
         if length <= self.allocated {
             return;
@@ -217,8 +217,7 @@ impl LogWriter {
         self.allocated = if self.file.allocate(room).is_ok() { room } else { length };
     }
 
-    /// Gives back the room that was reserved and not used. Everything was synced before; whether this is durable does not
-    /// matter.
+    /// Releases the unused preallocated space. All data was synced before, so this need not be durable.
     pub(super) fn trim(&mut self) -> Result<()> {
         if self.allocated > self.end.offset && !self.broken && !self.closed {
             self.file.set_len(self.end.offset)?;

@@ -9,7 +9,7 @@ use tandem_cluster::{Command, IndexMetadata};
 use tandem_common::mapping::MappingRules;
 use tandem_common::{Context, Error, IndexUuid, Result};
 
-/// How often a merge outside of the command begins again because another change of the mapping came first.
+/// How often a merge outside the command is retried after a concurrent mapping change.
 const MERGE_TRIES_MAX: usize = 50;
 
 /// Merges `body` into the mapping of every index that the expression names.
@@ -28,7 +28,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     Ok(Acknowledged { acknowledged: true })
 }
 
-/// Adds the fields that a document brings along.
+/// Adds the dynamically mapped fields of a document.
 pub(crate) async fn add_fields(services: &Services, context: &Context, index: &IndexMetadata, body: &Value) -> Result<()> {
     submit(services, context, vec![index.uuid.clone()], body).await
 }

@@ -40,7 +40,7 @@ pub async fn execute(services: &Services, _context: &Context, names: IndexNames)
         let sees = |part: &str| !is_hidden || options.expand_hidden || part.starts_with('.');
         names.names.iter().any(|part| part == name || (part == "_all" || pattern::matches(part, name)) && sees(part))
     };
-    // An alias is answered as one, and not by its indices, which may be hidden where it is not.
+    // An alias is listed as an alias and not expanded, since its indices may be hidden although it is not.
     let candidates = IndexNames { names: names.names.clone(), options: IndicesOptions { expand_hidden: true, ..options } };
     for index in resolve::indices(&state, &candidates, Purpose::Metadata)? {
         for (alias, _) in index.aliases.iter().filter(|(name, alias)| is_named(name, alias.is_hidden == Some(true))) {

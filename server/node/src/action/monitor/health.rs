@@ -32,7 +32,7 @@ pub struct HealthRequest {
     pub wait_for_no_initializing_shards: bool,
     /// Answer from what this node knows, whether or not a cluster manager confirms it.
     pub local: bool,
-    /// Also how the copies lie over the values of attributes.
+    /// The attributes by which to break down the health.
     pub attributes: Attributes,
 }
 
@@ -42,7 +42,7 @@ pub enum Attributes {
     /// None.
     #[default]
     None,
-    /// Those that copies are spread over.
+    /// The awareness attributes.
     Awareness,
     /// This one.
     One(String),
@@ -98,13 +98,13 @@ pub struct ShardCounts {
     pub active_primary: u32,
     /// Started copies.
     pub active: u32,
-    /// Copies on the move.
+    /// Relocating copies.
     pub relocating: u32,
-    /// Copies being prepared.
+    /// Initializing copies.
     pub initializing: u32,
-    /// Copies without a node.
+    /// Unassigned copies.
     pub unassigned: u32,
-    /// Those of them whose old node is waited for.
+    /// Unassigned copies whose allocation is delayed.
     pub delayed: u32,
 }
 
@@ -135,7 +135,7 @@ pub struct IndexHealth {
     pub shards: BTreeMap<u32, (HealthStatus, ShardCounts)>,
 }
 
-/// Waits as asked and answers; a wait that runs out is an answer with `timed_out`.
+/// Waits for the requested conditions and returns the health. If the wait expires, the response has `timed_out`.
 ///
 /// A wait ends only on a state that the cluster manager has confirmed since the request began. The same holds for any response of a process
 /// that has not joined yet, whose state is that of its previous run.
@@ -171,7 +171,7 @@ pub async fn execute(services: &Services, context: &Context, request: HealthRequ
     })
 }
 
-/// Waits for an answer that is as asked. A shard that becomes active on this node counts without a new cluster state.
+/// Waits until the conditions hold. A shard that becomes active on this node counts without a new cluster state.
 async fn found(services: &Services, request: &HealthRequest, wait: &Wait) -> HealthResponse {
     let (mut states, mut shards) = (services.cluster.watch(), services.indices.changes());
     loop {

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use tandem_common::json::{Fields, Node, NodeValue, is_whole};
 
-/// Lays `changes` over `document`: objects are merged, everything else is replaced. Whether anything changed.
+/// Merges `changes` into `document`: objects are merged, and everything else is replaced. Returns whether anything changed.
 pub(super) fn merge<'a>(document: &mut Fields<'a>, changes: Fields<'a>) -> bool {
     let places: HashMap<_, _> = document.iter().enumerate().map(|(at, (key, _))| (key.clone(), at)).collect();
     let mut changed = false;

@@ -1,4 +1,4 @@
-//! The documents of one shard go to its primary, wherever that is, and are sent again while that may help.
+//! Routes the documents of one shard to its primary, and retries while that may help.
 //!
 //! Every document keeps its operation id over all retries, so a write is not repeated even if its response was lost. A conflict is
 //! therefore always with another write.
@@ -14,7 +14,7 @@ use tandem_common::ids::operation_id;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_proto::shard as message;
 
-/// The pause before an attempt that nothing new speaks for; a newer cluster state ends it.
+/// The pause before a retry. A newer cluster state ends it early.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Where the primary of a shard is, as a state knows it.
@@ -34,7 +34,7 @@ fn primary_of(services: &Services, state: &ClusterState, uuid: &IndexUuid, shard
     }
 }
 
-/// Whether the same documents may have more luck later.
+/// Whether a retry may succeed.
 fn may_pass(error: &Error) -> bool {
     matches!(error, Error::ShardNotReady { .. } | Error::NoShardAvailable { .. } | Error::ConnectTransport { .. } | Error::Timeout { .. })
 }
@@ -111,7 +111,7 @@ fn in_the_end(services: &Services, bulk: &ShardBulk, context: &Context, error: E
     })
 }
 
-/// A call to the node of a primary, given up when the primary is no longer there.
+/// Calls the node of a primary, and gives up when the primary is no longer there.
 async fn while_there<T>(services: &Services, bulk: &ShardBulk, address: &str, call: impl Future<Output = Result<T>>) -> Result<T> {
     let there = |state: &ClusterState| {
         let primary = primary_of(services, state, &bulk.index.uuid, bulk.shard);
@@ -136,15 +136,15 @@ async fn send(services: &Services, context: &Context, bulk: &ShardBulk, address:
     if outcomes.len() == bulk.items.len() { Ok(outcomes) } else { Err(Error::internal("the primary did not answer for each document")) }
 }
 
-/// The primary's side: writes what another node has sent.
+/// Handles a shard bulk from another node on the primary.
 ///
 /// # Errors
-/// A message that cannot be read, an index that is gone, a primary that is elsewhere. Failures of documents are in the answer.
+/// The message cannot be read, the index is gone, or the primary is on another node. Failures of documents are in the response.
 #[tandem_common::boxed]
 pub async fn answer(services: &Services, context: &Context, request: message::WriteRequest) -> Result<message::WriteResponse> {
     let state = services.cluster.state();
     let uuid = IndexUuid(request.index_uuid);
-    // The sender may know more than this node does: then this node learns it soon, and the sender asks again.
+    // The sender may have a newer cluster state. This node will then catch up soon, and the sender retries.
     let index = state.index_by_uuid(&uuid).cloned();
     let index = index.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{uuid}] is not known here") })?;
     if !matches!(primary_of(services, &state, &uuid, request.shard), Primary::Here) {

@@ -16,7 +16,7 @@ const PUT_LIMIT: Duration = Duration::from_secs(30);
 /// Stores the matching templates that differ. All are tried, and the first failure is returned.
 ///
 /// # Errors
-/// Templates that cannot be read, or do not go with those that are here.
+/// The templates cannot be read, or conflict with the local ones.
 pub(super) async fn take_over(services: &Services, patterns: &[String], there: &[u8]) -> Result<()> {
     let there: Templates = serde_json::from_slice(there)
         .map_err(|error| Error::Corrupt { reason: format!("the leader's templates cannot be read: {error}") })?;

@@ -20,7 +20,7 @@ pub async fn renew(services: &Services, context: &Context, request: wire::RenewL
         Err(Error::RetentionLeaseNotFound { .. }) if shard.history().lowest_retained <= retaining => {
             shard.add_lease(&request.lease_id, retaining, &request.lease_source).await?;
         }
-        // The lease already holds less than is asked: a late renewal, and no harm.
+        // The lease has already advanced further. This is a late renewal, which is harmless.
         Err(Error::RetentionLeaseInvalid { .. }) => {}
         other => {
             other?;

@@ -10,13 +10,13 @@ use tandem_common::{Context, Error, HistoryId, PrimaryTerm, Result, SeqNo, Subje
 use tandem_engine::shard::{HistoryState, IndexShard, LoggedKind, LoggedOperation};
 use tandem_proto::history as wire;
 
-/// The longest a caller may wait for news.
+/// The longest that a caller may wait for new operations.
 const WAIT_MAX: Duration = Duration::from_secs(60);
 /// The most bytes of one answer; a single larger operation travels alone.
 const BYTES_MAX: u32 = 32 << 20;
 
-/// Waits until there is something at `from_seq_no` or the metadata is newer than the caller's, then answers what there is, at
-/// most up to the global checkpoint.
+/// Waits until there is an operation at `from_seq_no` or the metadata is newer than the caller's. Then returns the available operations, up
+/// to the global checkpoint.
 #[tandem_common::boxed]
 pub async fn read(services: &Services, context: &Context, request: wire::ReadOperationsRequest) -> Result<wire::ReadOperationsResponse> {
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
@@ -39,7 +39,7 @@ pub async fn read(services: &Services, context: &Context, request: wire::ReadOpe
         checkpoint = shard.wait_global_checkpoint(from, wait) => checkpoint,
         () = news => shard.history().global_checkpoint,
     };
-    // An index that went meanwhile is named as such; the shard itself only knows that it was closed.
+    // An index that was deleted meanwhile is reported as such. The shard only knows that it was closed.
     let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
     let began = clock::now();
     let mut operations = if checkpoint >= from && request.bytes_max > 0 {
@@ -77,7 +77,7 @@ pub async fn read(services: &Services, context: &Context, request: wire::ReadOpe
     })
 }
 
-/// About how many bytes the operations from `from` to `checkpoint` take, by the mean of the log. Pure.
+/// Estimates the bytes of the operations from `from` to `checkpoint`, from the mean size in the translog. Pure.
 pub(crate) fn bytes_behind(from: SeqNo, checkpoint: SeqNo, operations: u64, bytes: u64) -> u64 {
     let behind = u64::try_from(checkpoint.0 - from.0 + 1).unwrap_or(0);
     let estimate = u128::from(behind) * u128::from(bytes) / u128::from(operations.max(1));

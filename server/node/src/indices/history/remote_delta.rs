@@ -1,4 +1,4 @@
-//! A state of a shard that is pinned on another node, as the target of a delta reads it.
+//! The client through which the target of a delta resync reads a pinned shard state on another node.
 
 use super::deltas;
 use crate::indices::recovery::progress::RecoveryProgress;
@@ -11,9 +11,9 @@ use tandem_engine::shard::delta::{DeltaBegin, DeltaPeer, DeltaRequest, DocumentC
 use tandem_proto::history as wire;
 use wire::read_delta_request::Part;
 
-/// How long the other side may take to pin its state: it looks at every document once.
+/// The timeout for pinning the state, for which the source visits every document.
 const BEGIN_LIMIT: Duration = Duration::from_secs(300);
-/// How long it may take for a part.
+/// The timeout for reading one part.
 const READ_LIMIT: Duration = Duration::from_secs(60);
 /// How long releasing the pinned state may take.
 const END_LIMIT: Duration = Duration::from_secs(10);
@@ -27,7 +27,7 @@ pub struct RemoteDelta<'a> {
 }
 
 impl<'a> RemoteDelta<'a> {
-    /// Has the present state pinned.
+    /// Asks the source to pin its current state.
     ///
     /// # Errors
     /// The source does not respond, or shares no history.
@@ -69,7 +69,7 @@ impl<'a> RemoteDelta<'a> {
         Ok((SeqNo(self.pinned.lowest_retained), leases))
     }
 
-    /// Lets the state go. The other side does so by itself if this is lost.
+    /// Releases the pinned state. If the request is lost, the source releases it by itself.
     pub(crate) async fn end(self) {
         let end = wire::EndDeltaRequest { shard: self.shard, pin_id: self.pinned.pin_id };
         if let Err(error) = self.calls.end_delta(end, END_LIMIT).await {
@@ -77,7 +77,7 @@ impl<'a> RemoteDelta<'a> {
         }
     }
 
-    /// Asks for a part, and notes how much came.
+    /// Requests a part, and counts the received bytes.
     async fn read<T>(&self, part: Part, from_wire: fn(wire::DeltaPart) -> T, bytes: fn(&T) -> usize) -> Result<T> {
         let request = wire::ReadDeltaRequest { shard: self.shard.clone(), pin_id: self.pinned.pin_id, part: Some(part) };
         let chunk = from_wire(deltas::checked(self.calls.read_delta(request, READ_LIMIT).await?)?);

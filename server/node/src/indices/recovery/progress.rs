@@ -62,7 +62,7 @@ impl RecoveryProgress {
         *self.inner.lock()
     }
 
-    /// It begins, or begins again.
+    /// Starts or restarts the recovery.
     pub fn begin(&self, files: u64, bytes: u64) {
         let mut numbers = self.inner.lock();
         let from_leader = numbers.from_leader;
@@ -74,19 +74,19 @@ impl RecoveryProgress {
         self.inner.lock().from_leader = true;
     }
 
-    /// Something has arrived; it may be more than was expected.
+    /// Adds received bytes, which may exceed the expected total.
     pub fn add_bytes(&self, bytes: u64) {
         let mut numbers = self.inner.lock();
         numbers.bytes_recovered += bytes;
         numbers.bytes_total = numbers.bytes_total.max(numbers.bytes_recovered);
     }
 
-    /// Operations have arrived.
+    /// Adds received operations.
     pub fn add_operations(&self, count: u64) {
         self.inner.lock().operations += count;
     }
 
-    /// A file is whole.
+    /// Counts a completed file.
     pub fn add_file(&self) {
         self.inner.lock().files_recovered += 1;
     }

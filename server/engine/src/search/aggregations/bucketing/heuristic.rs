@@ -6,7 +6,7 @@ use tandem_common::json::Node;
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
 
-/// One of them, with its parameters.
+/// A heuristic with its parameters.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Heuristic {
     /// The absolute times the relative change of the probability.
@@ -51,7 +51,7 @@ impl Heuristic {
     /// Reads the heuristic with this name. Returns `None` if the name is unknown.
     ///
     /// # Errors
-    /// Parameters that it does not have.
+    /// A parameter is not one of this heuristic.
     pub(super) fn read(name: &str, node: &Node<'_>) -> Result<Option<Self>> {
         let params = Params::new(name, name, node);
         let comparison = |has_negatives: bool| -> Result<Comparison> {
@@ -99,7 +99,7 @@ impl Scorer<'_> {
     /// The score of a term; terms without a positive one are not significant.
     ///
     /// # Errors
-    /// A background that lacks documents of the subset.
+    /// The background lacks documents of the subset.
     pub(super) fn score(&mut self, found: Frequencies) -> Result<f64> {
         let (subset_frequency, subset_size) = (found.subset_frequency as f64, found.subset_size as f64);
         let (superset_frequency, superset_size) = (found.superset_frequency as f64, found.superset_size as f64);

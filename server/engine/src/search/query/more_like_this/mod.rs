@@ -141,7 +141,7 @@ impl MoreLikeThis {
         Ok(frequencies)
     }
 
-    /// The queries for the best terms, each on that of the leaves `numbers` in which most documents have it.
+    /// Builds the queries for the best terms. Each uses the leaf among `numbers` in which the term has the highest document frequency.
     fn best_terms(&self, context: &QueryContext<'_>, terms: &BTreeMap<String, usize>, numbers: &[u32]) -> Result<Vec<Built>> {
         let (schema, searcher) = (&context.shard.schema, &context.shard.searcher);
         let searchable = |number: &u32| schema.mapping().leaf(*number).filter(|leaf| has_terms(leaf)).zip(schema.leaf_field(*number));

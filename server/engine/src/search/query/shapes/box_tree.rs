@@ -11,7 +11,7 @@ pub(super) type Entry = (Bounds, u32);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Overlap {
     Outside,
-    /// Also where it is not known.
+    /// Partial overlap, or an unknown one.
     Partial,
     Inside,
 }

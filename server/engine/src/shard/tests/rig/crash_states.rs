@@ -28,7 +28,7 @@ pub(super) fn cases_max(otherwise: usize) -> usize {
     std::env::var("TANDEM_RIG_CASES").ok().and_then(|text| text.parse().ok()).unwrap_or(otherwise)
 }
 
-/// Whether the case of this number is among about `max` of `count`: evenly, but not in step with anything.
+/// Whether a case is in an even, aperiodic sample of about `max` out of `count`.
 pub(super) fn is_chosen(number: usize, count: usize, max: usize) -> bool {
     let stride = count.div_ceil(max).max(1);
     (number / stride * 7 + number / stride / stride) % stride == number % stride

@@ -6,7 +6,7 @@ use super::scripts::{SCRIPTS, Script, script};
 use super::*;
 use tandem_common::env::disk::{Failure, Fault, Kind, Variant};
 
-/// No more calls of one script fail than this, for each kind of fault.
+/// The maximum number of failing calls per script and kind of fault.
 const FAULTS_MAX: usize = 4;
 
 /// How long a write is waited for while the disk may be full.
@@ -209,10 +209,10 @@ async fn a_full_disk_answers_with_the_block_and_takes_the_write_once_there_is_sp
     let full = Fault { failure: Failure::NoSpace, at: 0, lasting: true, kind: Some(Kind::Write) };
     rig.disk.set_fault(Some(full));
     let parsed = |id: &str| vec![shard.parse_any(index(id, "x"))];
-    // The first finds out: whether it happened is not known until there is space.
+    // The first write hits the full disk. Its outcome is unknown until there is space.
     let first = shard.write(parsed("first"), clock::now() + PATIENCE).await;
     assert!(matches!(first, Err(Error::Timeout { .. })), "{first:?}");
-    // Those after are refused before they are numbered.
+    // Later writes are rejected before they get a sequence number.
     let refused = shard.write(parsed("second"), soon()).await.unwrap_err();
     let reason = "index [books] blocked by: [TOO_MANY_REQUESTS/12/disk usage exceeded flood-stage watermark, index has \
                   read-only-allow-delete block];";
