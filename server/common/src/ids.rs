@@ -36,7 +36,7 @@ macro_rules! text_id {
 }
 
 text_id!(
-    /// The identity of an index for ever: a name may be used again, a UUID is not.
+    /// The permanent identity of an index. A name may be reused, but a UUID never is.
     IndexUuid
 );
 text_id!(
@@ -75,7 +75,7 @@ pub fn next_document_id() -> String {
     static LAST: AtomicU64 = AtomicU64::new(0);
     let process = PROCESS.get_or_init(|| rng::next_u64().to_be_bytes());
     let now = u64::try_from(clock::wall_millis() / 1000).unwrap_or_default() << 24;
-    // More in a second than three bytes count, or a clock that was set back: then it counts on from the last.
+    // If the three-byte counter overflows within a second, or the clock goes back, counting continues from the last id.
     let after = |last: u64| now.max(last + 1);
     let last = LAST.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(after(last)));
     let [_, number @ ..] = last.map_or(now, after).to_be_bytes();
@@ -111,7 +111,7 @@ impl SessionId {
     }
 }
 
-/// The position of an operation in the log of its shard, from 0.
+/// The sequence number of an operation in its shard, from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SeqNo(pub i64);
@@ -163,7 +163,7 @@ impl std::str::FromStr for Checkpoint {
     }
 }
 
-/// Counts the primaries of a shard; also the *op term* of a record: the term under which it was first sequenced.
+/// The primary term of a shard. It is also the *op term* of a record: the term under which that was first sequenced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct PrimaryTerm(pub u64);

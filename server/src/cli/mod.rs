@@ -93,7 +93,7 @@ fn url_or_default(typed: Option<&str>) -> String {
     typed.map(str::to_owned).or_else(|| std::env::var("TANDEM_URL").ok()).unwrap_or_else(|| DEFAULT_URL.to_owned())
 }
 
-/// Writes to standard output. That its reader went away is no failure.
+/// Writes to standard output. A closed pipe is not an error.
 pub fn say(bytes: &[u8]) {
     let mut out = std::io::stdout().lock();
     let _ = out.write_all(bytes).and_then(|()| out.flush());

@@ -110,7 +110,7 @@ pub(crate) fn split_list(text: &str) -> Vec<String> {
     text.split(',').map(str::trim).filter(|part| !part.is_empty()).map(str::to_owned).collect()
 }
 
-/// Suggests similar names. A name is similar if its edit distance is less than half of its length.
+/// Suggests similar names. Two names are similar if their edit distance is less than half the length of the longer one.
 pub(super) fn did_you_mean<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
     let mut close: Vec<(usize, usize, &str)> = Vec::new();
     for candidate in known {

@@ -20,7 +20,7 @@ const PUT_LEGACY: &[&[&str]] = &[CLUSTER_MANAGER, &["create", "cause", "order"]]
 const GET: &[&[&str]] = &[CLUSTER_MANAGER, &["flat_settings", "local"]];
 const PUT_OR_POST: &[Method] = &[Method::PUT, Method::POST];
 
-/// The routes of this family. `flat_settings` is taken everywhere, but like OpenSearch only legacy templates heed it.
+/// Returns the routes of this module. All accept `flat_settings`, but as in OpenSearch only legacy templates use it.
 pub(super) fn routes() -> Vec<Route> {
     let [get, put, delete] =
         ["indices:admin/index_template/get", "indices:admin/index_template/put", "indices:admin/index_template/delete"].map(Action);
@@ -95,7 +95,7 @@ async fn get_component(app: App, call: Call) -> Result<Answer> {
     list("component_templates", "component template", &call, shown.collect())
 }
 
-/// A list of templates; a name without one is an error, a pattern that fits none is not found.
+/// Renders a list of templates. An unknown name is an error, and a pattern without matches gives not found.
 fn list(key: &str, kind: &str, call: &Call, found: Vec<Value>) -> Result<Answer> {
     let name = call.value("name");
     if found.is_empty() && !name.is_empty() && !name.contains('*') {

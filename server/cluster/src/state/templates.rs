@@ -13,11 +13,11 @@ use tandem_common::pattern::matches;
 /// Every template, by name.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Templates {
-    /// Building blocks of composable ones.
+    /// The component templates.
     pub components: BTreeMap<String, Arc<ComponentTemplate>>,
-    /// Composable ones: one of them makes an index.
+    /// The composable templates. At most one applies to an index.
     pub composable: BTreeMap<String, Arc<IndexTemplate>>,
-    /// Legacy ones: all that match make an index, where no composable one does.
+    /// The legacy templates. All that match apply, unless a composable one matches.
     pub legacy: BTreeMap<String, Arc<LegacyTemplate>>,
 }
 
@@ -65,7 +65,7 @@ pub struct IndexTemplate {
 pub struct LegacyTemplate {
     /// The names for which it is.
     pub index_patterns: Vec<String>,
-    /// Higher ones lie on top of lower ones.
+    /// Templates with a higher order override those with a lower one.
     pub order: i32,
     /// For its owner.
     pub version: Option<i32>,
@@ -112,7 +112,7 @@ impl Templates {
         }
     }
 
-    /// The composable template that would make this index.
+    /// The composable template that would apply to this index.
     pub fn composable_for(&self, index: &str, hidden: bool) -> Option<(&String, &Arc<IndexTemplate>)> {
         let fits = |(_, template): &(&String, &Arc<IndexTemplate>)| applies(&template.index_patterns, index, hidden);
         self.composable.iter().filter(fits).max_by_key(|(_, template)| template.priority_or_zero())
@@ -145,13 +145,13 @@ impl Templates {
         layers
     }
 
-    /// The composable templates, other than `name`, some of whose names are also names of these patterns.
+    /// The composable templates, other than `name`, whose patterns overlap these.
     pub fn composable_like(&self, name: &str, patterns: &[String]) -> Vec<(&String, &Arc<IndexTemplate>)> {
         let like = |(other, template): &(&String, &Arc<IndexTemplate>)| *other != name && any_overlap(patterns, &template.index_patterns);
         self.composable.iter().filter(like).collect()
     }
 
-    /// The legacy templates some of whose names are also names of these patterns.
+    /// The legacy templates whose patterns overlap these.
     pub fn legacy_like(&self, patterns: &[String]) -> Vec<(&String, &Arc<LegacyTemplate>)> {
         self.legacy.iter().filter(|(_, template)| any_overlap(patterns, &template.index_patterns)).collect()
     }

@@ -77,7 +77,7 @@ pub(crate) fn refuse_blocked(index: &str, blocks: Vec<BlockReason>) -> Result<()
     if blocks.is_empty() {
         return Ok(());
     }
-    // A full disk may pass, what an operator has forbidden does not.
+    // A block for a full disk is temporary, but one that an operator has set is not.
     let status = if blocks.iter().all(|block| block.id == DISK_BLOCK) { 429 } else { 403 };
     Err(Error::ClusterBlock { index: Some(index.to_owned()), blocks, status })
 }

@@ -97,7 +97,7 @@ impl Flattener<'_> {
     fn polygon(&mut self, rings: &[Vec<Position>]) -> Result<()> {
         let mut rings: Vec<Vec<Point>> = rings.iter().map(|ring| points_of(ring)).collect();
         let Some(shell) = rings.first() else { return Ok(()) };
-        // A shell that spans more than half of the earth against its orientation means the way across the dateline.
+        // A shell that spans more than half of the earth against its orientation is taken to cross the dateline.
         let bounds = Bounds::of(shell);
         let width = bounds.max.x - bounds.min.x;
         if self.is_on_earth && width > DATELINE && width != TURN && (turn_at_left_end(shell) < 0.0) != self.options.is_clockwise {

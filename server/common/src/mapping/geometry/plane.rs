@@ -79,13 +79,13 @@ impl Edge {
         (self.1.x - self.0.x) * (point.y - self.0.y) - (self.1.y - self.0.y) * (point.x - self.0.x)
     }
 
-    /// The point at a share of the way, from 0 to 1.
+    /// The point at a fraction of its length, from 0 to 1.
     #[inline]
     pub fn at(self, share: f64) -> Point {
         Point { x: self.0.x + share * (self.1.x - self.0.x), y: self.0.y + share * (self.1.y - self.0.y) }
     }
 
-    /// The share of the way at which it is nearest to a point.
+    /// The fraction of its length at which it is nearest to a point.
     #[inline]
     pub fn nearest(self, point: Point) -> f64 {
         let (x, y) = (self.1.x - self.0.x, self.1.y - self.0.y);

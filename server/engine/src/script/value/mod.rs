@@ -68,7 +68,7 @@ pub enum Value {
     Explanation,
     /// A `String`.
     Text(Arc<str>),
-    /// A list, an array, or another object that holds values in a row.
+    /// A list, an array, or another sequence of values.
     List(Arc<List>),
     /// A map.
     Map(Arc<Map>),

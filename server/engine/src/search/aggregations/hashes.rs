@@ -1,4 +1,4 @@
-//! Hashes as OpenSearch computes them, where answers depend on them.
+//! Hashes as OpenSearch computes them, where responses depend on them.
 
 /// The mixing of integers: variant 9 of David Stafford's, as the HPPC library has it.
 pub(in crate::search) fn mix64(value: u64) -> u64 {
@@ -53,7 +53,7 @@ pub(super) fn murmur3(bytes: &[u8]) -> u64 {
     finish(first).wrapping_add(finish(second))
 }
 
-/// MurmurHash3 x86 32, by which texts are shared out among partitions.
+/// MurmurHash3 x86 32, which assigns strings to partitions.
 pub(in crate::search) fn murmur3_32(bytes: &[u8], seed: u32) -> u32 {
     let mixed = |word: u32| word.wrapping_mul(0xcc9e_2d51).rotate_left(15).wrapping_mul(0x1b87_3593);
     let (blocks, rest) = bytes.as_chunks::<4>();

@@ -7,7 +7,7 @@ use tantivy::schema::{
     Field, FieldEntry, IndexRecordOption, IpAddrOptions, NumericOptions, Schema, SchemaBuilder, TextFieldIndexing, TextOptions,
 };
 
-/// One untouched term per value, without frequencies or lengths.
+/// One unanalyzed term per value, without frequencies or norms.
 fn raw_term() -> TextFieldIndexing {
     TextFieldIndexing::default().set_tokenizer("raw").set_fieldnorms(false).set_index_option(IndexRecordOption::Basic)
 }
@@ -16,7 +16,7 @@ pub(super) fn raw_text() -> TextOptions {
     TextOptions::default().set_indexing_options(raw_term())
 }
 
-/// A field that takes its number from the schema before, or the next free one.
+/// Adds fields to a schema. A field keeps its number from the previous schema, or takes the next free one.
 pub(super) struct Appender {
     pub(super) builder: SchemaBuilder,
     known: Schema,
@@ -95,7 +95,7 @@ impl Appender {
                 self.text(&leaf.path, TextOptions::default().set_indexing_options(indexing))
             }
             FieldType::Binary => self.text(&leaf.path, TextOptions::default().set_fast("raw")),
-            // The library finds no flags by their column.
+            // tantivy cannot search booleans by their doc values.
             FieldType::Boolean => {
                 self.number(&leaf.path, FieldEntry::new_bool, numeric(options.index || options.doc_values, options.doc_values))
             }
@@ -140,7 +140,7 @@ impl Appender {
     }
 }
 
-/// Whether the lengths of a leaf's texts are kept.
+/// Whether a leaf has norms.
 pub(super) fn has_norms(leaf: &LeafField) -> bool {
     matches!(leaf.field_type, FieldType::Text | FieldType::SearchAsYouType | FieldType::Shingle) && leaf.options().norms
 }

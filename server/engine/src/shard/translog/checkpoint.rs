@@ -19,7 +19,7 @@ pub(super) struct Checkpoint {
     pub(super) lineage: Lineage,
     /// The highest primary term this copy has seen.
     pub(super) highest_term: PrimaryTerm,
-    /// The term of the last primary whose log this one was the beginning of.
+    /// The term of the last primary whose translog this one was a prefix of.
     #[serde(default)]
     pub(super) matched_term: Option<PrimaryTerm>,
     /// The global checkpoint of that moment.

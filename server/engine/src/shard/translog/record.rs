@@ -27,7 +27,7 @@ const MARK_MAGIC: &[u8; 8] = b"\xf5TNDMSYN";
 const KIND_INDEX: u8 = 1;
 const KIND_DELETE: u8 = 2;
 const KIND_MARK: u8 = 3;
-/// Added to the kind of an operation before which there was no such document.
+/// A flag on the kind of an operation whose document did not exist before.
 const FRESH: u8 = 0x80;
 
 /// Kind, magic, synced length, global checkpoint, own checksum.
@@ -194,7 +194,7 @@ fn take_text(payload: &mut Bytes) -> Option<String> {
     String::from_utf8(payload.split_to(length).to_vec()).ok()
 }
 
-/// Reads a payload whose checksum was right; `None` when it makes no sense all the same.
+/// Decodes a payload with a valid checksum. Returns `None` if it is malformed anyway.
 pub(super) fn decode(generation: u64, mut payload: Bytes) -> Option<Entry> {
     if payload.is_empty() {
         return None;
