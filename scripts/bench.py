@@ -306,7 +306,7 @@ def measure_vectors(options, folder, table):
         table.add("vectors", f"no Python package {missing.name}")
         return
     with Node(options.tandem, folder, "vectors") as node:
-        bench_vectors.measure(options.limit or 1_000_000, node.process, Connection(node.url), table, Failure)
+        bench_vectors.measure(options.limit or 1_000_000, node.process, lambda: Connection(node.url), table, Failure)
 
 
 def fill(url, create, path, limit, index=INDEX, parameters=""):

@@ -56,6 +56,9 @@ SEARCHES = {
     },
     ALERTS: {
         "percolate": {"query": {"percolate": {"field": "query", "document": {"text": "development files for a network monitoring library"}}}},
+        "percolate, 20 documents": {"query": {"percolate": {"field": "query", "documents": [
+            {"text": f"{what} for a {topic} library"} for what in ("development files", "documentation", "Python bindings", "command line tools")
+            for topic in ("network monitoring", "font rendering", "image processing", "unit testing", "linear algebra")]}}},
     },
 }
 MAPPINGS = {

@@ -55,12 +55,14 @@ def searched(search, requests, ids_of, truth, cpu_seconds):
     return f"recall {recall:.3f}, {wall * 1000 / len(answers):.3f} ms ({cpu * 1000 / len(answers):.3f} ms cpu)"
 
 
-def measure(count, process, connection, table, failure):
+def measure(count, process, connect, table, failure):
     vectors, queries = clustered(count)
     truth = exact(vectors, queries)
     rival = hnswlib.Index("l2", DIMENSION)
     rival.init_index(count, M, EF_CONSTRUCTION)
     rival_build = timed(lambda: rival.add_items(vectors), time.process_time)
+    # Only now, because the node closes an idle connection.
+    connection = connect()
     load(connection, vectors, failure)
     build = timed(lambda: connection.call("POST", f"/{INDEX}/_forcemerge?max_num_segments=1"), process.cpu_seconds)
     table.add(f"building the graph of {count:,} vectors", *(f"{wall:.0f} s ({cpu:.0f} s cpu)" for _, wall, cpu in (build, rival_build)))
