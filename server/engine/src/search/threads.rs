@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use tandem_common::{Error, Result};
 use tantivy::query::{BooleanQuery, EnableScoring, Occur, PhraseQuery, Query as IndexQuery, TermQuery, Weight};
 use tantivy::schema::IndexRecordOption;
-use tantivy::{DocId, DocSet, Score, SeekDangerResult};
+use tantivy::{DocId, DocSet, Score, SeekDangerResult, u64_to_i64};
 
 /// The stack size of a search thread. tantivy uses about 25 KB per level of boolean queries, and a query string within nested queries may
 /// have 350 levels. Only the touched pages use memory.
@@ -38,11 +38,23 @@ impl Searching {
     }
 
     /// Reserves a helper thread if a CPU is idle.
-    fn join() -> Option<Self> {
+    pub(super) fn join() -> Option<Self> {
         static PROCESSORS: OnceLock<usize> = OnceLock::new();
         let processors = *PROCESSORS.get_or_init(|| std::thread::available_parallelism().map_or(1, usize::from));
         let one_more = Searching::begin();
         (SEARCHING.load(Ordering::Relaxed) <= processors).then_some(one_more)
+    }
+
+    /// Runs `theirs` on the reserved thread while this one runs `mine`.
+    pub(super) fn beside<T: Send>(self, mine: impl FnOnce() -> Result<T>, theirs: impl FnOnce() -> Result<T> + Send) -> Result<(T, T)> {
+        let (first, second) = std::thread::scope(|scope| {
+            let other = std::thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, move || {
+                let _helper = self;
+                theirs()
+            });
+            other.map(|other| (mine(), other.join()))
+        })?;
+        Ok((first?, second.map_err(|_| Error::internal("a search ended in the middle"))??))
     }
 }
 
@@ -83,7 +95,10 @@ impl Scored {
     fn add(&mut self, place: SegmentContext<'_>, seq_nos: Option<&NumberColumn>, doc: DocId, score: Score) {
         self.total += 1;
         self.max_score = Some(self.max_score.map_or(score, |max| max.max(score)));
-        if score >= self.best.score_wanted(i64::MIN) {
+        // Most ties lose by the lowest sequence number of their block, without their own being read.
+        let lowest =
+            || seq_nos.and_then(|column| column.document_bounds(doc as usize / BLOCK).0).map_or(i64::MIN, |(low, _)| u64_to_i64(low));
+        if score >= self.best.score_wanted(i64::MIN) && score > self.best.score_wanted(lowest()) {
             self.best.offer_scored(seq_no_of(seq_nos, doc), (place.ord, doc, score));
         }
     }
@@ -109,14 +124,8 @@ pub(super) fn score_all(shard: &ShardSearcher, query: &dyn IndexQuery, limit: us
     }
     let Some(helper) = helper else { return score_some(&mine, query, limit, patience) };
     let their_patience = patience.share();
-    let (first, second) = std::thread::scope(|scope| {
-        let other = std::thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, move || {
-            let _helper = helper;
-            score_some(&theirs, query, limit, &their_patience.patience())
-        });
-        other.map(|other| (score_some(&mine, query, limit, patience), other.join()))
-    })?;
-    let (mut first, second) = (first?, second.map_err(|_| Error::internal("a search ended in the middle"))??);
+    let (mut first, second) = helper
+        .beside(|| score_some(&mine, query, limit, patience), move || score_some(&theirs, query, limit, &their_patience.patience()))?;
     first.total += second.total;
     first.max_score = first.max_score.into_iter().chain(second.max_score).reduce(Score::max);
     first.timed_out |= second.timed_out;

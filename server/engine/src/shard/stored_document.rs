@@ -30,6 +30,14 @@ impl StoredDocument {
         self.texts(field).next()
     }
 
+    /// Takes the first string of a field, and leaves it empty.
+    pub fn take_text(&mut self, field: Field) -> Option<String> {
+        self.0.iter_mut().find_map(|(of, value)| match value {
+            StoredValue::Text(text) if *of == field => Some(std::mem::take(text)),
+            _ => None,
+        })
+    }
+
     /// The first value of a field, whatever it was stored as; empty if there is none.
     pub fn into_bytes(self, field: Field) -> Bytes {
         let first = self.0.into_iter().find(|(of, _)| *of == field);

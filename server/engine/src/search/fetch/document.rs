@@ -10,6 +10,7 @@ use crate::shard::stored_document::StoredDocument;
 use bytes::Bytes;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
+use std::borrow::Cow;
 use tandem_common::json::{Node, NodeValue, parse_tree, to_bytes};
 use tandem_common::{Error, Result};
 use tantivy::{DocAddress, DocId};
@@ -34,11 +35,11 @@ impl Document {
 
     pub(super) fn load_root(place: SegmentContext<'_>, root: DocId) -> Result<Self> {
         let schema = &place.shard.schema;
-        let stored: StoredDocument = place.shard.searcher.doc(DocAddress::new(place.ord, root)).map_err(index_error)?;
+        let mut stored: StoredDocument = place.shard.searcher.doc(DocAddress::new(place.ord, root)).map_err(index_error)?;
         Ok(Document {
             root,
-            id: stored.text(schema.id()).unwrap_or_default().to_owned(),
-            routing: stored.text(schema.routing()).map(str::to_owned),
+            id: stored.take_text(schema.id()).unwrap_or_default(),
+            routing: stored.take_text(schema.routing()),
             ignored: stored.texts(schema.ignored()).map(str::to_owned).collect(),
             source: stored.into_bytes(schema.source()),
             nested: None,
@@ -91,9 +92,9 @@ impl<'s> Loader<'s> {
     /// Returns the `_source` of the response.
     pub(super) fn shown_source(&self, document: &Document, filters: [&SourceFilter; 2]) -> Result<Box<RawValue>> {
         let mut filters = filters.into_iter().filter(|filter| !filter.shows_all());
-        let filtered = filters.try_fold(document.source.clone(), |source, filter| filter.apply(&source))?;
+        let filtered = filters.try_fold(Cow::Borrowed(&document.source), |source, filter| filter.apply(&source).map(Cow::Owned))?;
         let shown = match self.scope {
-            Some(scope) => to_bytes(objects_at(&parse_tree(&filtered)?, scope).next().unwrap_or(&empty_object()))?,
+            Some(scope) => Cow::Owned(to_bytes(objects_at(&parse_tree(&filtered)?, scope).next().unwrap_or(&empty_object()))?),
             None => filtered,
         };
         serde_json::from_slice(&shown).map_err(|error| Error::Corrupt { reason: format!("a stored source is no JSON: {error}") })

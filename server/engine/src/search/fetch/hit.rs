@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
-/// A search hit.
+/// A search hit. What few hits have is boxed, because a page of them is moved several times.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Hit {
     /// The document id; empty with `stored_fields: _none_`.
@@ -27,22 +27,22 @@ pub struct Hit {
     /// `_ignored`: the fields whose values were skipped at index time.
     pub ignored: Vec<String>,
     /// The requested values, by field name.
-    pub fields: Option<Map<String, Value>>,
+    pub fields: Option<Box<Map<String, Value>>>,
     /// The named queries that match the hit, each with its score, or with 0 if scores were not requested.
     #[serde(default)]
     pub matched_queries: Vec<(String, f32)>,
     /// `_nested`: which object of its document a nested hit is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub nested: Option<Value>,
+    pub nested: Option<Box<Value>>,
     /// The highlighted fragments, by field name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub highlight: Option<Map<String, Value>>,
+    pub highlight: Option<Box<Map<String, Value>>>,
     /// How the score was computed, if requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub explanation: Option<Value>,
+    pub explanation: Option<Box<Value>>,
     /// Where the hit and its inner hits were found. It is shown with explanations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub origin: Option<HitOrigin>,
+    pub origin: Option<Box<HitOrigin>>,
     /// The requested inner hits.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub inner_hits: Vec<InnerHits>,

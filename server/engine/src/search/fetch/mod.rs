@@ -26,6 +26,7 @@ use super::sort::SortValue;
 use super::source::SearchSource;
 use super::source_filter::SourceFilter;
 use super::stored_fields::{StoredFields, StoredValues};
+use super::threads::Searching;
 use crate::shard::searcher::ShardSearcher;
 use doc_values::docvalue_fields;
 use document::{Document, Loader};
@@ -35,6 +36,9 @@ use inner_hits::{InnerHitsBudget, InnerHitsFetcher};
 use serde_json::{Map, Value};
 use tandem_common::{Error, Result, Settings};
 use tantivy::DocId;
+
+/// From so many hits on, a second thread loads half of them. Low in tests, so that they use two threads too.
+const LARGE_PAGE: usize = if cfg!(test) { 4 } else { 500 };
 
 /// Loads the hits for `top_docs`, in the same order. `shard` and `now_millis` must be those used in the query phase.
 ///
@@ -47,9 +51,18 @@ pub fn fetch_phase(
     now_millis: i64,
     settings: &Settings,
 ) -> Result<Vec<Hit>> {
-    let context = QueryContext { search: Some(source), ..QueryContext::of(shard, settings, now_millis, source) };
-    let windows = if source.explain && !source.rescore.is_empty() { rescore_windows(&context, source)? } else { Windows::new() };
-    Fetcher::new(context, source, Selector::of(source))?.fetch(top_docs, windows)
+    let fetch = |top_docs: &[TopDoc]| {
+        let context = QueryContext { search: Some(source), ..QueryContext::of(shard, settings, now_millis, source) };
+        let windows = if source.explain && !source.rescore.is_empty() { rescore_windows(&context, source)? } else { Windows::new() };
+        Fetcher::new(context, source, Selector::of(source))?.fetch(top_docs, windows)
+    };
+    let _searching = Searching::begin();
+    let helper = if top_docs.len() >= LARGE_PAGE && source.has_light_fetch() { Searching::join() } else { None };
+    let Some(helper) = helper else { return fetch(top_docs) };
+    let (mine, theirs) = top_docs.split_at(top_docs.len() / 2);
+    let (mut hits, rest) = helper.beside(|| fetch(mine), || fetch(theirs))?;
+    hits.extend(rest);
+    Ok(hits)
 }
 
 /// Checks the options that OpenSearch rejects before the query phase, so even if nothing matches.
@@ -182,13 +195,13 @@ impl<'s> Fetcher<'s> {
             version: if source.version { number("_version")?.map(tantivy::u64_to_i64) } else { None },
             seq_no: if source.seq_no_primary_term { number("_seq_no")?.map(tantivy::u64_to_i64) } else { None },
             primary_term: if source.seq_no_primary_term { number("_primary_term")? } else { None },
-            fields: Some(fields).filter(|fields| !fields.is_empty()),
-            explanation: explanation.transpose()?,
-            highlight: Some(highlight).filter(|fields| !fields.is_empty()),
+            fields: (!fields.is_empty()).then(|| Box::new(fields)),
+            explanation: explanation.transpose()?.map(Box::new),
+            highlight: (!highlight.is_empty()).then(|| Box::new(highlight)),
             id: if is_identified { document.id } else { String::new() },
             routing: document.routing.filter(|_| is_identified),
             ignored: document.ignored,
-            nested: document.nested,
+            nested: document.nested.map(Box::new),
             ..Hit::default()
         })
     }

@@ -40,7 +40,7 @@ struct RenderedHits<'h> {
 impl<'h> RenderedHit<'h> {
     /// Renders a hit of `index`.
     pub fn new(index: &'h str, hit: &'h Hit, format: HitFormat) -> Self {
-        RenderedHit { index, hit, origin: hit.origin.as_ref(), format }
+        RenderedHit { index, hit, origin: hit.origin.as_deref(), format }
     }
 
     fn inner(&self, inner: &'h InnerHits) -> (&'h str, RenderedInnerHits<'h>) {

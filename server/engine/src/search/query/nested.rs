@@ -4,7 +4,7 @@
 
 pub(in crate::search) use super::join::{Bits, around, bits_of};
 use super::join::{ScoreMode, Scores, TOO_EXPENSIVE, is_below, level};
-use super::{Built, Common, Kind, Query, QueryContext, any_of, excluded, nothing, text, unsupported};
+use super::{Built, Common, Kind, Query, QueryContext, any_of, excluded, matching, nothing, text, unsupported};
 use crate::search::explain::{self, Explain, Explainer};
 use crate::search::fetch::score_at;
 use crate::search::sort_keys::index_error;
@@ -81,10 +81,17 @@ impl NestedQuery {
 /// `query` without the documents of nested objects.
 pub(in crate::search) fn without_nested(context: &QueryContext<'_>, query: Built) -> Built {
     let schema = &context.shard.schema;
-    let Some(fields) = schema.nested() else { return query };
+    let Some(fields) = schema.nested().filter(|_| !joins_to_roots(&*query)) else { return query };
     let paths = schema.mapping().nested_paths();
     let nested = any_of(paths.iter().map(|path| Term::from_field_text(fields.path, path)));
     Box::new(BooleanQuery::new(vec![(Occur::Must, query), (Occur::MustNot, excluded::excluded(nested))]))
+}
+
+/// Whether an outermost query requires a block join, which matches only root documents.
+fn joins_to_roots(query: &dyn IndexQuery) -> bool {
+    let query = matching(query);
+    let clauses = query.downcast_ref::<BooleanQuery>().map(BooleanQuery::clauses).unwrap_or_default();
+    query.is::<BlockJoinQuery>() || clauses.iter().any(|(occur, clause)| *occur == Occur::Must && joins_to_roots(&**clause))
 }
 
 /// The parents of the nested documents that `inner` matches.

@@ -188,7 +188,7 @@ impl Merge<'_> {
             Err(error) => return Err(ShardFailure { shard, index, node: Some(node.to_string()), reason: Box::new(error) }),
         };
         for hit in hits.iter_mut().filter(|hit| hit.explanation.is_some() || !hit.inner_hits.is_empty()) {
-            hit.origin = Some(HitOrigin { shard: format!("[{index}][{shard}]"), node: node.to_string() });
+            hit.origin = Some(Box::new(HitOrigin { shard: format!("[{index}][{shard}]"), node: node.to_string() }));
         }
         Ok(ranks.into_iter().zip(hits.into_iter().map(|hit| (index.clone(), hit))).collect())
     }
