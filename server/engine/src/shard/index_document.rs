@@ -43,6 +43,10 @@ impl IndexDocument {
         IndexDocument(Box::new(Content { values, source }))
     }
 
+    pub(super) fn remove(&mut self, field: Field) {
+        self.0.values.retain(|(of, _)| *of != field);
+    }
+
     /// The fields in their order, each with its values; without the source.
     pub(super) fn fields(&self) -> impl Iterator<Item = (Field, &[(Field, IndexValue)])> {
         let of_one = self.0.values.chunk_by(|(field, _), (next, _)| field == next);

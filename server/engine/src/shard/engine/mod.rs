@@ -19,6 +19,8 @@ mod segment_writer;
 mod tests;
 mod version_map;
 
+pub(super) use segment_writer::SegmentWriter;
+
 pub(super) use commit::CommitPayload;
 pub(super) use version_map::{Version, VersionMap};
 

@@ -22,7 +22,7 @@ const WHOLE: &str = "raw";
 /// The position gap between two values of a field.
 const POSITION_GAP: u32 = 1;
 
-pub(super) struct SegmentWriter {
+pub(in crate::shard) struct SegmentWriter {
     segment: Segment,
     schema: Schema,
     /// The indexed fields that have occurred so far, by number.
@@ -134,7 +134,7 @@ fn add_word(terms: &mut FieldTerms, doc: DocId, token: &Token, words: &mut Words
 }
 
 impl SegmentWriter {
-    pub(super) fn begin(segment: Segment) -> tantivy::Result<Self> {
+    pub(in crate::shard) fn begin(segment: Segment) -> tantivy::Result<Self> {
         let (index, schema) = (segment.index(), segment.schema());
         let settings = index.settings();
         let stored = StoreWriter::new(
@@ -154,7 +154,7 @@ impl SegmentWriter {
         })
     }
 
-    pub(super) fn add(&mut self, document: &IndexDocument) -> tantivy::Result<()> {
+    pub(in crate::shard) fn add(&mut self, document: &IndexDocument) -> tantivy::Result<()> {
         for (field, values) in document.fields() {
             let place = &mut self.fields[field.field_id() as usize];
             if place.is_none() {
@@ -173,7 +173,7 @@ impl SegmentWriter {
     }
 
     /// How many documents it has.
-    pub(super) fn max_doc(&self) -> DocId {
+    pub(in crate::shard) fn max_doc(&self) -> DocId {
         self.max_doc
     }
 
@@ -184,7 +184,7 @@ impl SegmentWriter {
     }
 
     /// Writes the files, and gives the segment back.
-    pub(super) fn finish(mut self) -> tantivy::Result<Segment> {
+    pub(in crate::shard) fn finish(mut self) -> tantivy::Result<Segment> {
         let segment = self.segment;
         self.norms.fill_up_to_max_doc(self.max_doc);
         self.norms.serialize(FieldNormsSerializer::from_write(segment.open_write(SegmentComponent::FieldNorms)?)?, None)?;

@@ -3,18 +3,14 @@
 use super::{DocumentMeta, ShardSchema};
 use crate::analysis::AnalyzerRegistry;
 use crate::shard::ShardSearcher;
-use crate::shard::index_document::IndexDocument;
+use crate::shard::engine::SegmentWriter;
 use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::mapping::ParseMode;
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, ShardId};
-use tantivy::directory::RamDirectory;
 use tantivy::store::Compressor;
 use tantivy::tokenizer::TokenizerManager;
-use tantivy::{Index, IndexSettings, ReloadPolicy, TantivyError};
-
-/// Sizes the writer's first hash table. It is no limit.
-const WRITER_BYTES: usize = 64 << 10;
+use tantivy::{Directory as _, Index, IndexMeta, IndexReader, IndexSettings, ReloadPolicy, TantivyError};
 
 impl ShardSearcher {
     /// The id of every document in memory.
@@ -33,22 +29,26 @@ impl ShardSearcher {
         analysis.register_search_as_you_type(mapping, &tokenizers);
         let settings =
             IndexSettings { docstore_compression: Compressor::None, docstore_compress_dedicated_thread: false, ..IndexSettings::default() };
-        let mut writer = Index::builder()
+        let index = Index::builder()
             .schema(schema.tantivy().clone())
             .settings(settings)
             .tokenizers(tokenizers.clone())
             .fast_field_tokenizers(tokenizers.clone())
-            .single_segment_index_writer::<IndexDocument>(RamDirectory::create(), WRITER_BYTES)
+            .create_in_ram()
             .map_err(failed)?;
+        let mut writer = SegmentWriter::begin(index.new_segment()).map_err(failed)?;
         for (slot, source) in (0..).zip(sources) {
             let id = Self::TEMPORARY_ID;
             let mut parsed = mapping.parse_document(id, source, ParseMode::Replay(mapping.version))?;
             schema.analyze_values(&mut parsed, &tokenizers, &analysis);
             let meta = DocumentMeta { id, routing: None, seq_no: SeqNo(slot), op_term: PrimaryTerm(1), version: 1, source: source.clone() };
-            schema.documents(parsed, meta).into_iter().try_for_each(|document| writer.add_document(document)).map_err(failed)?;
+            for mut document in schema.documents(parsed, meta) {
+                // Nothing looks the id up, and the term dictionary of each field takes a megabyte to build.
+                document.remove(schema.id());
+                writer.add(&document).map_err(failed)?;
+            }
         }
-        let reader =
-            writer.finalize().and_then(|index| index.reader_builder().reload_policy(ReloadPolicy::Manual).try_into()).map_err(failed)?;
+        let reader = commit(&index, writer).map_err(failed)?;
         Ok(ShardSearcher::new(
             shard,
             reader.searcher(),
@@ -57,4 +57,13 @@ impl ShardSearcher {
             (analysis, Arc::default(), Arc::default()),
         ))
     }
+}
+
+/// Makes the written segment the only one of `index`.
+fn commit(index: &Index, writer: SegmentWriter) -> tantivy::Result<IndexReader> {
+    let max_doc = writer.max_doc();
+    let segments = vec![writer.finish()?.with_max_doc(max_doc).meta().clone()];
+    let meta = IndexMeta { segments, index_settings: index.settings().clone(), ..IndexMeta::with_schema(index.schema()) };
+    index.directory().atomic_write("meta.json".as_ref(), &serde_json::to_vec(&meta)?)?;
+    index.reader_builder().reload_policy(ReloadPolicy::Manual).try_into()
 }
