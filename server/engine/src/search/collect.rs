@@ -3,6 +3,7 @@
 use super::key_reader::key_of_score;
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
+use tandem_common::Result;
 use tantivy::{DocId, Score};
 
 /// A candidate for the top docs.
@@ -35,6 +36,42 @@ impl PartialOrd for Candidate {
 impl Ord for Candidate {
     fn cmp(&self, other: &Self) -> Ordering {
         self.keys.cmp(&other.keys).then_with(|| (self.seq_no, self.segment, self.doc).cmp(&(other.seq_no, other.segment, other.doc)))
+    }
+}
+
+/// Keeps the best of the matches in a segment.
+pub(super) trait SegmentCollector {
+    /// Returns the highest first key with which any document could be kept.
+    fn worst_key(&self) -> u64;
+
+    /// Returns the highest first key with which `doc` could be kept. Must be called before `doc` is collected.
+    fn worst_key_for(&mut self, _doc: DocId) -> Result<u64> {
+        Ok(self.worst_key())
+    }
+
+    /// Whether candidates with this single key are non-competitive from a sequence number on.
+    fn refuses_from(&self, key: u64, seq_no: i64) -> bool;
+
+    fn collect(&mut self, candidate: Candidate);
+
+    fn finish(self) -> Vec<Candidate>;
+}
+
+impl SegmentCollector for Best {
+    fn worst_key(&self) -> u64 {
+        Best::worst_key(self)
+    }
+
+    fn refuses_from(&self, key: u64, seq_no: i64) -> bool {
+        Best::refuses_from(self, key, seq_no)
+    }
+
+    fn collect(&mut self, candidate: Candidate) {
+        self.offer(candidate);
+    }
+
+    fn finish(self) -> Vec<Candidate> {
+        self.into_candidates()
     }
 }
 

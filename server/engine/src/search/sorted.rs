@@ -3,8 +3,8 @@
 //! The range of sort keys in a block is known without reading it. Blocks are visited in the order of their best key, and the search stops
 //! when no remaining block can beat the worst top doc. Blocks are queued in groups first, so most are never examined individually.
 
-use super::collect::{Best, Candidate};
-use super::filter::{self, NO_BLOCK};
+use super::collect::{Best, Candidate, SegmentCollector};
+use super::filter::{self, NO_BLOCK, SegmentContext};
 use super::key_reader::{BlockKeys, KeyReader};
 use super::patience::Patience;
 use super::query::QueryContext;
@@ -62,7 +62,6 @@ pub(super) struct Sorting<'k, 's> {
     pub(super) keys: &'k [SortKey<'s>],
     /// The values of `search_after`.
     pub(super) after: Option<&'k [Value]>,
-    pub(super) limit: usize,
 }
 
 impl Sorting<'_, '_> {
@@ -74,28 +73,49 @@ impl Sorting<'_, '_> {
         &self,
         context: &QueryContext<'_>,
         segments: &mut [filter::Segment<'_>],
+        limit: usize,
         patience: &Patience<'_>,
     ) -> Result<Vec<Candidate>> {
-        let (mut most, mut documents) = (0, 0);
-        for segment in segments.iter_mut() {
-            most += u64::from(segment.matches()?.most());
-            documents += u64::from(segment.place.segment.max_doc());
-        }
+        let are_rare = are_rare(segments)?;
         let mut segments = segments.iter_mut().map(|segment| self.open(context, segment)).collect::<Result<Vec<_>>>()?;
         let is_shared = segments.iter().all(|segment| self.keys.iter().zip(&segment.readers).all(|(key, reader)| key.is_shared(reader)));
         let mut found = Vec::new();
         let groups: Vec<&mut [Segment<'_, '_>]> = if is_shared { vec![segments.as_mut_slice()] } else { segments.chunks_mut(1).collect() };
         for group in groups {
-            let mut best = Best::new(self.limit);
-            let by_blocks = most >= documents / RARE && group.iter().all(|segment| self.blocks(segment).is_some());
-            if by_blocks {
-                self.best_first(group, &mut best, patience)?
-            } else {
-                self.each(group, &mut best, patience)?
-            }
-            found.extend(best.into_candidates());
+            found.extend(self.collect(group, are_rare, Best::new(limit), patience)?);
         }
         Ok(found)
+    }
+
+    /// As [`Sorting::find`], with a collector of its own for each segment.
+    pub(super) fn collect_each<C: SegmentCollector>(
+        &self,
+        context: &QueryContext<'_>,
+        segments: &mut [filter::Segment<'_>],
+        patience: &Patience<'_>,
+        open: impl Fn(SegmentContext<'_>) -> Result<C>,
+    ) -> Result<Vec<Candidate>> {
+        let (are_rare, mut found) = (are_rare(segments)?, Vec::new());
+        for segment in segments {
+            let collector = open(segment.place)?;
+            found.extend(self.collect(&mut [self.open(context, segment)?], are_rare, collector, patience)?);
+        }
+        Ok(found)
+    }
+
+    fn collect(
+        &self,
+        segments: &mut [Segment<'_, '_>],
+        are_rare: bool,
+        mut best: impl SegmentCollector,
+        patience: &Patience<'_>,
+    ) -> Result<Vec<Candidate>> {
+        if !are_rare && segments.iter().all(|segment| self.blocks(segment).is_some()) {
+            self.best_first(segments, &mut best, patience)?;
+        } else {
+            self.each(segments, &mut best, patience)?;
+        }
+        Ok(best.finish())
     }
 
     fn open<'m, 's>(&self, context: &QueryContext<'_>, found: &'m mut filter::Segment<'s>) -> Result<Segment<'m, 's>> {
@@ -111,7 +131,7 @@ impl Sorting<'_, '_> {
     }
 
     /// Looks at every match.
-    fn each(&self, segments: &mut [Segment<'_, '_>], best: &mut Best, patience: &Patience<'_>) -> Result<()> {
+    fn each(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, patience: &Patience<'_>) -> Result<()> {
         for segment in segments {
             let mut block = segment.found.matches()?.next(0);
             while block != NO_BLOCK && !patience.ends() {
@@ -120,7 +140,7 @@ impl Sorting<'_, '_> {
                     if let (Some(key), Some(reader)) = (self.keys.first(), segment.readers.first())
                         && !key.exceeds(reader, doc, best.worst_key())
                     {
-                        self.offer(segment, doc, key.key(reader, doc, 0.0), best);
+                        self.offer(segment, doc, key.key(reader, doc, 0.0), best)?;
                     }
                 }
                 block = segment.found.matches()?.next(block + 1);
@@ -129,7 +149,7 @@ impl Sorting<'_, '_> {
         Ok(())
     }
 
-    fn best_first(&self, segments: &mut [Segment<'_, '_>], best: &mut Best, patience: &Patience<'_>) -> Result<()> {
+    fn best_first(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, patience: &Patience<'_>) -> Result<()> {
         let mut groups = Vec::new();
         for (ord, segment) in (0..).zip(segments.iter()) {
             groups.extend(self.promises(segment, ord, Level::Group, (0..segment.block_count()).step_by(GROUP)));
@@ -137,7 +157,7 @@ impl Sorting<'_, '_> {
         let mut queue = BinaryHeap::from(groups);
         let mut keys = Box::new([0; BLOCK]);
         while let Some(Reverse(promise)) = queue.pop() {
-            if best.refuses(promise.low) || patience.ends() {
+            if promise.low > best.worst_key() || patience.ends() {
                 break;
             }
             let Some(segment) = segments.get_mut(promise.segment as usize) else { continue };
@@ -145,7 +165,7 @@ impl Sorting<'_, '_> {
                 Level::Group => {
                     let blocks = (promise.block..segment.block_count()).take(GROUP);
                     let promises = self.promises(segment, promise.segment, Level::Block, blocks);
-                    queue.extend(promises.filter(|Reverse(block)| !best.refuses(block.low)));
+                    queue.extend(promises.filter(|Reverse(block)| block.low <= best.worst_key()));
                 }
                 Level::Block => self.look_at(segment, &promise, &mut keys, best)?,
             }
@@ -171,11 +191,17 @@ impl Sorting<'_, '_> {
         })
     }
 
-    fn look_at(&self, segment: &mut Segment<'_, '_>, promise: &Promise, keys: &mut [u64; BLOCK], best: &mut Best) -> Result<()> {
+    fn look_at(
+        &self,
+        segment: &mut Segment<'_, '_>,
+        promise: &Promise,
+        keys: &mut [u64; BLOCK],
+        best: &mut impl SegmentCollector,
+    ) -> Result<()> {
         let block = promise.block as usize;
         // Ties go to the lower sequence number, so a block whose best key equals that of the worst top doc can be skipped if it has only
         // later documents.
-        if self.keys.len() == 1 && best.equals_worst(promise.low) {
+        if self.keys.len() == 1 && promise.low == best.worst_key() {
             let first = segment.seq_nos.as_ref().map_or(i64::MIN, |numbers| tantivy::u64_to_i64(numbers.bounds(block).0));
             if best.refuses_from(promise.low, first) {
                 return Ok(());
@@ -195,21 +221,31 @@ impl Sorting<'_, '_> {
         }
         for at in places(&segment.found.matches()?.among(block, bits)?) {
             let key = keys.get(at).copied().unwrap_or(u64::MAX);
-            self.offer(segment, u32::try_from(block * BLOCK + at).unwrap_or(DocId::MAX), key, best);
+            self.offer(segment, u32::try_from(block * BLOCK + at).unwrap_or(DocId::MAX), key, best)?;
         }
         Ok(())
     }
 
-    fn offer(&self, segment: &Segment<'_, '_>, doc: DocId, first_key: u64, best: &mut Best) {
-        if best.refuses(first_key) {
-            return;
+    fn offer(&self, segment: &Segment<'_, '_>, doc: DocId, first_key: u64, best: &mut impl SegmentCollector) -> Result<()> {
+        if first_key > best.worst_key() || first_key > best.worst_key_for(doc)? {
+            return Ok(());
         }
         let keys = keys_from(first_key, self.keys, &segment.readers, doc, 0.0);
         // A document that equals `search_after` was already returned.
         if segment.after.as_ref().is_some_and(|after| keys <= *after) {
-            return;
+            return Ok(());
         }
         let seq_no = segment.seq_nos.as_ref().and_then(|numbers| numbers.first(doc)).map_or(i64::MAX, tantivy::u64_to_i64);
-        best.offer(Candidate { keys, seq_no, segment: segment.found.place.ord, doc, score: 0.0 });
+        best.collect(Candidate { keys, seq_no, segment: segment.found.place.ord, doc, score: 0.0 });
+        Ok(())
     }
+}
+
+fn are_rare(segments: &mut [filter::Segment<'_>]) -> Result<bool> {
+    let (mut most, mut documents) = (0, 0);
+    for segment in segments {
+        most += u64::from(segment.matches()?.most());
+        documents += u64::from(segment.place.segment.max_doc());
+    }
+    Ok(most < documents / RARE)
 }

@@ -4,8 +4,8 @@
 //! many groups as the page needs.
 
 use super::TopDoc;
-use super::search::{Search, SegmentCollector};
-use crate::search::collect::Candidate;
+use super::search::Search;
+use crate::search::collect::{Candidate, SegmentCollector};
 use crate::search::fetch::{DocValueField, segment_of};
 use crate::search::filter::SegmentContext;
 use crate::search::query::QueryContext;
@@ -21,7 +21,7 @@ use tandem_common::{Error, Result};
 use tantivy::DocId;
 use tantivy::columnar::Cardinality;
 
-/// The groups are first looked for among this many top docs per group, which can be found without visiting every match.
+/// When ranking by score, the groups are first looked for among this many top docs per group, which can be found without visiting every match.
 const OVERSAMPLING: usize = 10;
 
 /// The resolved field of `collapse`.
@@ -52,8 +52,12 @@ impl<'s> CollapseField<'s> {
     /// Returns the best document and the value of each of the best `limit` groups, best first.
     pub(super) fn top_groups(&self, search: &mut Search<'_>, limit: usize) -> Result<(Vec<TopDoc>, Vec<Value>)> {
         let columns = SegmentContext::all(self.shard).map(|place| self.column(place)).collect::<Result<Vec<_>>>()?;
+        let open = |place: SegmentContext<'_>| Ok(Groups { column: self.column(place)?, limit, worst_key: u64::MAX, ..Groups::default() });
         // A match with several values is an error, which only a scan finds.
         if limit == 0 || columns.iter().flatten().all(|column| column.cardinality() != Cardinality::Multivalued) {
+            if limit > 0 && search.is_sorted_by_fields() {
+                return self.first_of_each_group(search.sorted(open)?, limit);
+            }
             let sample = search.top_docs(limit * OVERSAMPLING)?;
             let is_complete = sample.len() < limit * OVERSAMPLING;
             let groups = self.first_of_each_group(sample, limit)?;
@@ -61,8 +65,7 @@ impl<'s> CollapseField<'s> {
                 return Ok(groups);
             }
         }
-        let heads = search.scan(|place| Ok(Groups { column: self.column(place)?, limit, worst_key: u64::MAX, ..Groups::default() }))?;
-        self.first_of_each_group(heads, limit)
+        self.first_of_each_group(search.scan(open)?, limit)
     }
 
     fn column(&self, place: SegmentContext<'_>) -> Result<Option<Arc<NumberColumn>>> {
@@ -111,6 +114,15 @@ fn first_key(candidate: &Candidate) -> u64 {
 }
 
 impl SegmentCollector for Groups {
+    fn worst_key(&self) -> u64 {
+        self.worst_key
+    }
+
+    fn refuses_from(&self, key: u64, seq_no: i64) -> bool {
+        let worst = self.ranked.keys().next_back().filter(|_| self.ranked.len() >= self.limit);
+        worst.is_some_and(|worst| first_key(worst) == key && worst.seq_no < seq_no)
+    }
+
     fn worst_key_for(&mut self, doc: DocId) -> Result<u64> {
         if let Some(column) = &self.column {
             self.current = column.first(doc);

@@ -2,9 +2,9 @@
 
 use super::ranking::Ranking;
 use super::{QueryResult, Selection, TopDoc, counted, segments};
-use crate::search::collect::{Best, Candidate};
+use crate::search::collect::{Best, Candidate, SegmentCollector};
 use crate::search::constant::same_score;
-use crate::search::filter::{Filter, Order, SegmentContext, count_matches};
+use crate::search::filter::{Filter, Order, Segment, SegmentContext, count_matches};
 use crate::search::first::{first_sequenced, sequenced_after};
 use crate::search::key_reader::KeyReader;
 use crate::search::patience::{Patience, Wanted};
@@ -19,31 +19,7 @@ use crate::shard::columns::{BLOCK, seq_no_of};
 use tandem_common::Result;
 use tandem_common::env::clock;
 use tantivy::query::{EnableScoring, Weight};
-use tantivy::{DocId, DocSet, Score, TERMINATED};
-
-/// Keeps the best of all matches in a segment.
-pub(super) trait SegmentCollector {
-    /// Returns the highest first key with which `doc` could be kept.
-    fn worst_key_for(&mut self, doc: DocId) -> Result<u64>;
-
-    fn collect(&mut self, candidate: Candidate);
-
-    fn finish(self) -> Vec<Candidate>;
-}
-
-impl SegmentCollector for Best {
-    fn worst_key_for(&mut self, _doc: DocId) -> Result<u64> {
-        Ok(self.worst_key())
-    }
-
-    fn collect(&mut self, candidate: Candidate) {
-        self.offer(candidate);
-    }
-
-    fn finish(self) -> Vec<Candidate> {
-        self.into_candidates()
-    }
-}
+use tantivy::{DocSet, Score, TERMINATED};
 
 /// Why collecting ended before the last document.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -90,9 +66,14 @@ impl<'c> Search<'c> {
         Ok(Search { context, source, selection, ranking, needs_scores, same_score, total: 0, max_score: None, ended: None, patience })
     }
 
+    /// Whether matches that cannot be among the top docs need not be visited.
+    fn may_skip(&self) -> bool {
+        self.source.min_score.is_none() && self.source.terminate_after == 0
+    }
+
     /// Returns the best `limit` matches, best first.
     pub(super) fn top_docs(&mut self, limit: usize) -> Result<Vec<TopDoc>> {
-        let may_skip = self.source.min_score.is_none() && self.source.terminate_after == 0;
+        let may_skip = self.may_skip();
         let is_top_by_score = self.ranking.by_score && self.source.search_after.is_none();
         let mut top_docs = match self.same_score {
             Some(score) if may_skip && (is_top_by_score || !self.ranking.needs_scores()) => self.unscored(score, limit)?,
@@ -102,6 +83,20 @@ impl<'c> Search<'c> {
         };
         self.ranking.sort(&mut top_docs);
         top_docs.truncate(limit);
+        Ok(top_docs)
+    }
+
+    /// Whether the order of the matches does not depend on scores, so that [`Search::sorted`] applies.
+    pub(super) fn is_sorted_by_fields(&self) -> bool {
+        self.may_skip() && self.same_score.is_some() && !self.ranking.needs_scores() && !self.ranking.by_score
+    }
+
+    /// As [`Search::scan`], but skips the blocks in which a collector would keep nothing.
+    pub(super) fn sorted<C: SegmentCollector>(&mut self, open: impl Fn(SegmentContext<'_>) -> Result<C>) -> Result<Vec<TopDoc>> {
+        let mut top_docs = self.with_same_score(self.same_score.unwrap_or_default(), Order::Any, |search, segments| {
+            search.sorting().collect_each(search.context, segments, &search.patience, open)
+        })?;
+        self.ranking.sort(&mut top_docs);
         Ok(top_docs)
     }
 
@@ -129,20 +124,36 @@ impl<'c> Search<'c> {
 
     /// Finds the top docs when all matches have the same score, so that most can be skipped.
     fn unscored(&mut self, score: Score, limit: usize) -> Result<Vec<TopDoc>> {
-        let Ranking { keys, after, by_score, by_seq_no } = &self.ranking;
-        let is_first = *by_score && after.is_none();
+        let is_first = self.ranking.by_score && self.ranking.after.is_none();
+        self.with_same_score(score, if is_first { Order::Ascending } else { Order::Any }, |search, segments| {
+            let Search { context, source, ranking, patience, .. } = search;
+            match source.scroll.as_ref().and_then(|cursor| cursor.after.as_ref()) {
+                _ if limit == 0 => Ok(Vec::new()),
+                Some(last) if ranking.by_score || ranking.by_seq_no => sequenced_after(segments, last.seq_no, limit, patience),
+                _ if is_first => first_sequenced(segments, limit, patience),
+                _ => search.sorting().find(context, segments, limit, patience),
+            }
+        })
+    }
+
+    fn sorting(&self) -> Sorting<'_, 'c> {
+        Sorting { keys: &self.ranking.keys, after: self.ranking.after.as_deref() }
+    }
+
+    /// Counts the matches, and returns the candidates of `find` as top docs with this score.
+    fn with_same_score(
+        &mut self,
+        score: Score,
+        order: Order,
+        find: impl FnOnce(&Self, &mut [Segment<'_>]) -> Result<Vec<Candidate>>,
+    ) -> Result<Vec<TopDoc>> {
         let filter = self.selection.filter(self.context.shard)?;
-        let mut segments = segments(self.context.shard, &filter, if is_first { Order::Ascending } else { Order::Any });
+        let mut segments = segments(self.context.shard, &filter, order);
         // `max_score` is reported even past the last page, which requires knowing whether anything matches.
         if self.count_limit() > 0 || (self.needs_scores && self.source.search_after.is_some()) {
             self.total = count_matches(&mut segments, self.count_limit(), &self.patience)?;
         }
-        let mut candidates = match self.source.scroll.as_ref().and_then(|cursor| cursor.after.as_ref()) {
-            _ if limit == 0 => Vec::new(),
-            Some(last) if *by_score || *by_seq_no => sequenced_after(&mut segments, last.seq_no, limit, &self.patience)?,
-            _ if is_first => first_sequenced(&mut segments, limit, &self.patience)?,
-            _ => Sorting { keys, after: after.as_deref(), limit }.find(self.context, &mut segments, &self.patience)?,
-        };
+        let mut candidates = find(self, &mut segments)?;
         self.max_score = (self.total > 0 || !candidates.is_empty()).then_some(score);
         candidates.iter_mut().for_each(|candidate| candidate.score = score);
         let mut top_docs = Vec::with_capacity(candidates.len());
