@@ -83,7 +83,7 @@ mod tests {
     use serde_json::json;
 
     fn top_doc(score: f32, seq_no: i64, sort: Vec<SortValue>) -> TopDoc {
-        TopDoc { shard_position: 0, segment: 0, doc: 0, score: Some(score), sort, seq_no }
+        TopDoc { shard_position: 0, segment: 0, doc: 0, score: Some(score), sort: sort.into(), seq_no }
     }
 
     fn result(total: u64, top_docs: Vec<TopDoc>) -> QueryResult {

@@ -4,6 +4,7 @@ use crate::search::aggregations::{Held, Partial};
 use crate::search::{SortSpec, SortValue, TrackTotalHits};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use smallvec::SmallVec;
 use std::cmp::Ordering;
 use tantivy::DocAddress;
 
@@ -30,7 +31,7 @@ pub struct TopDoc {
     /// The score, if scores were requested.
     pub score: Option<f32>,
     /// The sort values; empty when sorting by score alone.
-    pub sort: Vec<SortValue>,
+    pub sort: SmallVec<[SortValue; 1]>,
     /// The sequence number of the last operation on the document.
     pub seq_no: i64,
 }

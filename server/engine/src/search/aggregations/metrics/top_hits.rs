@@ -277,7 +277,7 @@ impl Collector for TopHitsCollector<'_> {
         let shard = &self.context.shard.shard;
         let top = |((rank, hit), top_doc): ((u32, Hit), &TopDoc)| {
             Ok(TopHit {
-                sort: top_doc.sort.clone(),
+                sort: top_doc.sort.to_vec(),
                 score: top_doc.score.unwrap_or_default(),
                 shard: (shard.index.clone(), shard.shard),
                 rank,

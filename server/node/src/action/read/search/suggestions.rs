@@ -50,7 +50,7 @@ fn as_top_doc(suggestion: &Suggestion) -> TopDoc {
         segment: suggestion.segment,
         doc: suggestion.doc,
         score: Some(suggestion.score()),
-        sort: Vec::new(),
+        sort: Default::default(),
         seq_no: 0,
     }
 }
