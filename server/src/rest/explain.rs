@@ -48,7 +48,7 @@ struct Explained<'a> {
     _id: &'a str,
     matched: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
-    explanation: Option<&'a Value>,
+    explanation: Option<&'a RawValue>,
     #[serde(skip_serializing_if = "Option::is_none")]
     get: Option<Embedded<'a>>,
 }
@@ -87,7 +87,7 @@ async fn explain(app: App, call: Call) -> Result<Answer> {
         _index: &response.index,
         _id: call.value("id"),
         matched: response.matched,
-        explanation: response.explanation.as_ref(),
+        explanation: response.explanation.as_deref(),
         get: response.document.as_ref().and_then(|got| Some(Embedded::of(got, got.found.as_ref()?))).transpose()?,
     };
     Answer::json(if shown.explanation.is_some() { 200 } else { 404 }, &shown)

@@ -1,16 +1,20 @@
 //! A node of an explanation.
 
 use crate::search::SortValue;
-use serde_json::{Value, json};
+use serde::{Serialize, Serializer};
+use serde_json::Value;
+use serde_json::value::{RawValue, to_raw_value};
 use tandem_common::json::java_double;
+use tandem_common::{Error, Result};
 use tantivy::Score;
 
 /// The size up to which an explanation is repeated in full.
 const REPEATED_NODES_MAX: usize = 256;
 
 /// A value, how it was computed, and the values that it was computed from.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize)]
 pub(in crate::search) struct Explanation {
+    #[serde(skip)]
     pub(in crate::search) matched: bool,
     value: Number,
     pub(in crate::search) description: String,
@@ -73,15 +77,23 @@ impl Explanation {
         }
     }
 
-    pub(in crate::search) fn to_json(&self) -> Value {
-        let value = match self.value {
-            Number::Float(value) => SortValue::Float(value).to_json(),
-            Number::Double(value) => SortValue::Double(value).to_json(),
-            Number::Long(value) => value.into(),
-        };
-        let mut json = json!({"value": value, "description": self.description});
-        json["details"] = self.details.iter().map(Self::to_json).collect();
-        json
+    pub(in crate::search) fn set_value(&mut self, value: Score) {
+        self.value = Number::Float(value);
+    }
+
+    pub(in crate::search) fn to_json(&self) -> Result<Box<RawValue>> {
+        to_raw_value(self).map_err(|error| Error::internal(format!("an explanation cannot be written: {error}")))
+    }
+}
+
+impl Serialize for Number {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match *self {
+            Number::Float(value) if value.is_finite() => serializer.serialize_f32(value),
+            Number::Float(value) => SortValue::Float(value).to_json().serialize(serializer),
+            Number::Double(value) => SortValue::Double(value).to_json().serialize(serializer),
+            Number::Long(value) => serializer.serialize_i64(value),
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use super::{describe, explain};
 use crate::search::query::{Built, QueryContext};
 use crate::search::{Query, SearchSource};
 use crate::shard::searcher::ShardSearcher;
-use serde_json::Value;
+use serde_json::value::RawValue;
 use tandem_common::{Error, Result, Settings};
 use tantivy::query::AllQuery;
 
@@ -18,11 +18,11 @@ pub fn explain_document(
     id: &str,
     now_millis: i64,
     settings: &Settings,
-) -> Result<Option<(bool, Value)>> {
+) -> Result<Option<(bool, Box<RawValue>)>> {
     let Some(address) = shard.address_of(id)? else { return Ok(None) };
     let context = QueryContext::of(shard, settings, now_millis, source);
     let explanation = explain(&context, &*build(&context, source)?, address.segment_ord, address.doc_id)?;
-    Ok(Some((explanation.matched, explanation.to_json())))
+    Ok(Some((explanation.matched, explanation.to_json()?)))
 }
 
 /// Returns the query of `source` as it would run on this shard, in Lucene's notation.

@@ -1,12 +1,12 @@
 //! `explain`: how the query and the rescorers arrive at the score of a hit.
 
 use super::Selector;
+use crate::search::TopDoc;
 use crate::search::explain::{Explanation, explain};
 use crate::search::query::{Built, QueryContext};
 use crate::search::query_phase::{Windows, build_boosted, subsearches};
 use crate::search::source::Rescorer;
-use crate::search::{SortValue, TopDoc};
-use serde_json::Value;
+use serde_json::value::RawValue;
 use tandem_common::Result;
 
 pub(super) enum Explanations<'s> {
@@ -31,14 +31,13 @@ impl<'s> Explanations<'s> {
     }
 
     /// Returns the `_explanation` of a hit.
-    pub(super) fn of(&self, context: &QueryContext<'_>, top_doc: &TopDoc, windows: &Windows) -> Result<Value> {
-        let explanation = self.explain(context, top_doc, windows)?;
-        let mut json = explanation.to_json();
+    pub(super) fn of(&self, context: &QueryContext<'_>, top_doc: &TopDoc, windows: &Windows) -> Result<Box<RawValue>> {
+        let mut explanation = self.explain(context, top_doc, windows)?;
         // The search may have added the same terms in another order. Only such a rounding difference is evened out.
         if let Some(score) = top_doc.score.filter(|score| (score - explanation.value()).abs() <= score.abs() * 8.0 * f32::EPSILON) {
-            json["value"] = SortValue::Float(score).to_json();
+            explanation.set_value(score);
         }
-        Ok(json)
+        explanation.to_json()
     }
 
     fn explain(&self, context: &QueryContext<'_>, top_doc: &TopDoc, windows: &Windows) -> Result<Explanation> {

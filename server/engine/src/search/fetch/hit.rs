@@ -39,7 +39,7 @@ pub struct Hit {
     pub highlight: Option<Box<Map<String, Value>>>,
     /// How the score was computed, if requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub explanation: Option<Box<Value>>,
+    pub explanation: Option<Box<RawValue>>,
     /// Where the hit and its inner hits were found. It is shown with explanations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Box<HitOrigin>>,

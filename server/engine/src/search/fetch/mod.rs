@@ -196,7 +196,7 @@ impl<'s> Fetcher<'s> {
             seq_no: if source.seq_no_primary_term { number("_seq_no")?.map(tantivy::u64_to_i64) } else { None },
             primary_term: if source.seq_no_primary_term { number("_primary_term")? } else { None },
             fields: (!fields.is_empty()).then(|| Box::new(fields)),
-            explanation: explanation.transpose()?.map(Box::new),
+            explanation: explanation.transpose()?,
             highlight: (!highlight.is_empty()).then(|| Box::new(highlight)),
             id: if is_identified { document.id } else { String::new() },
             routing: document.routing.filter(|_| is_identified),

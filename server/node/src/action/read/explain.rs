@@ -5,7 +5,7 @@ use super::shard_read::{self, ShardRead};
 use super::{lookups, shards};
 use crate::action::{IndexNames, Services, resolve};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::value::RawValue;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_engine::search::{SearchSource, explain_document};
@@ -28,7 +28,7 @@ pub struct ExplainResponse {
     /// Whether the query matches the document.
     pub matched: bool,
     /// `None` if the document does not exist.
-    pub explanation: Option<Value>,
+    pub explanation: Option<Box<RawValue>>,
     /// The document, if its source or stored fields were requested.
     pub document: Option<GetResponse>,
 }
@@ -77,7 +77,7 @@ pub(super) struct Explain {
 
 impl ShardRead for Explain {
     const NAME: &'static str = "_explain";
-    type Answer = Option<(bool, Value)>;
+    type Answer = Option<(bool, Box<RawValue>)>;
 
     fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Self::Answer> {
         explain_document(searcher, &self.source, &self.id, self.now_millis, settings)
