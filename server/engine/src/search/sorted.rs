@@ -22,6 +22,9 @@ use tantivy::DocId;
 /// If fewer than one in this many documents match, nearly every block is competitive but has at most one match.
 const RARE: u64 = 100;
 
+/// If so many blocks have not ended a search, their bounds are loose. The rest is visited in doc id order, which postings are read in.
+const BEST_FIRST_BLOCKS: usize = if cfg!(test) { 1 } else { 64 };
+
 /// One segment that is searched.
 struct Segment<'m, 's> {
     found: &'m mut filter::Segment<'s>,
@@ -155,7 +158,7 @@ impl Sorting<'_, '_> {
             groups.extend(self.promises(segment, ord, Level::Group, (0..segment.block_count()).step_by(GROUP)));
         }
         let mut queue = BinaryHeap::from(groups);
-        let mut keys = Box::new([0; BLOCK]);
+        let (mut keys, mut visited) = (Box::new([0; BLOCK]), 0);
         while let Some(Reverse(promise)) = queue.pop() {
             if promise.low > best.worst_key() || patience.ends() {
                 break;
@@ -167,7 +170,38 @@ impl Sorting<'_, '_> {
                     let promises = self.promises(segment, promise.segment, Level::Block, blocks);
                     queue.extend(promises.filter(|Reverse(block)| block.low <= best.worst_key()));
                 }
-                Level::Block => self.look_at(segment, &promise, &mut keys, best)?,
+                Level::Block => {
+                    self.look_at(segment, &promise, &mut keys, best)?;
+                    visited += 1;
+                }
+            }
+            if visited >= BEST_FIRST_BLOCKS && best.worst_key() < u64::MAX {
+                return self.in_doc_order(segments, queue.into_vec(), &mut keys, best, patience);
+            }
+        }
+        Ok(())
+    }
+
+    fn in_doc_order(
+        &self,
+        segments: &mut [Segment<'_, '_>],
+        mut queued: Vec<Reverse<Promise>>,
+        keys: &mut [u64; BLOCK],
+        best: &mut impl SegmentCollector,
+        patience: &Patience<'_>,
+    ) -> Result<()> {
+        queued.retain(|Reverse(promise)| promise.low <= best.worst_key());
+        queued.sort_unstable_by_key(|Reverse(promise)| (promise.segment, promise.block));
+        for Reverse(promise) in queued {
+            let Some(segment) = segments.get_mut(promise.segment as usize) else { continue };
+            let blocks = (promise.block..segment.block_count()).take(if promise.level == Level::Group { GROUP } else { 1 });
+            for Reverse(block) in self.promises(segment, promise.segment, Level::Block, blocks).collect::<Vec<_>>() {
+                if patience.ends() {
+                    return Ok(());
+                }
+                if block.low <= best.worst_key() {
+                    self.look_at(segment, &block, keys, best)?;
+                }
             }
         }
         Ok(())
