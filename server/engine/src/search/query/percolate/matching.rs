@@ -50,10 +50,15 @@ impl Percolation {
     fn run(&self, segment: &SegmentReader) -> Result<Matches> {
         let stored = StoredQueries::of(&self.shard, segment, &self.path, &self.documents)?;
         let mut matches = Vec::new();
-        for candidate in stored.candidates(&self.contents).filter(|candidate| !segment.is_deleted(candidate.doc)) {
-            let best = self.documents.search(&candidate.query)?.into_iter().map(|(_, score)| score).reduce(Score::max);
-            matches.extend(best.map(|score| (candidate.doc, score)));
+        for candidate in stored.candidates(&self.contents) {
+            let mut live = candidate.docs.iter().filter(|doc| !segment.is_deleted(**doc)).peekable();
+            if live.peek().is_some()
+                && let Some(best) = self.documents.search(&candidate.query)?.into_iter().map(|(_, score)| score).reduce(Score::max)
+            {
+                matches.extend(live.map(|doc| (*doc, best)));
+            }
         }
+        matches.sort_unstable_by_key(|(doc, _)| *doc);
         Ok(matches.into())
     }
 }

@@ -4,6 +4,7 @@ use super::Documents;
 use super::condition::{Condition, Contents, TermKey};
 use crate::search::query::Query;
 use crate::shard::ShardSearcher;
+use std::collections::HashMap;
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_common::json::parse_tree;
@@ -19,14 +20,15 @@ pub(super) fn parse_stored(words: impl Iterator<Item = u64>) -> Result<Query> {
 }
 
 pub(super) struct StoredQuery {
-    pub(super) doc: DocId,
+    /// The documents that store this query.
+    pub(super) docs: Vec<DocId>,
     pub(super) query: Query,
     condition: Condition,
 }
 
 #[derive(Default)]
 pub(super) struct StoredQueries {
-    /// In the order of their documents.
+    /// Each distinct query once.
     queries: Vec<StoredQuery>,
     /// Sorted pairs of a needed term and a position in `queries`.
     by_term: Vec<(TermKey, usize)>,
@@ -44,11 +46,17 @@ impl StoredQueries {
         let read = || {
             let mut stored = StoredQueries::default();
             let Some(column) = view.numbers(segment, path)? else { return Ok(stored) };
+            let mut positions: HashMap<Vec<u64>, usize> = HashMap::new();
             for doc in (0..segment.max_doc()).filter(|doc| column.count(*doc) > 0) {
-                let query = parse_stored(column.values(doc))?;
-                let condition = mapping_version.map_or(Condition::Always, |_| Condition::of(&query, &documents.context()));
-                stored.push(StoredQuery { doc, query, condition });
-                stored.bytes += size_of::<StoredQuery>() + column.count(doc) as usize * BYTES_PER_WORD;
+                let position = *positions.entry(column.values(doc).collect()).or_insert(stored.queries.len());
+                if position == stored.queries.len() {
+                    let query = parse_stored(column.values(doc))?;
+                    let condition = mapping_version.map_or(Condition::Always, |_| Condition::of(&query, &documents.context()));
+                    stored.push(StoredQuery { docs: Vec::new(), query, condition });
+                    stored.bytes += size_of::<StoredQuery>() + column.count(doc) as usize * BYTES_PER_WORD;
+                }
+                stored.queries[position].docs.push(doc);
+                stored.bytes += size_of::<DocId>();
             }
             stored.by_term.sort_unstable();
             Ok(stored)
@@ -66,7 +74,7 @@ impl StoredQueries {
         self.queries.push(query);
     }
 
-    /// The queries that may match, in the order of their documents.
+    /// The queries that may match.
     pub(super) fn candidates(&self, contents: &Contents) -> impl Iterator<Item = &StoredQuery> {
         let mut positions = self.termless.clone();
         for key in &contents.terms {
