@@ -86,6 +86,10 @@ impl Best {
         Best { limit, heap: BinaryHeap::new() }
     }
 
+    pub(super) fn limit(&self) -> usize {
+        self.limit
+    }
+
     /// Whether a candidate with this first key is non-competitive, whatever its other keys are.
     pub(super) fn refuses(&self, first_key: u64) -> bool {
         self.heap.len() >= self.limit

@@ -7,7 +7,8 @@ use super::collect::Best;
 use super::filter::{Filter, Matches, NO_BLOCK, Order, Segment, SegmentContext};
 use super::key_reader::key_of_score;
 use super::patience::Patience;
-use super::query::{Constant, matching};
+use super::query::scoring::FeatureQuery;
+use super::query::{Boosted, Constant, matching};
 use super::sort_keys::index_error;
 use super::ties::Ties;
 use super::words::Words;
@@ -130,16 +131,17 @@ impl<'p> Scored<'p> {
         {
             return lists.find(place, &mut self.best, &mut sequence, &mut admitted, self.patience);
         }
+        let floor = self.floor(place, &mut admitted)?;
         let (best, patience) = (&mut self.best, self.patience);
         let defers_ties = sequence.runs.is_some() && matching(&*self.split.scored).is::<TermQuery>();
-        let at_first = best.score_wanted(sequence.lowest());
+        let at_first = best.score_wanted(sequence.lowest()).max(floor);
         let (mut wanted, mut failed, mut ties) = (at_first, None, Ties::default());
         let mut callback = |doc: DocId, score: Score| {
             match admitted.has(doc) {
                 Ok(true) => {
                     let seq_no = sequence.seq_no(doc);
                     best.offer_scored(seq_no, (place.ord, doc, score));
-                    wanted = best.score_wanted(sequence.lowest_behind(doc, seq_no));
+                    wanted = best.score_wanted(sequence.lowest_behind(doc, seq_no)).max(floor);
                 }
                 Ok(false) => {}
                 Err(error) => failed = Some(error),
@@ -153,6 +155,26 @@ impl<'p> Scored<'p> {
         };
         self.weight.for_each_pruning(at_first, place.segment, &mut callback).map_err(index_error)?;
         failed.map_or_else(|| self.collect_ties(place, &ties, &sequence, &mut admitted), Err)
+    }
+
+    /// Returns a score that all top docs exceed, from the best block of a feature query. Without it, scores that rise with the doc id, as
+    /// those of recency do, would never be pruned.
+    fn floor(&self, place: SegmentContext<'_>, admitted: &mut Admitted<'_>) -> Result<Score> {
+        let scored = &*self.split.scored;
+        let feature = scored.downcast_ref::<Boosted>().map_or(scored, |boosted| &*boosted.inner).downcast_ref::<FeatureQuery>();
+        let Some(first) = feature.map(|feature| feature.best_block(place.segment)).transpose()?.flatten() else {
+            return Ok(Score::NEG_INFINITY);
+        };
+        let mut sample = Best::new(self.best.limit());
+        let mut scorer = self.weight.scorer(place.segment, 1.0).map_err(index_error)?;
+        let mut doc = scorer.seek(first.max(scorer.doc()));
+        while doc < first + BLOCK as DocId {
+            if admitted.has(doc)? {
+                sample.offer_scored(0, (place.ord, doc, scorer.score()));
+            }
+            doc = scorer.advance();
+        }
+        Ok(sample.score_wanted(i64::MIN))
     }
 
     /// Collects the ties that pruning has skipped, oldest first.

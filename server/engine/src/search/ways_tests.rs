@@ -86,7 +86,7 @@ fn shard(random: &mut Random, count: usize) -> ShardSearcher {
 fn leaf(random: &mut Random) -> Value {
     let low = random.below(400) as i64 - 100;
     let time = 1_700_000_000_000_u64 + random.below(1_500_000);
-    match random.below(11) {
+    match random.below(12) {
         0 => json!({"match_all": {}}),
         1 => json!({"term": {"status": random.of(&[200, 304, 404, 500])}}),
         2 => json!({"range": {"size": {"gte": low, "lt": low + random.below(200) as i64}}}),
@@ -100,6 +100,7 @@ fn leaf(random: &mut Random) -> Value {
             let words = (0..2 + random.below(2)).map(|_| *random.of(&WORDS)).collect::<Vec<_>>();
             json!({"match_phrase": {"text": {"query": words.join(" "), "slop": random.below(3) / 2}}})
         }
+        10 => json!({"distance_feature": {"field": "time", "origin": time, "pivot": "1m", "boost": random.of(&[1, 3])}}),
         _ => json!({"range": {"ratio": {"gte": low as f64 / 8.0}}}),
     }
 }

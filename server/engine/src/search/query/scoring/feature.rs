@@ -116,6 +116,14 @@ impl FeatureQuery {
         Box::new(FeatureQuery { present, feature, curve, shard: Arc::new(shard.clone()), boost: 1.0 })
     }
 
+    /// Returns the first document of the block with the highest bound, if the values are in a column.
+    pub(in crate::search) fn best_block(&self, segment: &SegmentReader) -> Result<Option<DocId>> {
+        let Some(Source::Column(column)) = self.feature.open(&self.shard, segment)?.source else { return Ok(None) };
+        let bounded = |block: usize| column.document_bounds(block).0.map(|(low, high)| (block, self.curve.bound(low, high)));
+        let best = (0..(segment.max_doc() as usize).div_ceil(BLOCK)).filter_map(bounded).max_by(|(_, a), (_, b)| a.total_cmp(b));
+        Ok(best.map(|(block, _)| (block * BLOCK) as DocId))
+    }
+
     /// Returns a weight that still skips blocks, which tantivy's boosted weight would not.
     pub(in crate::search) fn boosted_weight(&self, boost: Score) -> Box<dyn Weight> {
         Box::new(FeatureWeight(FeatureQuery { boost, ..self.clone() }))
