@@ -12,7 +12,10 @@ INDEX = {
         }
     },
 }
-ALLOWED = [(r"inner_hits\.\w+\.hits\.max_score", r'has_parent.*"track_scores".*"track_scores"', "OpenSearch may report 0 for a sorted parent.")]
+ALLOWED = [
+    (r"inner_hits\.\w+\.hits\.max_score", r'"sort": \[.*"track_scores".*"track_scores"', "OpenSearch may report 0 for sorted inner hits"),
+    (r"inner_hits\.question\.hits", r'"should": {"has_parent"', "OpenSearch shows a hit that is a parent as its own parent"),
+]
 PARENTS = {"answer": "question", "comment": "question", "vote": "answer"}
 
 

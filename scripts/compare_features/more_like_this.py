@@ -3,6 +3,8 @@ WORDS = "a an ox cat dog bird horse mouse rabbit turtle giraffe elephant crocodi
 INDEX = {"mappings": {"properties": {"text": {"type": "text"}, "title": {"type": "text", "analyzer": "english"}, "tag": {"type": "keyword"}}}}
 COUNT = 80
 
+ALLOWED = [(r"hits", r'"like": \[("[^"]*"(, )?)+\].*"unlike": {', "OpenSearch ignores an unlike document beside texts alone")]
+
 
 def words(rng, most):
     return " ".join(rng.choices(WORDS, range(1, len(WORDS) + 1), k=rng.randint(1, most)))

@@ -17,6 +17,7 @@ INDEX = {
 }
 WORDS = "red green blue black white grey pink brown".split()
 COUNT = 60
+ALLOWED = [(r"^error$", r'"must_not": {"script"', "OpenSearch may run an excluding script on documents that a filter rules out")]
 
 
 def point(rng):
