@@ -116,10 +116,12 @@ impl FeatureQuery {
         Box::new(FeatureQuery { present, feature, curve, shard: Arc::new(shard.clone()), boost: 1.0 })
     }
 
-    /// Returns the first document of the block with the highest bound, if the values are in a column.
+    /// Returns the first document of the block whose worse end scores highest, if the values are in a column. The highest upper bound would
+    /// often be that of a block with a wide range, where two merged segments meet.
     pub(in crate::search) fn best_block(&self, segment: &SegmentReader) -> Result<Option<DocId>> {
         let Some(Source::Column(column)) = self.feature.open(&self.shard, segment)?.source else { return Ok(None) };
-        let bounded = |block: usize| column.document_bounds(block).0.map(|(low, high)| (block, self.curve.bound(low, high)));
+        let worse_end = |(low, high): (u64, u64)| self.curve.bound(low, low).min(self.curve.bound(high, high));
+        let bounded = |block: usize| column.document_bounds(block).0.map(|ends| (block, worse_end(ends)));
         let best = (0..(segment.max_doc() as usize).div_ceil(BLOCK)).filter_map(bounded).max_by(|(_, a), (_, b)| a.total_cmp(b));
         Ok(best.map(|(block, _)| (block * BLOCK) as DocId))
     }
