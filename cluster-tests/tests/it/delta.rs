@@ -67,7 +67,9 @@ fn level(leader: &TestNode, follower: &TestNode, index: &str) -> Value {
         };
         last = status;
         let details = &last["syncing_details"];
-        last["status"] == "SYNCING" && details["follower_checkpoint"] == wanted && details["leader_checkpoint"] == wanted
+        // A shard reaches the checkpoint before the cluster state records the end of its delta resync.
+        let is_syncing = last["status"] == "SYNCING" && last["tandem"]["delta"]["state"] != "running";
+        is_syncing && details["follower_checkpoint"] == wanted && details["leader_checkpoint"] == wanted
     });
     last
 }
