@@ -3,6 +3,7 @@
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with the real clock and real files")]
 
 mod abuse;
+mod access;
 mod ccr;
 mod ccr_cluster;
 mod closed;
@@ -14,17 +15,25 @@ mod failover;
 mod flood;
 mod full_disk;
 mod hostile;
+mod ingest;
 mod joining;
+mod lifecycle;
 mod members;
 mod process;
 mod raft;
 mod reader_contexts;
+mod reindex;
 mod relocation;
 mod replaced;
+mod restrictions;
 mod rolling;
 mod scenarios;
+mod sign_in;
+mod snapshots;
 mod stored;
+mod streams;
 mod tasks;
+mod tls;
 mod transport;
 mod vectors;
 

@@ -1,6 +1,7 @@
 //! The context that every call carries: caller, deadline, task id and opaque id.
 
 use crate::env::clock::{self, Instant};
+use crate::security::User;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -16,6 +17,8 @@ pub struct Action(pub &'static str);
 pub enum Subject {
     /// Any client. Without security, everything is permitted.
     Everyone,
+    /// A client that has signed in.
+    User(Arc<User>),
     /// The node itself, for background tasks.
     Node,
     /// A follower cluster, with the identity that it claims.

@@ -19,9 +19,11 @@ pub mod pattern;
 pub mod planted;
 pub mod script;
 pub mod script_failure;
+pub mod security;
 pub mod settings;
 pub mod sync_queue;
 pub mod tasks;
+pub mod tls;
 pub mod units;
 
 /// Boxes the future of an `async fn`. An unboxed body is compiled by every crate that awaits it, so each `pub async fn` of the higher

@@ -4,9 +4,15 @@
 #![warn(missing_docs)]
 
 pub mod action;
+pub mod audit;
+pub mod authentication;
+pub mod authorization;
 pub mod ccr;
 mod data_directory;
 pub mod indices;
+pub mod ingest;
+pub mod lifecycle;
+pub mod snapshots;
 
 use action::Services;
 use action::memory::RequestMemory;
@@ -103,6 +109,10 @@ impl Node {
             connections: Arc::default(),
             response_times: Arc::default(),
             light_searches: Arc::default(),
+            authenticator: Arc::default(),
+            authorizer: Arc::default(),
+            ingest: Arc::default(),
+            repositories: Arc::default(),
         };
         Ok(Node { services: CcrServices::new(services), _lock: lock })
     }
@@ -136,6 +146,12 @@ impl Node {
             ccr::follower::start(&services, &services.tasks);
             action::read::contexts::start(&services);
             action::monitor::disk_watch::start(&services);
+            action::snapshots::start(&services);
+            action::reindex::start(&services);
+            action::security::start(&services);
+            action::certificates::start(&services);
+            action::streams::start(&services);
+            lifecycle::start(&services);
             ccr::follower::autofollow::start(&services, &services.tasks);
         });
         let context = Context::with_timeout(Subject::Node, Action("internal:cluster/coordination/join"), JOIN_WAIT);

@@ -15,6 +15,7 @@ mod body;
 mod bulk;
 mod call;
 mod cat;
+mod certificates;
 mod cluster;
 mod cluster_state;
 mod cluster_stats;
@@ -27,14 +28,18 @@ mod fields;
 mod filter_path;
 mod format;
 mod get;
+mod guard;
 mod index_features;
 mod indices;
+mod ingest;
+mod lifecycle;
 mod listen;
 mod node_stats;
 mod nodes;
 mod params;
 mod pipelines;
 mod recovery;
+mod reindex;
 mod render;
 mod replication;
 mod request_target;
@@ -45,9 +50,12 @@ mod routes;
 mod routing;
 mod scripts;
 mod search;
+mod security;
 mod segments;
 mod settings;
+mod snapshots;
 mod stats;
+mod streams;
 mod tasks;
 mod templates;
 mod term_vectors;
@@ -94,6 +102,12 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
             ]
             .concat(),
         ),
+        ("Ingest", ingest::routes()),
+        ("Reindex and by-query", reindex::routes()),
+        ("Data streams, rollover and resizing", streams::routes()),
+        ("Index state management", lifecycle::routes()),
+        ("Snapshots", snapshots::routes()),
+        ("Security", [security::routes(), certificates::routes()].concat()),
         ("Replication", replication::routes()),
         ("Cat", cat::routes()),
     ]

@@ -4,7 +4,7 @@ use super::respond::{Answer, Outcome};
 use super::{App, Call};
 use axum::Router;
 use axum::extract::{FromRef, OriginalUri, State};
-use axum::routing::{MethodFilter, MethodRouter, any};
+use axum::routing::{MethodFilter, MethodRouter};
 use http::header::ALLOW;
 use http::{Method, Uri};
 use std::collections::BTreeMap;
@@ -15,19 +15,6 @@ use tandem_common::{Action, Error, Result};
 const SEARCH: &str = "indices:data/read/search";
 /// The actions that a client may cancel. They are read-only, so nothing is left half done.
 const CANCELLABLE: [&str; 2] = [SEARCH, "indices:data/read/msearch"];
-
-/// OpenSearch APIs that Tandem lacks, and whose paths would otherwise match as an index or node name. Remove an entry when you add its API.
-const MISSING_APIS: &[&str] = &[
-    "/_dangling",
-    "/_data_stream",
-    "/_data_stream/_stats",
-    "/_list",
-    "/_nodes/reload_secure_settings",
-    "/_nodes/{first}/reload_secure_settings",
-    "/_reindex",
-    "/_snapshot",
-    "/_upgrade",
-];
 
 /// One entry of the route list. Every route must name its action.
 #[derive(Clone)]
@@ -117,7 +104,7 @@ pub(crate) fn router(app: &App, routes: Vec<Route>) -> Router {
         paths.entry(route.path).or_default().push(route);
     }
     let router = paths.into_iter().fold(Router::new(), |router, (path, routes)| router.route(path, methods(app, routes)));
-    MISSING_APIS.iter().fold(router, |router, path| router.route(path, any(no_route))).fallback(no_route)
+    router.fallback(no_route)
 }
 
 /// The routes of one path.

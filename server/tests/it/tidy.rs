@@ -8,7 +8,7 @@ const FLOORS: [(&str, &[&str]); 5] = [
     ("common", &["mapping"]),
     ("engine", &["script", "analysis", "shard", "search"]),
     ("cluster", &["state", "transport", "allocation", "command", "raft", "coordination"]),
-    ("node", &["ingest", "snapshots", "indices", "action", "ccr"]),
+    ("node", &["audit", "authentication", "authorization", "ingest", "snapshots", "indices", "action", "ccr", "lifecycle"]),
     ("", &["cli", "identity", "console", "rest", "grpc"]),
 ];
 

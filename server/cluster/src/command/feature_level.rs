@@ -10,7 +10,21 @@ use tandem_common::{Result, Settings, json};
 impl Command {
     /// Rejects a command that needs a higher feature level than the cluster has.
     pub(crate) fn check_feature_level(&self, state: &ClusterState) -> Result<()> {
-        require_level_3(state, || in_command(self))
+        require_level_3(state, || in_command(self))?;
+        level_4_feature(self).map_or(Ok(()), |feature| state.require_feature_level(4, feature))
+    }
+}
+
+/// Names the feature of level 4 that a command uses.
+fn level_4_feature(command: &Command) -> Option<&'static str> {
+    match command {
+        Command::Security(_) | Command::Trust(_) => Some("security"),
+        Command::Ingest(_) => Some("ingest pipelines"),
+        Command::Snapshot(_) => Some("snapshots"),
+        Command::Stream(_) => Some("data streams, rollover and resizing"),
+        Command::Workload(_) => Some("workload groups"),
+        Command::Lifecycle(_) => Some("index state management"),
+        _ => None,
     }
 }
 

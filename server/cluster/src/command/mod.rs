@@ -14,6 +14,8 @@ mod delete_index;
 mod disks;
 mod feature_level;
 mod index_state;
+pub mod ingest;
+pub mod lifecycle;
 mod nodes;
 mod put_mapping;
 mod replicas;
@@ -24,10 +26,15 @@ mod replication_rules;
 mod reroute;
 mod scripts;
 mod search_pipelines;
+pub mod security;
 mod shards;
+pub mod snapshots;
+pub mod streams;
 mod templates;
+pub mod trust;
 mod update_settings;
 mod voting;
+pub mod workload;
 
 pub use crate::facts::Facts;
 pub use aliases::{AliasChange, UpdateAliases};
@@ -127,6 +134,20 @@ pub enum Command {
     PutSearchPipeline(PutSearchPipeline),
     /// Deletes search pipelines.
     DeleteSearchPipelines(DeleteSearchPipelines),
+    /// Changes users, roles or the security configuration.
+    Security(Box<security::SecurityCommand>),
+    /// Changes ingest pipelines.
+    Ingest(Box<ingest::IngestCommand>),
+    /// Changes repositories, snapshots in progress or restores.
+    Snapshot(Box<snapshots::SnapshotCommand>),
+    /// Rolls over or resizes an index, or changes data streams.
+    Stream(Box<streams::StreamCommand>),
+    /// Changes workload groups.
+    Workload(Box<workload::WorkloadCommand>),
+    /// Changes lifecycle policies or managed indices.
+    Lifecycle(Box<lifecycle::LifecycleCommand>),
+    /// Changes join tokens, pairing codes or paired clusters.
+    Trust(Box<trust::TrustCommand>),
     /// A part of another command, which is too large for one log entry.
     Chunk(Chunk),
 }
@@ -160,6 +181,13 @@ impl Command {
             Command::DeleteScript(command) => ("NORMAL", format!("delete-script-{}", command.id)),
             Command::PutSearchPipeline(command) => ("NORMAL", format!("put-search-pipeline-{}", command.id)),
             Command::DeleteSearchPipelines(command) => ("NORMAL", format!("delete-search-pipeline-{}", command.pattern)),
+            Command::Security(command) => ("NORMAL", command.source()),
+            Command::Ingest(command) => ("NORMAL", command.source()),
+            Command::Snapshot(command) => ("NORMAL", command.source()),
+            Command::Stream(command) => ("NORMAL", command.source()),
+            Command::Workload(command) => ("NORMAL", command.source()),
+            Command::Lifecycle(command) => ("NORMAL", command.source()),
+            Command::Trust(command) => ("NORMAL", command.source()),
             Command::Chunk(_) => ("NORMAL", "chunk of a large change".into()),
             Command::UpdateDisks(_) => ("HIGH", "disk-threshold-monitor".into()),
             Command::StartReplication(_)
@@ -216,6 +244,13 @@ impl Command {
             Command::DeleteScript(command) => command.apply(state),
             Command::PutSearchPipeline(command) => command.apply(state),
             Command::DeleteSearchPipelines(command) => command.apply(state),
+            Command::Security(command) => command.apply(state, facts),
+            Command::Ingest(command) => command.apply(state, facts),
+            Command::Snapshot(command) => command.apply(state, facts),
+            Command::Stream(command) => command.apply(state, facts),
+            Command::Workload(command) => command.apply(state, facts),
+            Command::Lifecycle(command) => command.apply(state, facts),
+            Command::Trust(command) => command.apply(state, facts),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),
         }
     }

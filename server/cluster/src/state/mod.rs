@@ -10,10 +10,16 @@
 mod disk;
 pub mod health;
 mod index;
+pub mod lifecycle;
 mod persistent_task;
 mod replication;
 mod routing;
+pub mod security;
+pub mod snapshots;
+pub mod streams;
 mod templates;
+pub mod trust;
+pub mod workload;
 
 pub use disk::{DiskLevel, DiskPressure};
 pub use index::{AliasMetadata, IndexMetadata, IndexOrigin, IndexState, ShardMetadata};
@@ -81,6 +87,24 @@ pub struct ClusterState {
     /// The definitions of search pipelines, by id.
     #[serde(default)]
     pub search_pipelines: BTreeMap<String, Arc<serde_json::Value>>,
+    /// The definitions of ingest pipelines, by id.
+    #[serde(default)]
+    pub ingest_pipelines: BTreeMap<String, Arc<serde_json::Value>>,
+    /// The data streams, by name.
+    #[serde(default)]
+    pub data_streams: BTreeMap<String, Arc<streams::DataStream>>,
+    /// Repositories, and the snapshots and restores in progress.
+    #[serde(default)]
+    pub snapshots: Arc<snapshots::Snapshots>,
+    /// Lifecycle policies and the indices that they manage.
+    #[serde(default)]
+    pub lifecycle: Arc<lifecycle::Lifecycle>,
+    /// The workload groups, by name.
+    #[serde(default)]
+    pub workload_groups: BTreeMap<String, Arc<workload::WorkloadGroup>>,
+    /// Users and roles; `None` until security is turned on. It holds secrets, so no response may render it.
+    #[serde(default)]
+    pub security: Option<Arc<security::SecurityDocument>>,
 }
 
 /// A node excluded from the voting configuration. An unknown id or name is `_absent_`.
@@ -93,7 +117,7 @@ pub struct VotingExclusion {
 }
 
 /// The feature level of this build. `docs/upgrades.md` lists what each level added.
-pub const FEATURE_LEVEL: u32 = 3;
+pub const FEATURE_LEVEL: u32 = 4;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.
 pub(crate) const NODE_LEASE: std::time::Duration = std::time::Duration::from_secs(10);

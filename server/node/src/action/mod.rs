@@ -7,12 +7,19 @@
 //! - *How it fails*: with `common::Error`.
 //! - *How it is tested*: through the REST API, by scenarios.
 
+pub mod access;
 pub mod admin;
 pub mod ask;
+pub mod certificates;
+pub mod ingest;
 pub mod memory;
 pub mod monitor;
 pub mod questions;
 pub mod read;
+pub mod reindex;
+pub mod security;
+pub mod snapshots;
+pub mod streams;
 pub mod task_manager;
 pub mod write;
 
@@ -59,6 +66,14 @@ pub struct Services {
     pub requests: Arc<monitor::request_stats::RequestCounter>,
     /// The connection counts of the REST listener.
     pub connections: Arc<ConnectionCounts>,
+    /// Checks credentials.
+    pub authenticator: Arc<crate::authentication::Authenticator>,
+    /// Evaluates roles.
+    pub authorizer: Arc<crate::authorization::Authorizer>,
+    /// The compiled ingest pipelines and their statistics.
+    pub ingest: Arc<crate::ingest::IngestService>,
+    /// The open snapshot repositories.
+    pub repositories: Arc<crate::snapshots::Repositories>,
 }
 
 impl Services {

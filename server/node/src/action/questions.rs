@@ -52,6 +52,16 @@ pub enum NodeQuestion {
     Stores(Vec<IndexUuid>),
     /// Waits until the node has applied this version of the cluster state.
     Applied(u64),
+    /// A request of the module `streams`.
+    Stream(Box<super::streams::StreamQuestion>),
+    /// A request of the module `certificates`.
+    Certificate(Box<super::certificates::CertificateQuestion>),
+    /// A request of the module `security`.
+    Security(Box<super::security::SecurityQuestion>),
+    /// A request of the module `reindex`.
+    Reindex(Box<super::reindex::ReindexQuestion>),
+    /// A request of the module `snapshots`.
+    Snapshot(Box<super::snapshots::SnapshotQuestion>),
 }
 
 /// The response to a `NodeQuestion`.
@@ -79,6 +89,16 @@ pub enum NodeAnswer {
     Task(Box<Task>),
     /// Stores, by copy.
     Stores(Vec<(ShardKey, Store)>),
+    /// A response of the module `streams`.
+    Stream(Box<super::streams::StreamAnswer>),
+    /// A response of the module `certificates`.
+    Certificate(Box<super::certificates::CertificateAnswer>),
+    /// A response of the module `security`.
+    Security(Box<super::security::SecurityAnswer>),
+    /// A response of the module `reindex`.
+    Reindex(Box<super::reindex::ReindexAnswer>),
+    /// A response of the module `snapshots`.
+    Snapshot(Box<super::snapshots::SnapshotAnswer>),
 }
 
 /// The statistics of one shard copy.
@@ -171,6 +191,17 @@ pub(crate) fn nodes_of(services: &Services, uuids: &[IndexUuid]) -> Vec<NodeId> 
 
 async fn answer(services: &Services, context: &Context, question: NodeQuestion) -> Result<NodeAnswer> {
     match question {
+        NodeQuestion::Stream(question) => Ok(NodeAnswer::Stream(Box::new(super::streams::answer(services, context, *question).await?))),
+        NodeQuestion::Certificate(question) => {
+            Ok(NodeAnswer::Certificate(Box::new(super::certificates::answer(services, context, *question).await?)))
+        }
+        NodeQuestion::Security(question) => {
+            Ok(NodeAnswer::Security(Box::new(super::security::answer(services, context, *question).await?)))
+        }
+        NodeQuestion::Reindex(question) => Ok(NodeAnswer::Reindex(Box::new(super::reindex::answer(services, context, *question).await?))),
+        NodeQuestion::Snapshot(question) => {
+            Ok(NodeAnswer::Snapshot(Box::new(super::snapshots::answer(services, context, *question).await?)))
+        }
         NodeQuestion::Refresh(uuid, shard) => {
             services.indices.serving(context, &(uuid, shard)).await?.refresh_acknowledged(context.deadline).await?;
         }

@@ -43,17 +43,33 @@ macro_rules! not_obeyed {
 mod allocation;
 mod cluster;
 mod index;
+mod ingest;
+mod lifecycle;
+mod logging;
 mod no_effect;
 mod node;
 mod refused;
+mod reindex;
 mod replication;
+mod security;
+mod snapshots;
+mod streams;
+mod tls;
 mod warned;
 
 pub use allocation::*;
 pub use cluster::*;
 pub use index::*;
+pub use ingest::*;
+pub use lifecycle::*;
+pub use logging::*;
 pub use node::*;
+pub use reindex::*;
 pub use replication::*;
+pub use security::*;
+pub use snapshots::*;
+pub use streams::*;
+pub use tls::*;
 
 use super::{Definition, SettingKind, SettingScope, Settings};
 
@@ -68,20 +84,20 @@ const fn long(min: i64) -> SettingKind {
 /// Every definition. The first that matches a key counts, so a pattern comes after the keys that it also matches.
 #[allow(unused_qualifications, reason = "the lists are told apart by their modules")]
 pub fn all() -> impl Iterator<Item = &'static Definition> {
-    const LISTS: &[&[Definition]] = &[
-        node::ALL,
-        cluster::ALL,
-        allocation::ALL,
-        replication::ALL,
-        index::FINAL,
-        index::STATIC,
-        index::DYNAMIC,
-        index::PRIVATE,
-        refused::ALL,
-        warned::ALL,
-        no_effect::ALL,
+    const SUBJECTS: &[&[&[Definition]]] = &[
+        &[node::ALL, cluster::ALL, allocation::ALL, replication::ALL],
+        &[index::FINAL, index::STATIC, index::DYNAMIC, index::PRIVATE],
+        tls::LISTS,
+        security::LISTS,
+        ingest::LISTS,
+        snapshots::LISTS,
+        reindex::LISTS,
+        streams::LISTS,
+        lifecycle::LISTS,
+        logging::LISTS,
+        &[refused::ALL, warned::ALL, no_effect::ALL],
     ];
-    LISTS.iter().copied().flatten()
+    SUBJECTS.iter().copied().flatten().copied().flatten()
 }
 
 /// The settings of an index.

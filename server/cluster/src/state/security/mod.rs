@@ -1,0 +1,145 @@
+//! The security document: users, roles, role mappings, action groups and the sign-in configuration.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// Everything that decides who may do what. Built-in roles and action groups are not stored here.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SecurityDocument {
+    /// Incremented by every change.
+    pub version: u64,
+    /// The internal users, by name.
+    pub users: BTreeMap<String, InternalUser>,
+    /// The roles, by name.
+    pub roles: BTreeMap<String, Role>,
+    /// The role mappings, by role.
+    pub role_mappings: BTreeMap<String, RoleMapping>,
+    /// The action groups, by name.
+    pub action_groups: BTreeMap<String, ActionGroup>,
+    /// The API tokens, by id.
+    pub api_tokens: BTreeMap<String, ApiToken>,
+    /// Named lists of certificate subjects that count as nodes or remote clusters.
+    pub nodes_dn: BTreeMap<String, Vec<String>>,
+    /// Tenants, which are stored and have no effect.
+    pub tenants: BTreeMap<String, Value>,
+    /// The `dynamic` section of `config.yml`.
+    pub config: Value,
+    /// The `config` section of `audit.yml`.
+    pub audit: Value,
+    /// The salt of masked fields, unless `plugins.security.compliance.salt` is set.
+    pub salt: String,
+    /// Join tokens, pairing codes and paired clusters.
+    pub trust: super::trust::Trust,
+}
+
+/// The flags of an entry.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Flags {
+    /// Only an admin may change the entry.
+    pub reserved: bool,
+    /// Only an admin may see the entry.
+    pub hidden: bool,
+}
+
+/// A user who signs in with a password.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct InternalUser {
+    /// The password hash: argon2id, or bcrypt until the next sign-in.
+    pub hash: String,
+    /// The backend roles.
+    pub backend_roles: Vec<String>,
+    /// The roles that need no mapping (`opendistro_security_roles`).
+    pub roles: Vec<String>,
+    /// The attributes, without the prefix `attr.internal.`.
+    pub attributes: BTreeMap<String, String>,
+    /// A text for people.
+    pub description: Option<String>,
+    /// Who may see and change it.
+    pub flags: Flags,
+}
+
+/// A role.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Role {
+    /// Actions, patterns and action groups.
+    pub cluster_permissions: Vec<String>,
+    /// What the role may do with indices.
+    pub index_permissions: Vec<IndexPermission>,
+    /// Stored, without effect.
+    pub tenant_permissions: Vec<Value>,
+    /// A text for people.
+    pub description: Option<String>,
+    /// Who may see and change it.
+    pub flags: Flags,
+}
+
+/// One entry of the `index_permissions` of a role.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct IndexPermission {
+    /// The indices, aliases and data streams.
+    pub index_patterns: Vec<String>,
+    /// Actions, patterns and action groups.
+    pub allowed_actions: Vec<String>,
+    /// The query of document-level security, as JSON text.
+    pub dls: Option<String>,
+    /// Fields to keep, or with `~` to drop.
+    pub fls: Vec<String>,
+    /// Fields whose values are masked.
+    pub masked_fields: Vec<String>,
+}
+
+/// Who has a role.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RoleMapping {
+    /// Patterns of user names.
+    pub users: Vec<String>,
+    /// Patterns of backend roles, of which one must match.
+    pub backend_roles: Vec<String>,
+    /// Patterns of backend roles, of which all must match.
+    pub and_backend_roles: Vec<String>,
+    /// Patterns of client addresses.
+    pub hosts: Vec<String>,
+    /// A text for people.
+    pub description: Option<String>,
+    /// Who may see and change it.
+    pub flags: Flags,
+}
+
+/// A named list of actions.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ActionGroup {
+    /// Actions, patterns and other action groups.
+    pub allowed_actions: Vec<String>,
+    /// `cluster` or `index`; for display only.
+    pub kind: Option<String>,
+    /// A text for people.
+    pub description: Option<String>,
+    /// Who may see and change it.
+    pub flags: Flags,
+}
+
+/// An API token.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ApiToken {
+    /// Its name. Its user is `token:<name>`.
+    pub name: String,
+    /// The SHA-256 of the token, in hex.
+    pub hash: String,
+    /// What the token may do.
+    pub permissions: Role,
+    /// The user who created it.
+    pub created_by: String,
+    /// When it was created.
+    pub issued_at_millis: i64,
+    /// When it expires.
+    pub expires_at_millis: i64,
+}

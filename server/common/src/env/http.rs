@@ -1,0 +1,39 @@
+//! The HTTP client for servers that are not nodes: S3, `url` repositories, reindex from remote, OpenID providers.
+
+use crate::{Error, Result};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
+use std::sync::Arc;
+use std::time::Duration;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Starts a client that trusts the certificate authorities in `trusted_pem`, or else those of the operating system.
+///
+/// It follows no redirect and uses no proxy, so a request reaches only the host that was checked against an allowlist.
+///
+/// # Errors
+/// `trusted_pem` holds no certificate.
+pub fn client(trusted_pem: Option<&[u8]>) -> Result<reqwest::ClientBuilder> {
+    let builder = reqwest::Client::builder().tls_backend_preconfigured(tls_config(trusted_pem)?);
+    Ok(builder.redirect(reqwest::redirect::Policy::none()).no_proxy().connect_timeout(CONNECT_TIMEOUT))
+}
+
+/// The TLS configuration of [`client`], for other protocols.
+///
+/// # Errors
+/// `trusted_pem` holds no certificate.
+pub fn tls_config(trusted_pem: Option<&[u8]>) -> Result<rustls::ClientConfig> {
+    let mut roots = rustls::RootCertStore::empty();
+    match trusted_pem {
+        Some(pem) => roots.add_parsable_certificates(CertificateDer::pem_slice_iter(pem).flatten()),
+        None => roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs),
+    };
+    if trusted_pem.is_some() && roots.is_empty() {
+        return Err(Error::illegal_argument("the trusted certificate authorities hold no PEM certificate"));
+    }
+    let versions = rustls::ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .map_err(|error| Error::internal(error.to_string()))?;
+    Ok(versions.with_root_certificates(roots).with_no_client_auth())
+}

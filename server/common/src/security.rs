@@ -1,0 +1,50 @@
+//! Signed-in users, and what their roles hide of an index.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+/// A user who has signed in. It holds no secret, and may be stored with a background task that runs on the user's behalf.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct User {
+    /// The user name.
+    pub name: String,
+    /// The groups that the sign-in brought. Role mappings turn them into roles.
+    pub backend_roles: BTreeSet<String>,
+    /// The roles that the user has without a mapping.
+    pub roles: BTreeSet<String>,
+    /// The attributes by their full names, such as `attr.internal.team` or `attr.jwt.sub`.
+    pub attributes: BTreeMap<String, String>,
+    /// The client's address, for the `hosts` of role mappings.
+    pub address: Option<IpAddr>,
+    /// Where the user's permissions come from.
+    pub kind: UserKind,
+}
+
+/// Where the permissions of a [`User`] come from.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum UserKind {
+    /// Its own roles and those that are mapped to it.
+    #[default]
+    Mapped,
+    /// An admin certificate, which skips every check.
+    Admin,
+    /// The API token with this id, which has permissions of its own and no roles.
+    Token(String),
+    /// Exactly [`User::roles`], without mappings: a replication task under `use_roles`.
+    Injected,
+}
+
+/// What a user's roles hide of one index.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Restrictions {
+    /// Document-level security: queries with the user's attributes filled in. A visible document matches one of them. Empty: all documents.
+    pub dls: Vec<Value>,
+    /// Field-level security: the merged `fls` lists of the roles. Empty: all fields.
+    pub fls: Vec<String>,
+    /// The merged `masked_fields` lists of the roles.
+    pub masked_fields: Vec<String>,
+    /// The salt of masked values, the same on every node.
+    pub salt: String,
+}

@@ -1,0 +1,3 @@
+//! Settings of ingest pipelines.
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];

@@ -1,0 +1,3 @@
+//! Settings of index state management.
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];

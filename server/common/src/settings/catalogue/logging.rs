@@ -1,0 +1,3 @@
+//! Settings of logs.
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];

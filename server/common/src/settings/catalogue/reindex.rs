@@ -1,0 +1,3 @@
+//! Settings of reindex.
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];

@@ -1,0 +1,3 @@
+//! Settings of users and roles.
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];

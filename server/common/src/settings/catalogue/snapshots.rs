@@ -1,0 +1,3 @@
+//! Settings of snapshots.
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];

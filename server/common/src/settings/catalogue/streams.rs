@@ -1,0 +1,3 @@
+//! Settings of data streams, resizing and workload management.
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];

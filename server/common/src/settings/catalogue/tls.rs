@@ -1,0 +1,3 @@
+//! Settings of TLS.
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];

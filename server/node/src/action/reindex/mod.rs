@@ -1,0 +1,20 @@
+//! Reindex.
+
+use super::Services;
+use serde::{Deserialize, Serialize};
+use tandem_common::{Context, Result};
+
+/// A request to one node, sent as `NodeQuestion::Reindex`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum ReindexQuestion {}
+
+/// The response to it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum ReindexAnswer {}
+
+pub(super) async fn answer(_services: &Services, _context: &Context, question: ReindexQuestion) -> Result<ReindexAnswer> {
+    match question {}
+}
+
+/// Starts the background tasks, once the node has joined its cluster.
+pub(crate) fn start(_services: &Services) {}

@@ -1,0 +1,20 @@
+//! Security.
+
+use super::Services;
+use serde::{Deserialize, Serialize};
+use tandem_common::{Context, Result};
+
+/// A request to one node, sent as `NodeQuestion::Security`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum SecurityQuestion {}
+
+/// The response to it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum SecurityAnswer {}
+
+pub(super) async fn answer(_services: &Services, _context: &Context, question: SecurityQuestion) -> Result<SecurityAnswer> {
+    match question {}
+}
+
+/// Starts the background tasks, once the node has joined its cluster.
+pub(crate) fn start(_services: &Services) {}

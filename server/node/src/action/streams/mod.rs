@@ -1,0 +1,20 @@
+//! Stream.
+
+use super::Services;
+use serde::{Deserialize, Serialize};
+use tandem_common::{Context, Result};
+
+/// A request to one node, sent as `NodeQuestion::Stream`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum StreamQuestion {}
+
+/// The response to it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum StreamAnswer {}
+
+pub(super) async fn answer(_services: &Services, _context: &Context, question: StreamQuestion) -> Result<StreamAnswer> {
+    match question {}
+}
+
+/// Starts the background tasks, once the node has joined its cluster.
+pub(crate) fn start(_services: &Services) {}

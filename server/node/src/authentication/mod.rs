@@ -1,0 +1,5 @@
+//! Signing in.
+
+/// Signing in.
+#[derive(Default)]
+pub struct Authenticator {}

@@ -1,0 +1,5 @@
+//! Ingest pipelines.
+
+/// Ingest pipelines.
+#[derive(Default)]
+pub struct IngestService {}

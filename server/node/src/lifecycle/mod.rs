@@ -1,0 +1,4 @@
+//! Lifecycle.
+
+/// Starts it.
+pub(crate) fn start(_services: &crate::ccr::CcrServices) {}

@@ -1,0 +1,5 @@
+//! Snapshot repositories.
+
+/// Snapshot repositories.
+#[derive(Default)]
+pub struct Repositories {}

@@ -1,0 +1,8 @@
+//! certificates.
+
+use super::routes::Route;
+
+/// Returns the routes of this module.
+pub(super) fn routes() -> Vec<Route> {
+    Vec::new()
+}

@@ -1,0 +1,1 @@
+//! The permission check that every route passes.

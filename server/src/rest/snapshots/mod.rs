@@ -1,0 +1,8 @@
+//! snapshots.
+
+use super::routes::Route;
+
+/// Returns the routes of this module.
+pub(super) fn routes() -> Vec<Route> {
+    Vec::new()
+}
