@@ -1,7 +1,146 @@
-//! Lifecycle.
+//! Index state management: the stored policies, and how far each managed index has come.
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use tandem_common::IndexUuid;
+use tandem_common::security::User;
 
-/// Lifecycle.
+/// The policies and the indices that they manage.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Lifecycle {}
+#[serde(default)]
+pub struct Lifecycle {
+    /// The policies, by id.
+    pub policies: BTreeMap<String, Arc<StoredPolicy>>,
+    /// The managed indices. An entry may outlive its index until the next lifecycle command.
+    pub managed: BTreeMap<IndexUuid, Arc<ManagedIndex>>,
+    /// Indices whose policy was removed. No template attaches another.
+    pub removed: BTreeSet<IndexUuid>,
+    /// The leader indices whose followers a policy deleted, oldest first.
+    pub deleted_leaders: VecDeque<IndexUuid>,
+    /// The next sequence number of a policy or revision of a managed index.
+    pub next_seq_no: u64,
+}
+
+impl Lifecycle {
+    /// Whether a policy deleted the follower of this leader index, so that no auto-follow rule may fetch it again.
+    pub fn was_deleted(&self, leader_index: &IndexUuid) -> bool {
+        self.deleted_leaders.contains(leader_index)
+    }
+}
+
+/// One version of a policy.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct StoredPolicy {
+    /// Its id.
+    pub id: String,
+    /// 1 when it is created; incremented by each update.
+    pub version: u64,
+    /// The sequence number of its last change.
+    pub seq_no: u64,
+    /// The policy with its defaults filled in, as `GET` returns it.
+    pub definition: Value,
+    /// Who stored it. Indices that get it from a template are managed with this user's permissions.
+    pub user: Option<User>,
+}
+
+/// An index with a policy.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ManagedIndex {
+    /// Changes with every update of this entry. An update names the revision that it is based on.
+    pub revision: u64,
+    /// The policy as it was when it was attached.
+    pub policy: Arc<StoredPolicy>,
+    /// Whose permissions its actions need; `None` if it was attached without security.
+    pub user: Option<User>,
+    /// A requested change of policy that has not taken effect yet.
+    pub change: Option<PolicyChange>,
+    /// How far it has come.
+    pub progress: Progress,
+}
+
+/// A requested change of policy.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PolicyChange {
+    /// The new policy.
+    pub policy: Arc<StoredPolicy>,
+    /// The state to enter.
+    pub state: Option<String>,
+    /// Who asked for it.
+    pub user: Option<User>,
+}
+
+/// The position of an index in its policy. Times are epoch milliseconds.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Progress {
+    /// The current state and when it was entered; `None` before the first run.
+    pub state: Option<(String, i64)>,
+    /// The current or last action of that state.
+    pub action: Option<ActionProgress>,
+    /// The current or last step of that action.
+    pub step: Option<Step>,
+    /// The `info` of the explain API.
+    pub info: Value,
+    /// Whether the index has finished a state that has no transitions.
+    pub completed: bool,
+    /// Whether a rollover action has rolled the index over; `None` before such an action.
+    pub rolled_over: Option<bool>,
+    /// The index that the rollover created.
+    pub rolled_over_index_name: Option<String>,
+}
+
+impl Progress {
+    /// Whether an action has failed for good. Only `_plugins/_ism/retry` restarts it.
+    pub fn has_failed(&self) -> bool {
+        self.action.as_ref().is_some_and(|action| action.failed)
+    }
+}
+
+/// The progress of one action.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ActionProgress {
+    /// The type of the action, or `transition`.
+    pub name: String,
+    /// Its position in the state; `None` while the index waits for a transition.
+    pub position: Option<usize>,
+    /// When it began.
+    pub start_time: i64,
+    /// Whether it has used up its retries or timed out.
+    pub failed: bool,
+    /// How often it was retried.
+    pub consumed_retries: u32,
+    /// When it last failed; 0 if never.
+    pub last_retry_time: i64,
+    /// The name of the snapshot that a snapshot action is taking.
+    pub snapshot_name: Option<String>,
+}
+
+/// A step of an action.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Step {
+    /// OpenSearch's name for it.
+    pub name: String,
+    /// When it began.
+    pub start_time: i64,
+    /// How it stands.
+    pub step_status: StepStatus,
+}
+
+/// How a step stands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum StepStatus {
+    /// It is running.
+    Starting,
+    /// It waits for a condition.
+    ConditionNotMet,
+    /// Its last attempt failed.
+    Failed,
+    /// It is done, and so is its action.
+    Completed,
+    /// Its action's `timeout` has passed.
+    TimedOut,
+}
