@@ -15,9 +15,57 @@ pub fn matches(pattern: &str, text: &str) -> bool {
     rest.ends_with(last)
 }
 
+/// Whether some name fits both patterns.
+pub fn overlap(one: &str, other: &str) -> bool {
+    let (one, other): (Vec<char>, Vec<char>) = (one.chars().collect(), other.chars().collect());
+    // `reached[j]`: whether the ends of both, from here on, have a name in common; filled from the back.
+    let mut reached = vec![false; other.len() + 1];
+    for i in (0..=one.len()).rev() {
+        let below = reached.clone();
+        for j in (0..=other.len()).rev() {
+            let right = reached.get(j + 1).copied().unwrap_or(false);
+            let (down, diagonal) = (below.get(j).copied().unwrap_or(false), below.get(j + 1).copied().unwrap_or(false));
+            let common = match (one.get(i), other.get(j)) {
+                (None, None) => true,
+                // A `*` matches nothing, or one more character of the other pattern.
+                (Some('*'), Some(_)) | (Some(_), Some('*')) => down || right,
+                (Some('*'), None) => down,
+                (None, Some('*')) => right,
+                (Some(a), Some(b)) => a == b && diagonal,
+                (Some(_), None) | (None, Some(_)) => false,
+            };
+            if let Some(slot) = reached.get_mut(j) {
+                *slot = common;
+            }
+        }
+    }
+    reached.first().copied().unwrap_or(false)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn patterns_overlap_when_a_name_fits_both() {
+        for (one, other, expected) in [
+            ("a*", "ab*", true),
+            ("a*", "b*", false),
+            ("*x", "a*", true),
+            ("a", "a", true),
+            ("a", "b", false),
+            ("a", "a*", true),
+            ("*", "anything", true),
+            ("a*c", "ab", false),
+            ("a*c", "*b*", true),
+            ("logs-*-x", "logs-a*", true),
+            ("logs-*-x", "logs-a*y", false),
+            ("", "*", true),
+            ("", "a", false),
+        ] {
+            assert_eq!((overlap(one, other), overlap(other, one)), (expected, expected), "{one} {other}");
+        }
+    }
 
     #[test]
     fn a_star_stands_for_any_run() {

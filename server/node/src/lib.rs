@@ -63,6 +63,7 @@ impl Node {
         let data = config.data_path();
         let (lock, id) = blocking::run(move || data_directory::prepare(&data)).await?;
         let data = config.data_path();
+        let authenticator = Arc::new(action::security::open(&config).await?);
         let tasks = Tasks::new();
         let node = DiscoveryNode {
             name: config.node_name().unwrap_or_else(|| id.as_str().chars().take(7).collect()),
@@ -89,18 +90,20 @@ impl Node {
             discovery,
             settings: (*settings).clone(),
         };
-        let cluster = ClusterService::open(cluster_config, &tasks).await?;
+        let cluster = ClusterService::open_with(cluster_config, config.tls.clone(), &tasks).await?;
         tasks.spawn("data-format", data_directory::record_format(data.clone(), cluster.watch()));
-        let remotes = RemoteClusters::new(Arc::clone(&settings));
+        let remotes = RemoteClusters::new(Arc::clone(&settings)).with_tls(config.tls.clone());
         let buffer = IndexBuffer::from_setting(INDEX_BUFFER_SIZE.text(&config), memory::total())?;
-        let indices = IndicesService::new(data.join("indices"), cluster.clone(), remotes.clone(), tasks.clone(), buffer);
+        let repositories = Arc::new(snapshots::Repositories::new(Arc::clone(&settings)));
+        let indices =
+            IndicesService::new(data.join("indices"), cluster.clone(), remotes.clone(), tasks.clone(), buffer, Arc::clone(&repositories));
         let memory = RequestMemory::new(&settings)?;
         let services = Services {
             cluster,
             indices,
             remotes,
             tasks: tasks.clone(),
-            task_manager: Arc::default(),
+            task_manager: Arc::new(action::task_manager::TaskManager::new(data.join("tasks"))),
             settings,
             memory,
             contexts: Arc::default(),
@@ -109,10 +112,10 @@ impl Node {
             connections: Arc::default(),
             response_times: Arc::default(),
             light_searches: Arc::default(),
-            authenticator: Arc::default(),
+            authenticator,
             authorizer: Arc::default(),
             ingest: Arc::default(),
-            repositories: Arc::default(),
+            repositories,
         };
         Ok(Node { services: CcrServices::new(services), _lock: lock })
     }

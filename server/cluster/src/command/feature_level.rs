@@ -22,6 +22,10 @@ fn level_4_feature(command: &Command) -> Option<&'static str> {
         Command::Ingest(_) => Some("ingest pipelines"),
         Command::Snapshot(_) => Some("snapshots"),
         Command::Stream(_) => Some("data streams, rollover and resizing"),
+        Command::PutTemplate(put) if matches!(&put.template, NewTemplate::Composable(template) if template.data_stream.is_some()) => {
+            Some("data streams")
+        }
+        Command::CreateIndex(index) if index.mapping.timestamp_field().is_some() => Some("data streams"),
         Command::Workload(_) => Some("workload groups"),
         Command::Lifecycle(_) => Some("index state management"),
         _ => None,

@@ -91,7 +91,8 @@ impl LifecycleCommand {
             Self::DeletePolicy(id) => drop(lifecycle.policies.remove(id).ok_or_else(|| not_found(format!("Policy {id} is not found")))?),
             Self::Attach { indices, policy, user } => {
                 let policy = lifecycle.policies.get(policy).cloned().ok_or_else(|| not_found(format!("Could not find policy={policy}")))?;
-                let managed = Arc::new(ManagedIndex { revision: seq_no, policy, user: user.clone(), change: None, progress: Progress::default() });
+                let managed =
+                    Arc::new(ManagedIndex { revision: seq_no, policy, user: user.clone(), change: None, progress: Progress::default() });
                 for uuid in indices.iter().filter(|uuid| state.routing.contains_key(uuid)) {
                     lifecycle.removed.remove(uuid);
                     lifecycle.managed.entry(uuid.clone()).or_insert_with(|| Arc::clone(&managed));
@@ -180,7 +181,9 @@ mod tests {
     #[test]
     fn a_policy_is_replaced_only_with_its_numbers_and_its_indices_keep_their_copy() {
         let (mut state, index) = managed_index();
-        for (expected, status) in [(Expected::Absent, 409), (Expected::Numbers(7, 1), 409), (Expected::Numbers(0, 2), 409), (Expected::Numbers(0, 1), 200)] {
+        for (expected, status) in
+            [(Expected::Absent, 409), (Expected::Numbers(7, 1), 409), (Expected::Numbers(0, 2), 409), (Expected::Numbers(0, 1), 200)]
+        {
             assert_eq!(put(expected).apply(&mut state, &mut facts()).map_or_else(|error| error.status(), |()| 200), status, "{expected:?}");
         }
         assert_eq!((state.lifecycle.policies["p"].version, state.lifecycle.managed[&index].policy.version), (2, 1));

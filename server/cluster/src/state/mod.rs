@@ -291,10 +291,10 @@ impl ClusterState {
         index.state == IndexState::Open || self.replicates_closed_indices()
     }
 
-    /// Whether the stores of a shard must be open. For a closed index, that is only while a copy of the shard recovers.
+    /// Whether the stores of a shard must be open. For a closed index, that is only during a recovery or a snapshot.
     pub fn needs_open_stores(&self, index: &IndexMetadata, shard: u32) -> bool {
         let recovers = || self.copies(&index.uuid, shard).iter().any(|copy| copy.state == CopyState::Initializing);
-        index.state == IndexState::Open || (self.replicates_closed_indices() && recovers())
+        index.state == IndexState::Open || (self.replicates_closed_indices() && recovers()) || self.snapshots.is_snapshotting(&index.uuid)
     }
 
     /// Whether every node can reassemble a chunked command.

@@ -40,6 +40,7 @@ macro_rules! not_obeyed {
     };
 }
 
+mod access;
 mod allocation;
 mod cluster;
 mod index;
@@ -57,6 +58,7 @@ mod streams;
 mod tls;
 mod warned;
 
+pub use access::*;
 pub use allocation::*;
 pub use cluster::*;
 pub use index::*;
@@ -89,6 +91,7 @@ pub fn all() -> impl Iterator<Item = &'static Definition> {
         &[index::FINAL, index::STATIC, index::DYNAMIC, index::PRIVATE],
         tls::LISTS,
         security::LISTS,
+        access::LISTS,
         ingest::LISTS,
         snapshots::LISTS,
         reindex::LISTS,

@@ -9,7 +9,7 @@ not_obeyed! {
         IndexDynamic: "index.default_pipeline", "_none", Text;
         IndexDynamic: "index.final_pipeline", "_none", Text;
     }
-    "There are no slow logs and no tracers." {
+    "There are no tracers, and only searches and writes have slow logs." {
         ClusterDynamic: "cluster.search.request.slowlog.level", "TRACE", Text;
         ClusterDynamic: "cluster.search.request.slowlog.threshold.debug", "-1", Time;
         ClusterDynamic: "cluster.search.request.slowlog.threshold.info", "-1", Time;
@@ -24,6 +24,8 @@ not_obeyed! {
         ClusterDynamic: "transport.slow_operation_logging_threshold", "5s", Time;
         ClusterDynamic: "transport.tracer.exclude", "internal:coordination/fault_detection/*,cluster:monitor/nodes/liveness", List;
         ClusterDynamic: "transport.tracer.include", "", List;
+    }
+    "The slow logs have no such setting." {
         IndexDynamic: "index.indexing.slowlog.*", "", Text;
         IndexDynamic: "index.search.slowlog.*", "", Text;
     }

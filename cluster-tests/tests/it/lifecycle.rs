@@ -1,0 +1,87 @@
+//! Lifecycle policies with data streams, snapshots, followers and a change of the cluster manager.
+
+use crate::NODE;
+use serde_json::{Value, json};
+use std::time::Duration;
+use tandem_cluster_tests::cluster::TestCluster;
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+const LIMIT: Duration = Duration::from_secs(60);
+const OFTEN: &str = "plugins.index_state_management.check_interval=100ms";
+
+fn put_policy(node: &TestNode, pattern: &str, states: &Value) {
+    let policy =
+        json!({"description": "", "default_state": states[0]["name"], "states": states, "ism_template": {"index_patterns": [pattern]}});
+    node.must(201, "PUT", "/_plugins/_ism/policies/p", Some(&json!({"policy": policy})));
+}
+
+fn status_of(node: &TestNode, path: &str) -> Option<u16> {
+    node.client().json("GET", path, None).ok().map(|(status, _)| status)
+}
+
+fn wait_for_step(node: &TestNode, index: &str, step: &str) {
+    eventually(LIMIT, &format!("{index} waits at {step}"), || {
+        let explained = node.must(200, "GET", &format!("/_plugins/_ism/explain/{index}"), None);
+        explained[index]["step"]["name"] == step && explained[index]["step"]["step_status"] == "condition_not_met"
+    });
+}
+
+#[test]
+fn a_new_cluster_manager_rolls_a_data_stream_once_and_takes_a_snapshot_before_it_deletes() {
+    const FIRST: &str = ".ds-logs-000001";
+    let repository = tempfile::tempdir().unwrap();
+    let mut cluster = TestCluster::start_with(NODE, "lifecycle", 3, &[OFTEN, &format!("path.repo={}", repository.path().display())]);
+    let manager = cluster.manager();
+    let other = (manager + 1) % 3;
+    let node = &cluster.nodes[other];
+    node.must(200, "PUT", "/_snapshot/r", Some(&json!({"type": "fs", "settings": {"location": repository.path()}})));
+    node.must(200, "PUT", "/_index_template/t", Some(&json!({"index_patterns": ["logs"], "data_stream": {}})));
+    let actions =
+        json!([{"rollover": {"min_doc_count": 1}}, {"snapshot": {"repository": "r", "snapshot": "{{ctx.index}}"}}, {"delete": {}}]);
+    put_policy(node, "logs", &json!([{"name": "all", "actions": actions}]));
+    node.must(200, "PUT", "/_data_stream/logs", None);
+    cluster.wait_for_green();
+    wait_for_step(node, FIRST, "attempt_rollover");
+
+    cluster.nodes[manager].kill();
+    cluster.wait_for_nodes(2);
+    let node = &cluster.nodes[other];
+    node.must(201, "POST", "/logs/_doc?refresh", Some(&json!({"@timestamp": 1})));
+    eventually(LIMIT, "the first backing index is deleted", || status_of(node, &format!("/{FIRST}")) == Some(404));
+    assert_eq!(node.must(200, "GET", "/_data_stream/logs", None)["data_streams"][0]["generation"], 2);
+    let snapshots = node.must(200, "GET", "/_snapshot/r/_all", None)["snapshots"].take();
+    assert_eq!(
+        (snapshots.as_array().unwrap().len(), &snapshots[0]["state"], &snapshots[0]["indices"]),
+        (1, &json!("SUCCESS"), &json!([FIRST]))
+    );
+    wait_for_step(node, ".ds-logs-000002", "attempt_rollover");
+}
+
+#[test]
+fn a_follower_waits_for_its_leaders_rollover_and_is_not_fetched_again_after_its_deletion() {
+    let (leader, follower) = (TestNode::start(NODE, "lifecycle-leader"), TestNode::start_with(NODE, "lifecycle-follower", &[OFTEN]));
+    put_policy(
+        &follower,
+        "logs-*",
+        &json!([{"name": "all", "actions": [{"replica_count": {"number_of_replicas": 0}}, {"rollover": {}}, {"delete": {}}]}]),
+    );
+    leader.must(200, "PUT", "/logs-000001", Some(&json!({"aliases": {"write": {"is_write_index": true}}})));
+    follower.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.east.seeds": [leader.seed()]}})));
+    follower.must(
+        200,
+        "POST",
+        "/_plugins/_replication/_autofollow",
+        Some(&json!({"leader_alias": "east", "name": "logs", "pattern": "logs-*"})),
+    );
+    wait_for_step(&follower, "logs-000001", "attempt_rollover");
+    eventually(LIMIT, "the follower has its own number of replicas", || {
+        follower.must(200, "GET", "/logs-000001/_settings", None)["logs-000001"]["settings"]["index"]["number_of_replicas"] == "0"
+    });
+
+    leader.must(200, "POST", "/write/_rollover", None);
+    eventually(LIMIT, "the old follower is deleted", || status_of(&follower, "/logs-000001") == Some(404));
+    // The rule has looked at the leader again once it follows an index that was created after the deletion.
+    leader.must(200, "PUT", "/logs-later", None);
+    eventually(LIMIT, "the later index is followed", || status_of(&follower, "/logs-later") == Some(200));
+    assert_eq!((status_of(&follower, "/logs-000001"), status_of(&leader, "/logs-000001")), (Some(404), Some(200)));
+}

@@ -1,0 +1,92 @@
+//! `_plugins/_ism/policies`.
+
+use super::listing::{self, Listing, SortField};
+use super::paths;
+use crate::rest::respond::Answer;
+use crate::rest::routes::Route;
+use crate::rest::{App, Call};
+use http::Method;
+use http::header::LOCATION;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::{Value, json};
+use std::sync::Arc;
+use tandem_cluster::command::lifecycle::Expected;
+use tandem_cluster::state::lifecycle::StoredPolicy;
+use tandem_common::{Action, Error, Result};
+use tandem_node::lifecycle::policies;
+
+const PATH_SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
+/// A change is visible when it is answered, whatever `refresh` says.
+const REFRESH: &[&str] = &["refresh"];
+const NUMBERS: &[&str] = &["if_seq_no", "if_primary_term"];
+
+const SORT_FIELDS: &[SortField<Arc<StoredPolicy>>] = &[
+    ("policy.policy_id", |policy| policy.id.clone()),
+    ("policy.description", |policy| policy.definition["description"].as_str().unwrap_or_default().to_owned()),
+    ("policy.last_updated_time", |policy| format!("{:020}", policy.definition["last_updated_time"].as_u64().unwrap_or(0))),
+];
+
+pub(super) fn routes() -> Vec<Route> {
+    let write = Action("cluster:admin/opendistro/ism/policy/write");
+    let routes = paths!("/policies").into_iter().zip(paths!("/policies/{id}")).flat_map(|(all, one)| {
+        [
+            Route::new(&[Method::GET], all, Action("cluster:admin/opendistro/ism/policy/search"), &[listing::PARAMS], list),
+            Route::new(&[Method::PUT], all, write, &[NUMBERS, REFRESH], put),
+            Route::new(&[Method::PUT], one, write, &[NUMBERS, REFRESH], put),
+            Route::new(&[Method::GET, Method::HEAD], one, Action("cluster:admin/opendistro/ism/policy/get"), &[], get),
+            Route::new(&[Method::DELETE], one, Action("cluster:admin/opendistro/ism/policy/delete"), &[REFRESH], delete),
+        ]
+    });
+    routes.collect()
+}
+
+fn render(policy: &StoredPolicy, body: &Value) -> Value {
+    json!({"_id": policy.id, "_version": policy.version, "_seq_no": policy.seq_no, "_primary_term": 1, "policy": body})
+}
+
+async fn put(app: App, call: Call) -> Result<Answer> {
+    let id = Some(call.value("id")).filter(|id| !id.is_empty()).ok_or_else(|| Error::illegal_argument("Missing policy ID"))?;
+    call.refresh()?;
+    let number = |name| Ok::<_, Error>(call.params.long(name)?.and_then(|number| u64::try_from(number).ok()));
+    let expected =
+        number("if_seq_no")?.zip(number("if_primary_term")?).map_or(Expected::Absent, |(seq_no, term)| Expected::Numbers(seq_no, term));
+    let stored = policies::put(&app.services, &call.context, id, &call.required_json()?["policy"], expected).await?;
+    let body = render(&stored, &json!({"policy": stored.definition}));
+    match expected {
+        Expected::Absent => {
+            Ok(Answer::json(201, &body)?
+                .with_header(LOCATION, &format!("/_plugins/_ism/policies/{}", utf8_percent_encode(id, PATH_SEGMENT))))
+        }
+        Expected::Numbers(..) | Expected::Anything => Answer::ok(&body),
+    }
+}
+
+async fn get(app: App, call: Call) -> Result<Answer> {
+    let stored = policies::get(&app.services, call.value("id"))?;
+    Answer::ok(&render(&stored, &stored.definition))
+}
+
+async fn list(app: App, call: Call) -> Result<Answer> {
+    let (listing, state) = (Listing::of(&call)?, app.services.cluster.state());
+    let found: Vec<_> = state.lifecycle.policies.values().filter(|policy| listing.matches(&policy.id)).cloned().collect();
+    let total = found.len();
+    let entry =
+        |policy: Arc<StoredPolicy>| json!({"_id": policy.id, "_seq_no": policy.seq_no, "_primary_term": 1, "policy": policy.definition});
+    Answer::ok(&json!({"policies": listing.page(found, SORT_FIELDS)?.into_iter().map(entry).collect::<Vec<_>>(), "total_policies": total}))
+}
+
+/// OpenSearch keeps policies in an index, and clients expect the response to a deleted document.
+async fn delete(app: App, call: Call) -> Result<Answer> {
+    call.refresh()?;
+    let deleted = policies::delete(&app.services, &call.context, call.value("id")).await?;
+    Answer::ok(&json!({
+        "_index": ".opendistro-ism-config",
+        "_id": deleted.id,
+        "_version": deleted.version + 1,
+        "result": "deleted",
+        "forced_refresh": true,
+        "_shards": {"total": 1, "successful": 1, "failed": 0},
+        "_seq_no": app.services.cluster.state().lifecycle.next_seq_no.saturating_sub(1),
+        "_primary_term": 1,
+    }))
+}
