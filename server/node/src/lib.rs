@@ -150,10 +150,8 @@ impl Node {
             action::read::contexts::start(&services);
             action::monitor::disk_watch::start(&services);
             action::snapshots::start(&services);
-            action::reindex::start(&services);
             action::security::start(&services);
             action::certificates::start(&services);
-            action::streams::start(&services);
             lifecycle::start(&services);
             ccr::follower::autofollow::start(&services, &services.tasks);
         });
