@@ -198,7 +198,6 @@ not_obeyed! {
     }
     "Tandem lacks the feature that this configures." {
         ClusterDynamic: "cluster.application_templates.enabled", "false", Bool;
-        ClusterDynamic: "cluster.ingest.max_number_processors", "2147483647", int(1);
         ClusterDynamic: "cluster.ingest.system_pipeline_enabled", "true", Bool;
         ClusterDynamic: "cluster.persistent_tasks.allocation.enable", "all", Text;
         ClusterDynamic: "cluster.persistent_tasks.allocation.recheck_interval", "30s", Time;
@@ -210,12 +209,8 @@ not_obeyed! {
         IndexDynamic: "index.query.derived_field.enabled", "true", Bool;
         ClusterDynamic: "monitor.fs.health.enabled", "true", Bool;
         ClusterDynamic: "monitor.fs.health.healthy_timeout_threshold", "60s", Time;
-        Node: "path.repo", "", List;
-        Node: "repositories.url.allowed_urls", "", List;
         ClusterDynamic: "script.max_compilations_rate", "use-context", Text;
         ClusterDynamic: "search.derived_field.enabled", "true", Bool;
-        ClusterDynamic: "snapshot.max_concurrent_operations", "1000", int(1);
-        ClusterDynamic: "snapshot.max_shards_allowed_in_status_api", "200000", int(1);
         ClusterDynamic: "script.context.*.cache_expire", "0ms", Text;
         ClusterDynamic: "script.context.*.cache_max_size", "100", Text;
         ClusterDynamic: "script.context.*.max_compilations_rate", "75/5m", Text;

@@ -5,16 +5,7 @@ use crate::settings::SettingKind::{Bool, Float, Int, List, Memory, Text, Time};
 
 not_obeyed! {
     Warned;
-    "There are no ingest pipelines: documents are indexed as they are sent." {
-        IndexDynamic: "index.default_pipeline", "_none", Text;
-        IndexDynamic: "index.final_pipeline", "_none", Text;
-    }
     "There are no tracers, and only searches and writes have slow logs." {
-        ClusterDynamic: "cluster.search.request.slowlog.level", "TRACE", Text;
-        ClusterDynamic: "cluster.search.request.slowlog.threshold.debug", "-1", Time;
-        ClusterDynamic: "cluster.search.request.slowlog.threshold.info", "-1", Time;
-        ClusterDynamic: "cluster.search.request.slowlog.threshold.trace", "-1", Time;
-        ClusterDynamic: "cluster.search.request.slowlog.threshold.warn", "-1", Time;
         ClusterDynamic: "cluster.service.slow_cluster_manager_task_logging_threshold", "10s", Time;
         ClusterDynamic: "cluster.service.slow_task_logging_threshold", "30s", Time;
         ClusterDynamic: "gateway.slow_write_logging_threshold", "10s", Time;
@@ -28,9 +19,6 @@ not_obeyed! {
     "The slow logs have no such setting." {
         IndexDynamic: "index.indexing.slowlog.*", "", Text;
         IndexDynamic: "index.search.slowlog.*", "", Text;
-    }
-    "The variable TANDEM_LOG sets log levels." {
-        ClusterDynamic: "logger.*", "", Text;
     }
     "Logs go to standard error." {
         Node: "path.logs", "", Text;
@@ -63,9 +51,6 @@ not_obeyed! {
         IndexDynamic: "index.routing.allocation.*", "", Text;
     }
     "This limit is not enforced." {
-        ClusterDynamic: "cat.indices.response.limit.number_of_indices", "-1", int(-1);
-        ClusterDynamic: "cat.segments.response.limit.number_of_indices", "-1", int(-1);
-        ClusterDynamic: "cat.shards.response.limit.number_of_shards", "-1", int(-1);
         IndexDynamic: "index.query.max_nested_depth", "20", int(1);
         ClusterDynamic: "search.cancel_after_time_interval", "-1", Time;
     }
