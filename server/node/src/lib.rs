@@ -14,7 +14,7 @@ pub mod ingest;
 pub mod lifecycle;
 pub mod snapshots;
 
-use action::Services;
+use action::ServiceParts;
 use action::memory::RequestMemory;
 use ccr::CcrServices;
 use indices::IndicesService;
@@ -98,7 +98,7 @@ impl Node {
         let indices =
             IndicesService::new(data.join("indices"), cluster.clone(), remotes.clone(), tasks.clone(), buffer, Arc::clone(&repositories));
         let memory = RequestMemory::new(&settings)?;
-        let services = Services {
+        let services = ServiceParts {
             cluster,
             indices,
             remotes,
@@ -117,7 +117,7 @@ impl Node {
             ingest: Arc::default(),
             repositories,
         };
-        Ok(Node { services: CcrServices::new(services), _lock: lock })
+        Ok(Node { services: CcrServices::new(services.into()), _lock: lock })
     }
 
     /// Calls [`Self::open`] and [`Self::join`], for a single-node cluster.

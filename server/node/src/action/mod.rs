@@ -29,6 +29,8 @@ pub use read::contexts::ReaderContexts;
 
 use crate::indices::IndicesService;
 use serde::{Deserialize, Serialize};
+use std::borrow::Borrow;
+use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use tandem_cluster::ClusterService;
@@ -37,9 +39,29 @@ use tandem_common::env::machine::Machine;
 use tandem_common::settings::SettingSource;
 use tandem_common::{Settings, Tasks};
 
-/// The node services that actions use. Cheap to clone.
+/// The node services that actions use. Dereferences to [`ServiceParts`], and is cheap to clone.
+///
+/// The parts are behind a trait object for the compiler's sake. It proves anew for every boxed future that all it holds is `Send`, by
+/// walking each type down to its last field, and the parts consist of thousands of types.
 #[derive(Clone)]
-pub struct Services {
+pub struct Services(Arc<dyn Borrow<ServiceParts> + Send + Sync>);
+
+impl From<ServiceParts> for Services {
+    fn from(parts: ServiceParts) -> Self {
+        Self(Arc::new(parts))
+    }
+}
+
+impl Deref for Services {
+    type Target = ServiceParts;
+
+    fn deref(&self) -> &ServiceParts {
+        (*self.0).borrow()
+    }
+}
+
+/// What [`Services`] consists of.
+pub struct ServiceParts {
     /// Reads and changes the cluster state.
     pub cluster: ClusterService,
     /// The shard copies of this node.
