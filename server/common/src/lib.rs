@@ -26,13 +26,13 @@ pub mod tasks;
 pub mod tls;
 pub mod units;
 
-/// Boxes the future of an `async fn`. An unboxed body is compiled by every crate that awaits it, so each `pub async fn` of the higher
-/// floors has this attribute. It cuts the build time by a third, and costs one allocation per call.
-pub use async_recursion::async_recursion as boxed;
 pub use backoff::Backoff;
 pub use config::Config;
 pub use context::{Action, Context, Subject};
 pub use error::{Error, Result};
 pub use ids::{AllocationId, Checkpoint, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, SessionId, ShardId};
 pub use settings::{Setting, SettingScope, Settings};
+/// Boxes the future of an `async fn`. An unboxed body is compiled by every crate that awaits it, so each `pub async fn` of the higher
+/// floors has this attribute. It cuts the build time by a third, and costs one allocation per call.
+pub use tandem_macros::boxed;
 pub use tasks::Tasks;
