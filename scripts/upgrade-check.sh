@@ -8,7 +8,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 if (($# == 0)); then
     scripts/upgrade-check.sh 9188c2b
-    exec scripts/upgrade-check.sh 50101f2
+    scripts/upgrade-check.sh 50101f2
+    exec scripts/upgrade-check.sh 531199a
 fi
 
 commit=$(git rev-parse --verify "$1^{commit}")

@@ -20,11 +20,16 @@ struct Sample {
     answers: Vec<(u16, String, String, Option<Value>, Value)>,
 }
 
+fn unpack(format: u32) -> tempfile::TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    let archive = crate_path(&format!("data/format-{format}.tar.gz"));
+    assert!(Command::new("tar").arg("xzf").arg(archive).arg("-C").arg(folder.path()).status().unwrap().success());
+    folder
+}
+
 impl Sample {
     fn open(format: u32) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let archive = crate_path(&format!("data/format-{format}.tar.gz"));
-        assert!(Command::new("tar").arg("xzf").arg(archive).arg("-C").arg(folder.path()).status().unwrap().success());
+        let folder = unpack(format);
         let [east, west] = ["east", "west"].map(|name| {
             let mut node = TestNode::new(NODE, name, name, Vec::new());
             fs::rename(folder.path().join(name), node.data()).unwrap();
@@ -119,4 +124,23 @@ fn data_of_the_first_format_answers_aggregations() {
     node.must(201, "POST", "/logs-a/_doc?refresh=true", Some(&json!({"status": 201, "_doc_count": 10})));
     let found = node.must(200, "POST", "/logs-a/_search", Some(&json!({"size": 0, "aggs": {"a": {"terms": {"field": "status"}}}})));
     assert!(found["aggregations"]["a"]["buckets"].as_array().unwrap().iter().any(|bucket| bucket["doc_count"] == 110), "{found}");
+}
+
+#[test]
+fn the_users_and_the_repository_of_the_fourth_format_are_read() {
+    let folder = unpack(4);
+    let repository = folder.path().join("repository");
+    let mut node = TestNode::new(NODE, "secured", "secured", vec![format!("path.repo={}", repository.display())]);
+    fs::rename(folder.path().join("secured"), node.data()).unwrap();
+    node.secure();
+    node.restart();
+    node.must(200, "GET", "/_cluster/health?wait_for_status=yellow&timeout=20s", None);
+    let reader = node.client_as("reader", "a-password-for-the-Sample-4");
+    let hits = reader.must(200, "GET", "/notes/_search", None)["hits"]["hits"].take();
+    assert_eq!((hits.as_array().unwrap().len(), &hits[0]["_source"]), (1, &json!({"owner": "reader"})));
+    reader.must(403, "DELETE", "/notes", None);
+
+    node.must(200, "PUT", "/_snapshot/old", Some(&json!({"type": "fs", "settings": {"location": repository, "readonly": true}})));
+    node.must(200, "POST", "/_snapshot/old/first/_restore?wait_for_completion=true", None);
+    assert_eq!(node.must(200, "GET", "/events/_count?q=tag:piped", None)["count"], 2);
 }

@@ -90,6 +90,9 @@ pub struct ClusterState {
     /// The definitions of ingest pipelines, by id.
     #[serde(default)]
     pub ingest_pipelines: BTreeMap<String, Arc<serde_json::Value>>,
+    /// The pipelines that indices and templates named before there were pipelines. Writes skip each until it is first stored.
+    #[serde(default)]
+    pub awaited_pipelines: BTreeSet<String>,
     /// The data streams, by name.
     #[serde(default)]
     pub data_streams: BTreeMap<String, Arc<streams::DataStream>>,

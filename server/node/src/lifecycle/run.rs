@@ -17,8 +17,8 @@ use tokio::sync::Semaphore;
 
 /// A policy whose transitions form a cycle rests after this many steps.
 const STEPS_MAX: usize = 100;
-/// The current values of a waiting step change all the time, and each update is a Raft entry.
-const INFO_INTERVAL: Duration = Duration::from_secs(60);
+/// The current values of a waiting step are recorded at every third check, because each update is a Raft entry.
+const CHECKS_PER_UPDATE: u32 = 3;
 /// Force merges take long, and must leave room for other indices to run.
 const FORCE_MERGES_MAX: usize = 2;
 
@@ -30,8 +30,8 @@ pub(super) struct Rest {
     pub(super) since: Instant,
     /// How long it may rest; `None` until the entry changes.
     pub(super) at_most: Option<Duration>,
-    /// When its progress was last recorded.
-    recorded: Instant,
+    /// The checks since its progress was last recorded.
+    checks: u32,
 }
 
 enum Next {
@@ -58,8 +58,8 @@ impl<'a> Runner<'a> {
     }
 
     pub(super) async fn run(&self, uuid: &IndexUuid, before: Option<Rest>) -> Rest {
-        let recorded = before.map_or_else(clock::now, |before| before.recorded);
-        let mut rest = Rest { revision: 0, since: clock::now(), at_most: Some(Duration::MAX), recorded };
+        let checks = before.map_or(0, |before| before.checks.saturating_add(1));
+        let mut rest = Rest { revision: 0, since: clock::now(), at_most: Some(Duration::MAX), checks };
         for _ in 0..STEPS_MAX {
             let state = self.services.cluster.state();
             let Some((index, managed)) = state.index_by_uuid(uuid).zip(state.lifecycle.managed.get(uuid)) else { break };
@@ -104,13 +104,13 @@ impl Turn<'_> {
         let entry =
             after.lifecycle.managed.get(&self.index.uuid).filter(|entry| entry.progress == progress && entry.change.as_ref() == change);
         self.rest.revision = entry.ok_or_else(|| Error::internal("the managed index has changed"))?.revision;
-        self.rest.recorded = clock::now();
+        self.rest.checks = 0;
         Ok(Next::GoOn)
     }
 
     async fn wait(&mut self, progress: &Progress, info: Value, due_in: Option<Duration>) -> Result<Next> {
         let is_news = status(progress) != Some(StepStatus::ConditionNotMet) || progress.info["message"] != info["message"];
-        if is_news || (progress.info != info && clock::now().saturating_duration_since(self.rest.recorded) >= INFO_INTERVAL) {
+        if is_news || (progress.info != info && self.rest.checks >= CHECKS_PER_UPDATE) {
             self.record(with_status(progress, StepStatus::ConditionNotMet, info)).await?;
         }
         Ok(Next::Rest(Some(due_in.unwrap_or(Duration::MAX))))
