@@ -60,11 +60,10 @@ fn a_new_cluster_manager_rolls_a_data_stream_once_and_takes_a_snapshot_before_it
 #[test]
 fn a_follower_waits_for_its_leaders_rollover_and_is_not_fetched_again_after_its_deletion() {
     let (leader, follower) = (TestNode::start(NODE, "lifecycle-leader"), TestNode::start_with(NODE, "lifecycle-follower", &[OFTEN]));
-    put_policy(
-        &follower,
-        "logs-*",
-        &json!([{"name": "all", "actions": [{"replica_count": {"number_of_replicas": 0}}, {"rollover": {}}, {"delete": {}}]}]),
-    );
+    let actions = json!([{"replica_count": {"number_of_replicas": 0}}, {"rollover": {}}]);
+    let hot =
+        json!({"name": "hot", "actions": actions, "transitions": [{"state_name": "gone", "conditions": {"min_rollover_age": "1ms"}}]});
+    put_policy(&follower, "logs-*", &json!([hot, {"name": "gone", "actions": [{"delete": {}}]}]));
     leader.must(200, "PUT", "/logs-000001", Some(&json!({"aliases": {"write": {"is_write_index": true}}})));
     follower.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.east.seeds": [leader.seed()]}})));
     follower.must(

@@ -87,6 +87,8 @@ pub struct Progress {
     pub completed: bool,
     /// Whether a rollover action has rolled the index over; `None` before such an action.
     pub rolled_over: Option<bool>,
+    /// When the action found that the index had been rolled over. A follower has no other record of that.
+    pub rolled_over_at: Option<i64>,
     /// The index that the rollover created.
     pub rolled_over_index_name: Option<String>,
 }

@@ -5,6 +5,7 @@ use crate::action::questions::figures;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_cluster::IndexMetadata;
+use tandem_cluster::state::lifecycle::Progress;
 use tandem_common::{Context, units};
 
 /// What a condition looks at.
@@ -54,7 +55,7 @@ pub(super) struct Condition {
 pub(super) struct Observed<'a> {
     pub(super) index: &'a IndexMetadata,
     pub(super) now_millis: i64,
-    pub(super) state_start_millis: i64,
+    pub(super) progress: &'a Progress,
     pub(super) primaries: Primaries,
 }
 
@@ -84,12 +85,12 @@ impl Primaries {
 impl Condition {
     /// `None` for the rollover age of an index that was never rolled over.
     fn current(&self, observed: &Observed<'_>) -> Option<u64> {
-        let Observed { index, primaries, .. } = observed;
+        let Observed { index, progress, primaries, .. } = observed;
         let age = |since: i64| u64::try_from(observed.now_millis.saturating_sub(since)).unwrap_or(0);
         Some(match self.measure {
             Measure::IndexAge => age(index.creation_date),
-            Measure::RolloverAge => age(index.rollover_info.values().map(|rollover| rollover.time).min()?),
-            Measure::StateAge => age(observed.state_start_millis),
+            Measure::RolloverAge => age(index.rollover_info.values().map(|rollover| rollover.time).min().or(progress.rolled_over_at)?),
+            Measure::StateAge => age(progress.state.as_ref()?.1),
             Measure::Documents => primaries.documents,
             Measure::Size => primaries.bytes,
             Measure::PrimaryShardSize => primaries.largest_bytes,

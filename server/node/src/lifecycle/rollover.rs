@@ -21,34 +21,49 @@ fn target_of<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -> Option<&'
     state.data_stream_of(&index.name).map(|(stream, _)| stream.as_str()).or(configured.filter(|alias| !alias.is_empty())).or(only)
 }
 
+/// Whether a follower's leader was rolled over. A follower has neither rollover info nor write flags, so this looks for the next index: one
+/// with a higher number that has the rollover alias, or without that setting, every alias that may be the write alias.
+fn has_successor(state: &ClusterState, index: &IndexMetadata) -> bool {
+    if let Some((_, stream)) = state.data_stream_of(&index.name) {
+        return stream.write_index() != Some(&index.name);
+    }
+    let flagged = index.aliases.iter().filter(|(_, alias)| alias.is_write_index.is_some()).map(|(name, _)| name.as_str());
+    let aliases: Vec<&str> = target_of(state, index).map_or_else(|| flagged.collect(), |target| vec![target]);
+    let number = |index: &IndexMetadata| index.name.rsplit_once('-').and_then(|(_, number)| number.parse::<u64>().ok());
+    let follows = |other: &IndexMetadata| number(other) > number(index) && aliases.iter().all(|alias| other.aliases.contains_key(*alias));
+    !aliases.is_empty() && state.indices.values().any(|other| follows(other))
+}
+
 impl Attempt<'_> {
     pub(super) async fn rollover_readiness(&mut self, rollover: &Rollover) -> Readiness {
         let (state, index) = (self.services.cluster.state(), self.index);
         if ROLLOVER_SKIP.get(&index.settings) || OLD_ROLLOVER_SKIP.get(&index.settings) {
             return Readiness::Done("Skipped rollover action".into());
         }
+        if self.leader().is_some() {
+            if !has_successor(&state, index) {
+                return self.waiting("Pending rollover of the leader index");
+            }
+            (self.progress.rolled_over, self.progress.rolled_over_at) = (Some(true), Some(clock::wall_millis()));
+            return Readiness::Done("The leader index was rolled over".into());
+        }
         let Some(target) = target_of(&state, index) else { return Readiness::Impossible("Missing rollover_alias index setting".into()) };
         let writes_to = index_names::write_index(&state, target).ok();
         let is_member = index.aliases.contains_key(target) || state.data_streams.contains_key(target);
         let is_write_index = writes_to.is_some_and(|write| write.uuid == index.uuid);
-        // On a follower the old index may just lose its alias, and the leader's next index may not be followed.
-        let is_replaced = !is_write_index && (self.leader().is_some() || (is_member && writes_to.is_some()));
-        if index.rollover_info.contains_key(target) || is_replaced {
-            self.progress.rolled_over = Some(true);
+        if index.rollover_info.contains_key(target) || (is_member && writes_to.is_some() && !is_write_index) {
+            (self.progress.rolled_over, self.progress.rolled_over_at) = (Some(true), Some(clock::wall_millis()));
             return Readiness::Done("This index has already been rolled over using this alias, treating as a success".into());
         }
         if !is_write_index {
             return Readiness::Impossible("Missing alias or not the write index when rollover".into());
-        }
-        if self.leader().is_some() {
-            return self.waiting("Pending rollover of the leader index");
         }
         let conditions = || rollover.any_of.iter().flatten();
         let primaries = match rollover.prevent_empty || conditions().any(|condition| condition.measure.needs_statistics()) {
             true => Primaries::fetch(self.services, &self.context, index).await,
             false => Primaries::default(),
         };
-        let observed = Observed { index, now_millis: clock::wall_millis(), state_start_millis: 0, primaries };
+        let observed = Observed { index, now_millis: clock::wall_millis(), progress: &self.progress, primaries };
         let is_due =
             rollover.any_of.is_empty() || rollover.any_of.iter().any(|group| group.iter().all(|condition| condition.holds(&observed)));
         if is_due && !(rollover.prevent_empty && primaries.documents == 0) {

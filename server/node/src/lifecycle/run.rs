@@ -158,8 +158,7 @@ impl Turn<'_> {
             false => Primaries::default(),
         };
         let now_millis = clock::wall_millis();
-        let observed =
-            Observed { index, now_millis, state_start_millis: progress.state.as_ref().map_or(now_millis, |state| state.1), primaries };
+        let observed = Observed { index, now_millis, progress, primaries };
         let Some(due) =
             state.transitions.iter().find(|transition| transition.condition.as_ref().is_none_or(|condition| condition.holds(&observed)))
         else {
