@@ -139,7 +139,7 @@ fn what_decides_neither_waits_nor_looks_at_the_clock() {
         assert!(!files.is_empty(), "{part} is not there any more");
         for (path, text) in files {
             let code = text.split("#[cfg(test)]").next().unwrap_or_default();
-            for word in [".await", "async fn", "clock::", "rng::", "now()"] {
+            for word in ["async ", "clock::", "rng::", "now()"] {
                 if !path.ends_with("tests.rs") && code.lines().any(|line| !line.trim_start().starts_with("//") && line.contains(word)) {
                     wrong.push(format!("{} has {word}", path.display()));
                 }
