@@ -14,8 +14,12 @@ use std::{
 };
 
 use crate::history::RunClock;
+use base64::Engine as _;
 use flate2::read::GzDecoder;
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use serde_json::Value;
+use tandem_common::tls::Issued;
 
 /// The longest that a connection may stay silent.
 const SILENCE_LIMIT: Duration = Duration::from_secs(60);
@@ -26,6 +30,12 @@ pub struct Client {
     address: String,
     silence_limit: Duration,
     way: Option<Arc<dyn Way>>,
+    is_https: bool,
+    /// The certificate authorities, in PEM.
+    trusted: String,
+    certificate: Option<Issued>,
+    /// Sent with every request that does not name them itself.
+    headers: Vec<(String, String)>,
 }
 
 /// How a thread gets from this machine into a world that is simulated, where time is another too.
@@ -63,13 +73,49 @@ pub struct Response {
 }
 
 impl Client {
-    /// Takes `http://host:port`, with or without a slash at the end.
+    /// Takes `http://host:port` or `https://host:port`, with or without a slash at the end.
     pub fn new(url: &str) -> Result<Self, String> {
-        let address = url.strip_prefix("http://").ok_or_else(|| format!("[{url}] does not start with http://"))?.trim_end_matches('/');
+        let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
+        let address = rest.ok_or_else(|| format!("[{url}] does not start with http:// or https://"))?.trim_end_matches('/');
         if address.contains('/') || !address.contains(':') {
             return Err(format!("[{url}] is not of the form http://host:port"));
         }
-        Ok(Self { address: address.to_owned(), silence_limit: SILENCE_LIMIT, way: None })
+        Ok(Self {
+            address: address.to_owned(),
+            silence_limit: SILENCE_LIMIT,
+            way: None,
+            is_https: url.starts_with("https://"),
+            trusted: String::new(),
+            certificate: None,
+            headers: Vec::new(),
+        })
+    }
+
+    /// The same, trusting these certificate authorities.
+    #[must_use]
+    pub fn trusting(self, pem: &str) -> Self {
+        Self { trusted: pem.to_owned(), ..self }
+    }
+
+    /// The same, showing a client certificate.
+    #[must_use]
+    pub fn with_certificate(self, issued: &Issued) -> Self {
+        Self { certificate: Some(issued.clone()), ..self }
+    }
+
+    /// The same, sending this header with every request.
+    #[must_use]
+    pub fn with_header(mut self, name: &str, value: &str) -> Self {
+        self.headers.retain(|(before, _)| !before.eq_ignore_ascii_case(name));
+        self.headers.push((name.to_owned(), value.to_owned()));
+        self
+    }
+
+    /// The same, signing in with a password.
+    #[must_use]
+    pub fn as_user(self, name: &str, password: &str) -> Self {
+        let pair = base64::engine::general_purpose::STANDARD.encode(format!("{name}:{password}"));
+        self.with_header("Authorization", &format!("Basic {pair}"))
     }
 
     /// The same, with less patience: an answer that does not come for this long is given up.
@@ -98,6 +144,10 @@ impl Client {
     }
 
     pub fn send(&self, request: &Request) -> io::Result<Response> {
+        let is_missing = |(name, _): &&(String, String)| !request.headers.iter().any(|(own, _)| own.eq_ignore_ascii_case(name));
+        let more: Vec<_> = self.headers.iter().filter(is_missing).cloned().collect();
+        let completed = (!more.is_empty()).then(|| Request { headers: [request.headers.clone(), more].concat(), ..request.clone() });
+        let request = completed.as_ref().unwrap_or(request);
         if let Some(way) = &self.way {
             return way.send(&self.address, request, self.silence_limit);
         }
@@ -107,24 +157,61 @@ impl Client {
         stream.set_read_timeout(Some(self.silence_limit))?;
         stream.set_write_timeout(Some(self.silence_limit))?;
         stream.set_nodelay(true)?;
-        stream.write_all(&request.message(&self.address))?;
-
-        let mut answer = Vec::new();
-        stream.read_to_end(&mut answer)?;
+        let (message, mut answer) = (request.message(&self.address), Vec::new());
+        if self.is_https {
+            let config = Arc::new(tls_config(&self.trusted, self.certificate.as_ref())?);
+            let connection = rustls::ClientConnection::new(config, ServerName::from(address.ip())).map_err(io::Error::other)?;
+            let mut stream = rustls::StreamOwned::new(connection, stream);
+            stream.write_all(&message)?;
+            stream.flush()?;
+            stream.read_to_end(&mut answer)?;
+        } else {
+            stream.write_all(&message)?;
+            stream.read_to_end(&mut answer)?;
+        }
         Response::read(request, &answer)
+    }
+
+    /// Sends JSON or no body, and returns the answer. One that is not JSON becomes a string.
+    ///
+    /// # Panics
+    /// When the request fails, or is not answered with `status`.
+    pub fn must(&self, status: u16, method: &str, target: &str, body: Option<&Value>) -> Value {
+        let response = self.send(&json_request(method, target, body)).unwrap_or_else(|error| panic!("{method} {target}: {error}"));
+        assert_eq!(response.status, status, "{method} {target}: {response}");
+        serde_json::from_slice(&response.body).unwrap_or_else(|_| Value::String(response.text()))
     }
 
     /// A request with a JSON body, or none, and a JSON answer.
     pub fn json(&self, method: &str, target: &str, body: Option<&Value>) -> io::Result<(u16, Value)> {
-        let mut request = Request { method: method.to_owned(), target: target.to_owned(), ..Request::default() };
-        if let Some(body) = body {
-            request.headers.push(("Content-Type".to_owned(), "application/json".to_owned()));
-            request.body = Some(body.to_string().into_bytes());
-        }
-        let response = self.send(&request)?;
+        let response = self.send(&json_request(method, target, body))?;
         let value = if response.body.is_empty() { Value::Null } else { serde_json::from_slice(&response.body)? };
         Ok((response.status, value))
     }
+}
+
+fn json_request(method: &str, target: &str, body: Option<&Value>) -> Request {
+    let mut request = Request { method: method.to_owned(), target: target.to_owned(), ..Request::default() };
+    if let Some(body) = body {
+        request.headers.push(("Content-Type".to_owned(), "application/json".to_owned()));
+        request.body = Some(body.to_string().into_bytes());
+    }
+    request
+}
+
+/// The configuration of a TLS client that trusts the authorities in `trusted`, and shows `own`.
+///
+/// # Errors
+/// A certificate or the key cannot be read.
+pub fn tls_config(trusted: &str, own: Option<&Issued>) -> io::Result<rustls::ClientConfig> {
+    let mut roots = rustls::RootCertStore::empty();
+    roots.add_parsable_certificates(CertificateDer::pem_slice_iter(trusted.as_bytes()).flatten());
+    let builder = rustls::ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+    let builder = builder.with_safe_default_protocol_versions().map_err(io::Error::other)?.with_root_certificates(roots);
+    let Some(own) = own else { return Ok(builder.with_no_client_auth()) };
+    let chain = CertificateDer::pem_slice_iter(own.certificate.as_bytes()).flatten().collect();
+    let key = PrivateKeyDer::from_pem_slice(own.key.as_bytes()).map_err(io::Error::other)?;
+    builder.with_client_auth_cert(chain, key).map_err(io::Error::other)
 }
 
 impl Request {
@@ -295,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn only_plain_http_urls_with_a_port_are_taken() {
+    fn only_urls_with_a_port_are_taken() {
         assert!(Client::new("http://127.0.0.1:9200/").is_ok());
         assert!(Client::new("127.0.0.1:9200").is_err());
         assert!(Client::new("http://localhost").is_err());

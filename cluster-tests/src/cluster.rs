@@ -7,6 +7,7 @@ use crate::process::{Placement, TestNode, eventually};
 use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;
+use tandem_common::tls::Authority;
 
 /// How long a cluster may take to turn green.
 pub const GREEN_LIMIT: Duration = Duration::from_secs(60);
@@ -59,6 +60,15 @@ impl TestCluster {
         Self::start_as(program, name, count, &Plan { settings, ..Plan::default() })
     }
 
+    /// Like `start_with`, but with TLS and users. The clients of the nodes sign in as `admin`.
+    ///
+    /// # Panics
+    /// When the cluster does not form.
+    pub fn start_secured(program: &str, name: &str, count: usize, settings: &[&str]) -> Self {
+        let authority = Authority::generate().expect("a certificate authority");
+        Self::start_under(program, name, count, &Plan { settings, ..Plan::default() }, &[], Some(&authority))
+    }
+
     /// Like `start`, configured by `plan`.
     ///
     /// # Panics
@@ -75,6 +85,10 @@ impl TestCluster {
     /// # Panics
     /// When the cluster does not form.
     pub fn start_at(program: &str, name: &str, count: usize, plan: &Plan<'_>, places: &[Placement]) -> Self {
+        Self::start_under(program, name, count, plan, places, None)
+    }
+
+    fn start_under(program: &str, name: &str, count: usize, plan: &Plan<'_>, places: &[Placement], authority: Option<&Authority>) -> Self {
         let names: Vec<String> = LETTERS.chars().take(count).map(|letter| format!("{name}-{letter}")).collect();
         let own = || plan.settings.iter().map(|setting| (*setting).to_owned()).collect();
         let mut nodes: Vec<TestNode> = names.iter().map(|node| TestNode::new(Path::new(program), name, node, own())).collect();
@@ -90,6 +104,9 @@ impl TestCluster {
             }
             if number + plan.small_disks >= count {
                 node.give_disk(SMALL_DISK);
+            }
+            if let Some(authority) = authority {
+                node.secure_with(authority);
             }
         }
         let links: Vec<Link> = nodes.iter_mut().filter_map(|node| Some(Link::to(node, plan.links?))).collect();

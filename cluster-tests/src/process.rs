@@ -9,7 +9,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
+use tandem_common::tls::{Authority, Folder, Issued};
 
+/// The password of `admin` on secured nodes.
+pub const ADMIN_PASSWORD: &str = "correct-horse-Battery-7";
 /// How long a node may take to start.
 const START_LIMIT: Duration = Duration::from_secs(30);
 /// The polling interval of `eventually`.
@@ -29,6 +32,7 @@ pub struct TestNode {
     child: Option<Child>,
     place: Placement,
     environment: Vec<(String, String)>,
+    is_secured: bool,
 }
 
 /// Where a node runs.
@@ -74,6 +78,56 @@ impl TestNode {
         node
     }
 
+    /// Like `start_with`, but with TLS and users. The node's own client signs in as `admin`.
+    ///
+    /// # Panics
+    /// When the node does not start.
+    pub fn start_secured(program: impl Into<PathBuf>, name: &str, settings: &[&str]) -> Self {
+        let settings = settings.iter().map(|setting| (*setting).to_owned()).collect();
+        let mut node = Self::new(program, name, &format!("{name}-1"), settings);
+        node.secure();
+        node.restart();
+        node
+    }
+
+    /// Turns security on at the next start. The node makes its own certificate authority, unless it has one or a join token.
+    pub fn secure(&mut self) {
+        self.is_secured = true;
+        self.configure(["plugins.security.disabled=false".to_owned()]);
+        self.set_variable("OPENSEARCH_INITIAL_ADMIN_PASSWORD", ADMIN_PASSWORD);
+    }
+
+    /// Like `secure`, with the authority that the other nodes of the cluster have.
+    ///
+    /// # Panics
+    /// When the data folder cannot be written.
+    pub fn secure_with(&mut self, authority: &Authority) {
+        let folder = Folder::of(&self.data());
+        folder.secure().and_then(|()| folder.store(authority)).expect("the data folder can be written");
+        self.secure();
+    }
+
+    /// Returns the file with the certificate of the node's authority.
+    pub fn ca_file(&self) -> PathBuf {
+        Folder::of(&self.data()).authority_file()
+    }
+
+    /// Returns the node's certificate authority.
+    ///
+    /// # Panics
+    /// When it has none.
+    pub fn authority(&self) -> Authority {
+        Folder::of(&self.data()).authority().expect("it can be read").expect("the node has an authority")
+    }
+
+    /// Issues a client certificate with the subject `CN=<name>,OU=client,O=Tandem`.
+    ///
+    /// # Panics
+    /// When the node has no authority.
+    pub fn client_certificate(&self, name: &str) -> Issued {
+        self.authority().issue_client(name, Duration::from_secs(3_600)).expect("a certificate")
+    }
+
     /// Creates a node without starting it.
     ///
     /// # Panics
@@ -94,6 +148,7 @@ impl TestNode {
             child: None,
             place: Placement::Here,
             environment: Vec::new(),
+            is_secured: false,
         }
     }
 
@@ -275,14 +330,25 @@ impl TestNode {
         std::fs::read_to_string(self.folder.path().join("log")).unwrap_or_default()
     }
 
-    /// Returns a REST client for the node.
+    /// Returns a REST client for the node. On a secured node it signs in as `admin`.
     pub fn client(&self) -> Client {
-        Client::new(&self.url()).expect("a URL of our own")
+        if self.is_secured { self.client_as("admin", ADMIN_PASSWORD) } else { self.anonymous() }
+    }
+
+    /// Returns a REST client that signs in with a password.
+    pub fn client_as(&self, name: &str, password: &str) -> Client {
+        self.anonymous().as_user(name, password)
+    }
+
+    /// Returns a REST client that trusts the node and shows nothing.
+    pub fn anonymous(&self) -> Client {
+        let client = Client::new(&self.url()).expect("a URL of our own");
+        if self.is_secured { client.trusting(&std::fs::read_to_string(self.ca_file()).unwrap_or_default()) } else { client }
     }
 
     /// Returns the URL of the REST listener.
     pub fn url(&self) -> String {
-        format!("http://{}:{}", self.place.address(), self.http)
+        format!("{}://{}:{}", if self.is_secured { "https" } else { "http" }, self.place.address(), self.http)
     }
 
     /// Returns the address of the gRPC listener.
@@ -390,6 +456,26 @@ pub fn eventually(limit: Duration, what: &str, mut condition: impl FnMut() -> bo
     }
 }
 
+/// Pairs two secured clusters, so that each trusts the other and `follower` knows `leader` under the alias `leader`.
+///
+/// # Panics
+/// When a request fails.
+pub fn pair(leader: &TestNode, follower: &TestNode) {
+    let invitation = leader.must(200, "POST", "/_plugins/_security/api/remote_clusters/_invite", None);
+    let remote = serde_json::json!({"alias": "leader", "seeds": [leader.seed()], "code": invitation["code"]});
+    follower.must(200, "POST", "/_remote/_add", Some(&remote));
+}
+
+/// Sets the roles that the calls of the paired cluster `follower` have at `leader`.
+///
+/// # Panics
+/// When a request fails.
+pub fn set_remote_roles(leader: &TestNode, follower: &TestNode, roles: &[&str]) {
+    let root = follower.must(200, "GET", "/", None);
+    let target = format!("/_plugins/_security/api/remote_clusters/{}", root["cluster_uuid"].as_str().expect("a UUID"));
+    leader.must(200, "PUT", &target, Some(&serde_json::json!({"roles": roles})));
+}
+
 /// Connects `follower` to `leader` under the alias `leader` and starts following.
 ///
 /// # Panics
@@ -397,7 +483,13 @@ pub fn eventually(limit: Duration, what: &str, mut condition: impl FnMut() -> bo
 pub fn follow(leader: &TestNode, follower: &TestNode, leader_index: &str, follower_index: &str) {
     let seeds = serde_json::json!({"persistent": {"cluster.remote.leader.seeds": [leader.seed()]}});
     follower.must(200, "PUT", "/_cluster/settings", Some(&seeds));
-    let start = serde_json::json!({"leader_alias": "leader", "leader_index": leader_index});
+    let mut start = serde_json::json!({"leader_alias": "leader", "leader_index": leader_index});
+    if follower.is_secured {
+        start["use_roles"] = serde_json::json!({
+            "leader_cluster_role": "cross_cluster_replication_leader_full_access",
+            "follower_cluster_role": "cross_cluster_replication_follower_full_access",
+        });
+    }
     follower.must(200, "PUT", &format!("/_plugins/_replication/{follower_index}/_start"), Some(&start));
 }
 

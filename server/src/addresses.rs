@@ -9,17 +9,9 @@ use tandem_common::{Error, Result};
 /// Listens on the first free port of `ports` at `host`.
 ///
 /// # Errors
-/// The host does not resolve, the address is not loopback and `insecure` is false, or no port is free.
-pub(crate) async fn listen(host: &str, ports: PortRange, insecure: bool) -> Result<TcpListener> {
+/// The host does not resolve, or no port is free.
+pub(crate) async fn listen(host: &str, ports: PortRange) -> Result<TcpListener> {
     let ip = resolve(host).await?;
-    if !ip.is_loopback() && !insecure {
-        return Err(Error::IllegalState {
-            reason: format!(
-                "[{host}] can be reached from other machines, and whoever reaches it may do everything: there is no TLS and no authentication. \
-                 If that network is trusted, start with --insecure; else leave network.host at 127.0.0.1"
-            ),
-        });
-    }
     let mut failure = Error::internal("no port to listen on");
     for port in ports.first..=ports.last {
         match net::listen(SocketAddr::new(ip, port)).await {
@@ -64,21 +56,12 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn beyond_loopback_needs_to_be_allowed() {
-        let any = PortRange { first: 0, last: 0 };
-        let refused = listen("0.0.0.0", any, false).await.unwrap_err();
-        assert!(refused.to_string().contains("--insecure"), "{refused}");
-        assert!(listen("127.0.0.1", any, false).await.is_ok());
-        assert!(listen("::1", any, false).await.is_ok() || listen("localhost", any, false).await.is_ok());
-    }
-
-    #[tokio::test]
     async fn of_a_range_the_first_free_port_is_taken() {
-        let taken = listen("127.0.0.1", PortRange { first: 0, last: 0 }, false).await.unwrap();
+        let taken = listen("127.0.0.1", PortRange { first: 0, last: 0 }).await.unwrap();
         let port = taken.local_addr().unwrap().port();
-        assert!(listen("127.0.0.1", PortRange { first: port, last: port }, false).await.is_err());
+        assert!(listen("127.0.0.1", PortRange { first: port, last: port }).await.is_err());
         let range = PortRange { first: port, last: port.saturating_add(50) };
-        let next = listen("127.0.0.1", range, false).await.unwrap().local_addr().unwrap().port();
+        let next = listen("127.0.0.1", range).await.unwrap().local_addr().unwrap().port();
         assert!(next > port && next <= range.last);
     }
 

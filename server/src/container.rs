@@ -43,7 +43,7 @@ pub(crate) fn explain_loopback(config: &Config, http: SocketAddr) {
         let port = http.port();
         tracing::warn!(
             "listening on the container's loopback, which published ports do not reach; to publish on the host's loopback: \
-             docker run -p 127.0.0.1:{port}:{port} -v tandem-data:/data tandem:latest --insecure -E http.host=0.0.0.0"
+             docker run -p 127.0.0.1:{port}:{port} -v tandem-data:/data tandem:latest -E http.host=0.0.0.0"
         );
     }
 }

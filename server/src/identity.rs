@@ -1,32 +1,159 @@
-//! Authentication: decides who the caller is, for REST and for gRPC.
+//! Decides who calls on the transport port.
 //!
-//! Both listeners call [`authenticate`] before they route a request or read its body. There are no credentials yet, so a caller is taken
-//! at its word. That is why a node listens beyond loopback only with `--insecure`.
+//! An open node takes a caller at its word. On a secured node the certificate decides: the headers may only choose which trusted cluster
+//! it is checked against, or make less of a node than it is.
 
 use http::HeaderMap;
-use tandem_cluster::is_another_cluster;
+use parking_lot::Mutex;
+use std::net::IpAddr;
+use std::sync::Arc;
+use tandem_cluster::state::security::SecurityDocument;
 use tandem_cluster::transport::{CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY};
+use tandem_cluster::{ClusterState, is_another_cluster};
 use tandem_common::Subject;
+use tandem_common::tls::{Caller, Chain, RemoteCertificates, Tls};
 
-/// The listener that received a request.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Listener<'a> {
-    Rest,
-    Transport {
-        /// The UUID of this node's cluster; empty before the node has joined one.
-        cluster_uuid: &'a str,
-    },
+/// The other end of one connection.
+pub(crate) struct Peer {
+    pub(crate) address: IpAddr,
+    proof: Proof,
 }
 
-/// Returns the subject that sent these headers.
-pub(crate) fn authenticate(listener: Listener<'_>, headers: &HeaderMap) -> Subject {
-    let Listener::Transport { cluster_uuid } = listener else { return Subject::Everyone };
-    let text = |key: &str| headers.get(key).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let uuid = text(CLUSTER_UUID_KEY);
+enum Proof {
+    /// This node is open, and asks for none.
+    NotNeeded,
+    Plain(Arc<Tls>),
+    Anonymous,
+    Node,
+    /// A certificate that is not a node's.
+    Other(Box<Outsider>),
+}
+
+struct Outsider {
+    tls: Arc<Tls>,
+    chain: Chain,
+    why_no_node: String,
+    /// Verifying a chain takes far longer than a call, so it is repeated only when the security document has changed.
+    last: Mutex<Option<Verdict>>,
+}
+
+struct Verdict {
+    document: Arc<SecurityDocument>,
+    uuid: String,
+    name: Option<String>,
+}
+
+/// Who a caller is.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Identity {
+    /// It may call every service: it has a node's certificate, or there is no TLS to tell.
+    Insider(Subject),
+    /// A trusted cluster.
+    Remote(Subject),
+    /// Nobody that is known, and why.
+    Stranger(String),
+}
+
+impl Peer {
+    /// A peer of an open node.
+    pub(crate) fn of_open_node(address: IpAddr) -> Self {
+        Self { address, proof: Proof::NotNeeded }
+    }
+
+    /// A peer that has shown `caller` in its handshake.
+    pub(crate) fn new(address: IpAddr, tls: &Arc<Tls>, caller: Caller) -> Self {
+        let proof = match caller {
+            Caller::Plain => Proof::Plain(Arc::clone(tls)),
+            Caller::Anonymous => Proof::Anonymous,
+            Caller::Certified(chain) => match tls.check_node(&chain) {
+                Ok(()) => Proof::Node,
+                Err(why_no_node) => {
+                    Proof::Other(Box::new(Outsider { tls: Arc::clone(tls), chain: *chain, why_no_node, last: Mutex::default() }))
+                }
+            },
+        };
+        Self { address, proof }
+    }
+
+    /// Whether the connection uses TLS.
+    pub(crate) fn is_encrypted(&self) -> bool {
+        !matches!(self.proof, Proof::NotNeeded | Proof::Plain(_))
+    }
+
+    /// Whether no call but those of `Enrolment` could succeed now.
+    pub(crate) fn is_stranger(&self, state: &ClusterState) -> bool {
+        match &self.proof {
+            Proof::NotNeeded | Proof::Node => false,
+            Proof::Plain(tls) => !tls.is_dual_mode(),
+            Proof::Anonymous => true,
+            Proof::Other(outsider) => !state.security.as_ref().is_some_and(|document| {
+                document.trust.clusters.values().any(|cluster| outsider.is_of(&cluster.certificates))
+                    || outsider.listed_in(document).is_some()
+            }),
+        }
+    }
+
+    /// Returns who has sent a call with these headers.
+    pub(crate) fn identify(&self, state: &ClusterState, headers: &HeaderMap) -> Identity {
+        let claimed = || claimed(&state.cluster_uuid, headers);
+        match &self.proof {
+            Proof::NotNeeded => Identity::Insider(claimed()),
+            Proof::Plain(tls) if tls.is_dual_mode() => Identity::Insider(claimed()),
+            Proof::Plain(_) => Identity::Stranger("this node is secured, and the caller does not use TLS".to_owned()),
+            Proof::Anonymous => Identity::Stranger("the caller has shown no certificate".to_owned()),
+            // Clusters that share their certificates are told apart by their word, as in OpenSearch.
+            Proof::Node => match claimed() {
+                Subject::Node => Identity::Insider(Subject::Node),
+                remote => Identity::Remote(remote),
+            },
+            Proof::Other(outsider) => {
+                let uuid = text(headers, CLUSTER_UUID_KEY);
+                match state.security.as_ref().and_then(|document| outsider.name_as(document, uuid)) {
+                    Some(name) => Identity::Remote(Subject::RemoteCluster { uuid: uuid.to_owned(), name }),
+                    None => Identity::Stranger(format!("{}; nor is it that of a trusted remote cluster", outsider.why_no_node)),
+                }
+            }
+        }
+    }
+}
+
+impl Outsider {
+    fn is_of(&self, certificates: &RemoteCertificates) -> bool {
+        self.tls.is_of_remote(&self.chain, certificates)
+    }
+
+    /// Returns the name of the list of the route `nodesdn` that holds this certificate.
+    fn listed_in(&self, document: &SecurityDocument) -> Option<String> {
+        let holds = |nodes_dn: &[String]| self.is_of(&RemoteCertificates { trusted_cas: String::new(), nodes_dn: nodes_dn.to_vec() });
+        document.nodes_dn.iter().find(|(_, nodes_dn)| holds(nodes_dn)).map(|(name, _)| name.clone())
+    }
+
+    /// Returns the name of the cluster `uuid`, if the certificate is one of its nodes'.
+    fn name_as(&self, document: &Arc<SecurityDocument>, uuid: &str) -> Option<String> {
+        let mut last = self.last.lock();
+        if let Some(verdict) = last.as_ref().filter(|verdict| Arc::ptr_eq(&verdict.document, document) && verdict.uuid == uuid) {
+            return verdict.name.clone();
+        }
+        let name = match document.trust.clusters.get(uuid) {
+            Some(cluster) => self.is_of(&cluster.certificates).then(|| cluster.name.clone()),
+            None => self.listed_in(document),
+        };
+        *last = Some(Verdict { document: Arc::clone(document), uuid: uuid.to_owned(), name: name.clone() });
+        name
+    }
+}
+
+fn text<'a>(headers: &'a HeaderMap, key: &str) -> &'a str {
+    headers.get(key).and_then(|value| value.to_str().ok()).unwrap_or_default()
+}
+
+/// Returns who the headers say that the caller is. `cluster_uuid` is empty before this node has joined a cluster.
+fn claimed(cluster_uuid: &str, headers: &HeaderMap) -> Subject {
+    let uuid = text(headers, CLUSTER_UUID_KEY);
     if headers.contains_key(MEMBER_KEY) && !is_another_cluster(uuid, cluster_uuid) {
         return Subject::Node;
     }
-    Subject::RemoteCluster { uuid: uuid.to_owned(), name: text(CLUSTER_NAME_KEY).to_owned() }
+    Subject::RemoteCluster { uuid: uuid.to_owned(), name: text(headers, CLUSTER_NAME_KEY).to_owned() }
 }
 
 #[cfg(test)]
@@ -34,22 +161,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_member_header_counts_only_on_the_transport_port_and_within_one_cluster() {
-        let transport = Listener::Transport { cluster_uuid: "ours" };
+    fn the_member_header_counts_only_within_one_cluster() {
         let remote = |uuid: &str| Subject::RemoteCluster { uuid: uuid.to_owned(), name: String::new() };
-        for (listener, member, uuid, expected) in [
-            (transport, true, "ours", Subject::Node),
-            (transport, true, "", Subject::Node),
-            (transport, true, "theirs", remote("theirs")),
-            (transport, false, "ours", remote("ours")),
-            (Listener::Rest, true, "ours", Subject::Everyone),
-        ] {
+        for (member, uuid, expected) in
+            [(true, "ours", Subject::Node), (true, "", Subject::Node), (true, "theirs", remote("theirs")), (false, "ours", remote("ours"))]
+        {
             let mut headers = HeaderMap::new();
             headers.insert(CLUSTER_UUID_KEY, uuid.parse().unwrap());
             if member {
                 headers.insert(MEMBER_KEY, 1.into());
             }
-            assert_eq!(authenticate(listener, &headers), expected, "{listener:?} {headers:?}");
+            assert_eq!(claimed("ours", &headers), expected, "{headers:?}");
         }
     }
 }

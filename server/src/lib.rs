@@ -13,6 +13,7 @@ mod identity;
 pub mod logging;
 pub mod rest;
 mod run;
+mod security;
 mod server;
 
 pub use run::main;

@@ -44,8 +44,8 @@ pub fn main() -> ExitCode {
 
 /// Runs a node until SIGTERM or SIGINT.
 async fn run(arguments: &Arguments) -> Result<()> {
-    logging::start();
     let config = arguments.config()?;
+    logging::start_configured(&config.settings());
     tandem_engine::analysis::set_config_folder(&config.folder())?;
     for warning in &config.warnings {
         tracing::warn!("{warning}");
@@ -58,6 +58,7 @@ async fn run(arguments: &Arguments) -> Result<()> {
         _ = terminate.recv() => return Ok(()),
         _ = interrupt.recv() => return Ok(()),
     };
+    logging::follow(server.node().services());
     say(server.banner().as_bytes());
     let name = tokio::select! {
         _ = terminate.recv() => "SIGTERM",

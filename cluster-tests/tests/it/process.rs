@@ -47,10 +47,10 @@ fn an_unknown_setting_is_refused_with_the_nearest_one() {
 }
 
 #[test]
-fn a_node_does_not_listen_beyond_loopback_unless_told_so() {
+fn an_open_node_does_not_listen_beyond_loopback_unless_told_so() {
     let folder = tempfile::tempdir().unwrap();
     let output = Command::new(NODE)
-        .args(["-E", "network.host=0.0.0.0", "-E", "http.port=0", "-E", "transport.port=0"])
+        .args(["-E", "network.host=0.0.0.0", "-E", "http.port=0", "-E", "transport.port=0", "-E", "plugins.security.disabled=true"])
         .args(["-E", &format!("path.data={}", folder.path().display())])
         .output()
         .unwrap();

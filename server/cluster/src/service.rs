@@ -22,6 +22,7 @@ use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::planted::{self, Bug};
 use tandem_common::settings::catalogue::NO_CLUSTER_MANAGER_BLOCK;
+use tandem_common::tls::Tls;
 use tandem_common::{Action, Context, Error, NodeId, Result, Settings, Tasks};
 use tandem_proto::cluster as wire;
 use tokio::sync::{mpsc, watch};
@@ -57,6 +58,7 @@ pub struct ClusterService {
     pub(crate) node: Arc<DiscoveryNode>,
     pub(crate) cluster_name: Arc<str>,
     pub(crate) peers: Peers,
+    tls: Option<Arc<Tls>>,
     pub(crate) lease: Arc<Lease>,
     pub(crate) contacts: Arc<Contacts>,
     /// The settings from this node's configuration that apply cluster-wide while it is the cluster manager.
@@ -83,9 +85,18 @@ impl ClusterService {
     /// A damaged log or snapshot; a configured setting that the cluster would refuse.
     #[tandem_common::boxed]
     pub async fn open(config: ClusterConfig, tasks: &Tasks) -> Result<Self> {
+        Self::open_with(config, None, tasks).await
+    }
+
+    /// Like [`Self::open`], for a node that may have TLS.
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    #[tandem_common::boxed]
+    pub async fn open_with(config: ClusterConfig, tls: Option<Arc<Tls>>, tasks: &Tasks) -> Result<Self> {
         let configured = decided_by_manager(&config.settings);
         check_cluster(&configured, "node")?;
-        let peers = Peers::new(&config.cluster_name);
+        let peers = Peers::new(&config.cluster_name).with_tls(tls.clone());
         let raft = RaftNode::open(&config.node.id, &config.folder, peers.clone()).await?;
         let (queue, waiting) = mpsc::channel(QUEUE_MAX);
         let service = Self {
@@ -95,6 +106,7 @@ impl ClusterService {
             node: Arc::new(config.node),
             cluster_name: config.cluster_name.into(),
             peers,
+            tls,
             lease: Arc::default(),
             contacts: Arc::new(Contacts::new()),
             configured: Arc::new(configured),
@@ -167,6 +179,11 @@ impl ClusterService {
     /// Connections to the other nodes.
     pub fn peers(&self) -> &Peers {
         &self.peers
+    }
+
+    /// The TLS of this node, unless it is open.
+    pub fn tls(&self) -> Option<&Arc<Tls>> {
+        self.tls.as_ref()
     }
 
     /// Whether this process is a member according to its local state. Before it joins, that state is left over from an earlier process.

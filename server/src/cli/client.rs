@@ -3,6 +3,7 @@
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use std::time::Duration;
 use tandem_common::env::{clock, net};
+use tandem_common::tls::{self, Issued, Stream};
 use tandem_common::{Error, Result};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
@@ -16,7 +17,7 @@ const ESCAPED: &AsciiSet = &CONTROLS.add(b' ');
 pub(super) struct Request {
     /// `GET` and so on.
     pub(super) method: String,
-    /// `http://host:port`, with or without a path before the request's own.
+    /// `http://host:port` or `https://host:port`, with or without a path before the request's own.
     pub(super) url: String,
     /// The path with its query.
     pub(super) path: String,
@@ -24,6 +25,17 @@ pub(super) struct Request {
     pub(super) body: Vec<u8>,
     /// The type of the body.
     pub(super) content_type: String,
+}
+
+/// Whom the client trusts, and what it shows.
+#[derive(Default)]
+pub(super) struct Access {
+    /// The certificate authorities, in PEM; `None` for those of the system.
+    pub(super) trusted: Option<Vec<u8>>,
+    /// A client certificate.
+    pub(super) certificate: Option<Issued>,
+    /// The value of the header `authorization`.
+    pub(super) authorization: Option<String>,
 }
 
 /// What came back.
@@ -52,17 +64,24 @@ impl Response {
 ///
 /// # Errors
 /// No connection, no answer within `limit`, an answer that is no HTTP.
-pub(super) async fn send(request: &Request, limit: Duration) -> Result<Response> {
+pub(super) async fn send(request: &Request, access: &Access, limit: Duration) -> Result<Response> {
     let exchange = async {
         let (authority, prefix) = split_url(&request.url)?;
         let unreachable = |error: std::io::Error| Error::unreachable(error.to_string());
-        let mut stream = net::connect(&authority).await.map_err(unreachable)?;
+        let mut stream = if request.url.starts_with("https://") {
+            tls::connect_https(&authority, access.trusted.as_deref(), access.certificate.as_ref()).await.map_err(untrusted)?
+        } else {
+            Stream::plain(net::connect(&authority).await.map_err(unreachable)?)
+        };
         let path = if request.path.starts_with('/') { request.path.clone() } else { format!("/{}", request.path) };
         if [&request.method, &request.content_type].iter().any(|text| text.contains(char::is_control)) {
             return Err(Error::illegal_argument("a method or content type must not contain control characters"));
         }
         let target = utf8_percent_encode(&(prefix + &path), ESCAPED).to_string();
         let mut head = format!("{} {target} HTTP/1.1\r\nhost: {authority}\r\nconnection: close\r\n", request.method);
+        if let Some(authorization) = &access.authorization {
+            head.push_str(&format!("authorization: {authorization}\r\n"));
+        }
         if !request.body.is_empty() {
             head.push_str(&format!("content-type: {}\r\n", request.content_type));
         }
@@ -72,7 +91,7 @@ pub(super) async fn send(request: &Request, limit: Duration) -> Result<Response>
         head.push_str("\r\n");
         stream.write_all(head.as_bytes()).await.map_err(unreachable)?;
         // A server may refuse a body before it has read it, and its answer counts more than the broken pipe.
-        let sent = stream.write_all(&request.body).await;
+        let sent = stream.write_all(&request.body).await.and(stream.flush().await);
         let mut bytes = Vec::new();
         let received = stream.take(ANSWER_BYTES_MAX).read_to_end(&mut bytes).await;
         if bytes.is_empty() {
@@ -84,11 +103,20 @@ pub(super) async fn send(request: &Request, limit: Duration) -> Result<Response>
     clock::timeout(limit, exchange).await.unwrap_or_else(|| Err(Error::Timeout { reason: format!("no answer within {limit:?}") }))
 }
 
+fn untrusted(error: std::io::Error) -> Error {
+    let advice = match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
+        Some(rustls::Error::InvalidCertificate(_)) => "; --cacert names the authority, which a node keeps in tls/ca.pem of its data",
+        Some(rustls::Error::InvalidMessage(_)) => "; the server may speak plain http://",
+        _ => "",
+    };
+    Error::unreachable(format!("{error}{advice}"))
+}
+
 /// `http://host:port/prefix` as host and port, and the prefix without a slash at its end.
-fn split_url(url: &str) -> Result<(String, String)> {
+pub(super) fn split_url(url: &str) -> Result<(String, String)> {
     let rest = match url.split_once("://") {
-        Some(("http", rest)) => rest,
-        Some((scheme, _)) => return Err(Error::illegal_argument(format!("[{scheme}] is not supported, only http is"))),
+        Some(("http" | "https", rest)) => rest,
+        Some((scheme, _)) => return Err(Error::illegal_argument(format!("[{scheme}] is not supported, only http and https are"))),
         None => url,
     };
     let (authority, prefix) = rest.split_once('/').map_or((rest, String::new()), |(authority, path)| (authority, format!("/{path}")));
@@ -151,7 +179,7 @@ mod tests {
         ] {
             assert_eq!(split_url(url).unwrap(), (authority.to_owned(), prefix.to_owned()), "{url}");
         }
-        assert!(split_url("https://a").is_err());
+        assert!(split_url("ftp://a").is_err());
     }
 
     #[test]

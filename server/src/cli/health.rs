@@ -1,7 +1,8 @@
 //! `tandem health`: how a cluster is, for people and for scripts that wait.
 
-use super::client::{Request, send};
-use super::{complain, say, url_or_default};
+use super::client::{Access, Request, send};
+use super::target::Target;
+use super::{complain, say};
 use clap::ValueEnum;
 use serde_json::Value;
 use std::process::ExitCode;
@@ -25,9 +26,11 @@ pub struct Arguments {
     /// How long to wait, such as 30s
     #[arg(long, default_value = "30s")]
     timeout: String,
-    /// The URL of a node
-    #[arg(long)]
-    url: Option<String>,
+    /// Wait only until the node has joined its cluster and takes requests; needs no password
+    #[arg(long, conflicts_with = "wait")]
+    ready: bool,
+    #[command(flatten)]
+    target: Target,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -62,8 +65,8 @@ pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode> {
     let wanted = arguments.wait.unwrap_or(Status::Yellow);
     loop {
         let left = deadline.saturating_duration_since(clock::now());
-        let outcome = ask(arguments, wanted, left.min(ONE_WAIT_MAX)).await;
-        let last = arguments.wait.is_none() || left <= RETRY_INTERVAL;
+        let outcome = if arguments.ready { ask_ready(arguments).await } else { ask(arguments, wanted, left.min(ONE_WAIT_MAX)).await };
+        let last = (arguments.wait.is_none() && !arguments.ready) || left <= RETRY_INTERVAL;
         match outcome {
             Ok((status, line)) if last || status.is_some_and(|status| status >= wanted) => {
                 say(line.as_bytes());
@@ -78,18 +81,20 @@ pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode> {
     }
 }
 
+async fn ask_ready(arguments: &Arguments) -> Result<(Option<Status>, String)> {
+    let (url, access) = arguments.target.resolve()?;
+    let request = Request { method: "GET".to_owned(), url, path: "/_health/ready".to_owned(), ..Request::default() };
+    let response = send(&request, &Access { authorization: None, ..access }, ONE_WAIT_MAX).await?;
+    Ok(((response.status == 200).then_some(Status::Green), format!("{}\n", String::from_utf8_lossy(&response.body))))
+}
+
 async fn ask(arguments: &Arguments, wanted: Status, wait: Duration) -> Result<(Option<Status>, String)> {
     let query = match arguments.wait {
         Some(_) => format!("?wait_for_status={}&timeout={}ms", wanted.word(), wait.as_millis()),
         None => String::new(),
     };
-    let request = Request {
-        method: "GET".to_owned(),
-        url: url_or_default(arguments.url.as_deref()),
-        path: format!("/_cluster/health{query}"),
-        ..Request::default()
-    };
-    let response = send(&request, wait + Duration::from_secs(5)).await?;
+    let request = Request { method: "GET".to_owned(), path: format!("/_cluster/health{query}"), ..Request::default() };
+    let response = arguments.target.send(request, wait + Duration::from_secs(5)).await?;
     let body: Value = serde_json::from_slice(&response.body).unwrap_or(Value::Null);
     let text = |name: &str| body.get(name).map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned)).unwrap_or_default();
     let Some(status) = body.get("status").and_then(Value::as_str).and_then(Status::of) else {

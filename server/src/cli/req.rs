@@ -1,7 +1,8 @@
 //! `tandem req`: one request, its answer on standard output.
 
-use super::client::{Request, send};
-use super::{complain, say, stdin, url_or_default};
+use super::client::Request;
+use super::target::Target;
+use super::{complain, say, stdin};
 use flate2::read::MultiGzDecoder;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -26,9 +27,8 @@ pub struct Arguments {
     /// `-` reads the body from standard input, whatever it is and however long it takes; piped JSON is read without it
     #[arg(value_parser = ["-"], conflicts_with_all = ["body", "body_file", "gzip_file"])]
     stdin: Option<String>,
-    /// The URL of a node
-    #[arg(long)]
-    url: Option<String>,
+    #[command(flatten)]
+    target: Target,
     /// The body
     #[arg(long, conflicts_with_all = ["body_file", "gzip_file"])]
     body: Option<String>,
@@ -68,12 +68,12 @@ pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode> {
     let default_type = if arguments.takes_lines() { "application/x-ndjson" } else { "application/json" };
     let request = Request {
         method: arguments.method.to_ascii_uppercase(),
-        url: url_or_default(arguments.url.as_deref()),
         path: arguments.path.clone(),
         body: body(arguments).await?,
         content_type: arguments.content_type.clone().unwrap_or_else(|| default_type.to_owned()),
+        ..Request::default()
     };
-    let response = send(&request, ANSWER_WAIT_MAX).await?;
+    let response = arguments.target.send(request, ANSWER_WAIT_MAX).await?;
     let succeeded = arguments.expect.map_or(response.status < 400, |expected| response.status == expected);
     if arguments.with_status {
         say(format!("{}\n", response.status).as_bytes());
@@ -88,7 +88,7 @@ pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode> {
         }
     }
     if !succeeded {
-        complain(&format!("{} {} answered {}", request.method, request.path, response.status));
+        complain(&format!("{} {} answered {}", arguments.method.to_ascii_uppercase(), arguments.path, response.status));
     }
     Ok(if succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -2,30 +2,33 @@
 //!
 //! - *What it is*: one listener, and one file per service.
 //! - *Types to know*: [`serve`].
-//! - **Invariants**: a handler unwraps the request, makes one call and wraps the result. Errors keep their types.
+//! - **Invariants**: each service stands behind a gate that says whom it is for. A handler unwraps the request,
+//!   makes one call and wraps the result. Errors keep their types.
 //! - *How it fails*: with a status that carries the error.
 //! - *How it is tested*: with two clusters in `cluster-tests`.
 
 mod cluster;
+mod enrolment;
+mod gate;
 mod history;
 mod remote_search;
 mod shard;
 mod sockets;
 
-use crate::identity::{Listener, authenticate};
+use gate::{Gate, OpenTo};
 use std::time::Duration;
-use tandem_cluster::ClusterService;
 use tandem_cluster::transport::{MESSAGE_BYTES_MAX, OPAQUE_ID_KEY, status};
 use tandem_common::env::net::TcpListener;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, Context, Error, Result, Subject};
 use tandem_node::ccr::CcrServices;
 use tandem_proto::cluster::cluster_server::ClusterServer;
+use tandem_proto::cluster::enrolment_server::EnrolmentServer;
 use tandem_proto::history::history_server::HistoryServer;
 use tandem_proto::shard::remote_search_server::RemoteSearchServer;
 use tandem_proto::shard::shard_server::ShardServer;
 use tonic::codec::CompressionEncoding;
-use tonic::service::interceptor::{InterceptedService, InterceptorLayer};
+use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Server;
 use tonic::{Request, Response, Status};
 
@@ -46,6 +49,9 @@ const STREAMS_MAX: u32 = 1_024;
 /// The listener fails.
 pub async fn serve(listener: TcpListener, services: CcrServices, stopping: CancellationToken) -> Result<()> {
     let members = services.cluster.clone();
+    let gate = |open_to| Gate { cluster: members.clone(), open_to };
+    let enrolment = EnrolmentServer::new(enrolment::EnrolmentHandlers { services: services.clone() })
+        .max_decoding_message_size(enrolment::MESSAGE_BYTES_MAX);
     let history = HistoryServer::new(history::HistoryHandlers { services: services.clone(), stopping: stopping.clone() })
         // Applies only to clients that accept gzip.
         .send_compressed(CompressionEncoding::Gzip)
@@ -67,32 +73,14 @@ pub async fn serve(listener: TcpListener, services: CcrServices, stopping: Cance
         .initial_stream_window_size(WINDOW_BYTES)
         .initial_connection_window_size(WINDOW_BYTES)
         .max_concurrent_streams(STREAMS_MAX)
-        .layer(InterceptorLayer::new(authenticated(members.clone())))
-        .add_service(InterceptedService::new(history, members_only(&members)))
-        .add_service(InterceptedService::new(search, members_only(&members)))
-        .add_service(cluster)
-        .add_service(InterceptedService::new(shard, members_only(&members)))
-        .serve_with_incoming_shutdown(sockets::accepted(listener), stopping.cancelled_owned())
+        .add_service(InterceptedService::new(history, gate(OpenTo::NodesAndRemotes)))
+        .add_service(InterceptedService::new(search, gate(OpenTo::NodesAndRemotes)))
+        .add_service(InterceptedService::new(cluster, gate(OpenTo::Coordination)))
+        .add_service(InterceptedService::new(shard, gate(OpenTo::Nodes)))
+        .add_service(InterceptedService::new(enrolment, gate(OpenTo::Strangers)))
+        .serve_with_incoming_shutdown(sockets::accepted(listener, members.clone()), stopping.cancelled_owned())
         .await
         .map_err(|error| Error::Io { reason: format!("the gRPC door failed: {error}") })
-}
-
-/// Attaches the caller's [`Subject`] to every call of every service.
-fn authenticated(cluster: ClusterService) -> impl FnMut(Request<()>) -> Result<Request<()>, Status> + Clone {
-    move |mut request| {
-        let subject = authenticate(Listener::Transport { cluster_uuid: &cluster.state().cluster_uuid }, request.metadata().as_ref());
-        request.extensions_mut().insert(subject);
-        Ok(request)
-    }
-}
-
-/// Rejects calls until this process has joined the cluster. Before that, its cluster state may be stale and lack existing indices.
-fn members_only(cluster: &ClusterService) -> impl FnMut(Request<()>) -> std::result::Result<Request<()>, Status> + Clone + use<> {
-    let cluster = cluster.clone();
-    move |request| match cluster.is_member() {
-        true => Ok(request),
-        false => Err(status::from_error(&Error::ShardNotReady { reason: "the node has not joined its cluster yet".into() })),
-    }
 }
 
 /// Builds the context of a call: subject, action and deadline.

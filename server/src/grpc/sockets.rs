@@ -1,62 +1,134 @@
-//! The connections of the gRPC listener, adapted for tonic.
+//! The connections of the gRPC listener, with their handshakes, adapted for tonic.
 
-use futures::Stream;
+use crate::identity::Peer;
+use futures::future::BoxFuture;
+use futures::stream::{BoxStream, StreamExt as _};
 use std::io;
+use std::net::SocketAddr;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
-use tandem_common::env::net::{TcpListener, TcpStream};
+use std::time::Duration;
+use tandem_cluster::ClusterService;
+use tandem_cluster::transport::enrolment;
+use tandem_common::env::clock;
+use tandem_common::env::net::{Direction, TcpListener, TcpStream};
+use tandem_common::tls::{Stream, Tls};
+use tandem_node::audit;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::sync::Semaphore;
 use tonic::transport::server::Connected;
 
 /// The limit on a connection's unsent bytes, so that the reply to a ping queues behind no more than this.
 const UNSENT_MAX: u32 = 64 << 10;
+/// How many handshakes run at once. Further connections wait in the accept backlog.
+const HANDSHAKES_MAX: usize = 512;
+/// How many connections of callers that are not trusted are open at once. Further ones are closed.
+const STRANGERS_MAX: usize = 128;
+/// How long each of them is kept: for one call of `Enrolment`.
+const STRANGER_LIFETIME: Duration = enrolment::LIMIT.saturating_add(Duration::from_secs(2));
 
 /// A connection of another node or cluster.
-pub(super) struct Socket(TcpStream);
-
-/// The stream of accepted connections.
-pub(super) fn accepted(listener: TcpListener) -> impl Stream<Item = io::Result<Socket>> {
-    futures::stream::unfold(listener, |listener| async { Some((configured(listener.next_connection().await), listener)) })
+pub(super) struct Socket {
+    stream: Stream,
+    peer: Arc<Peer>,
+    life: Life,
 }
 
-fn configured(socket: TcpStream) -> io::Result<Socket> {
+enum Life {
+    Unlimited,
+    Until(BoxFuture<'static, ()>),
+    Over,
+}
+
+/// The stream of accepted connections.
+pub(super) fn accepted(listener: TcpListener, cluster: ClusterService) -> BoxStream<'static, io::Result<Socket>> {
+    let connections = futures::stream::unfold(listener, |listener| async { Some((listener.next_connection().await, listener)) });
+    let Some(tls) = cluster.tls().cloned() else {
+        let plain = |(socket, from): (TcpStream, SocketAddr)| -> io::Result<Socket> {
+            Ok(Socket { stream: Stream::plain(configured(socket)?), peer: Arc::new(Peer::of_open_node(from.ip())), life: Life::Unlimited })
+        };
+        return connections.map(plain).boxed();
+    };
+    let strangers = Arc::new(Semaphore::new(STRANGERS_MAX));
+    let handshakes =
+        connections.map(move |(socket, from)| secured(socket, from, Arc::clone(&tls), cluster.clone(), Arc::clone(&strangers)));
+    handshakes.buffer_unordered(HANDSHAKES_MAX).filter_map(|socket| std::future::ready(socket.map(Ok))).boxed()
+}
+
+async fn secured(socket: TcpStream, from: SocketAddr, tls: Arc<Tls>, cluster: ClusterService, strangers: Arc<Semaphore>) -> Option<Socket> {
+    let socket = configured(socket).ok()?;
+    let (stream, caller) = tls.accept_transport(socket).await.inspect_err(|error| refused_handshake(from, error)).ok()?;
+    let peer = Arc::new(Peer::new(from.ip(), &tls, caller));
+    if !peer.is_stranger(&cluster.state()) {
+        return Some(Socket { stream, peer, life: Life::Unlimited });
+    }
+    let place = strangers.try_acquire_owned().ok()?;
+    let life = Life::Until(Box::pin(async move {
+        clock::sleep(STRANGER_LIFETIME).await;
+        drop(place);
+    }));
+    Some(Socket { stream, peer, life })
+}
+
+fn refused_handshake(from: SocketAddr, error: &io::Error) {
+    // A probe that only looks whether the port is open.
+    if error.kind() != io::ErrorKind::UnexpectedEof {
+        audit::refused_peer(Some(from.ip()), &error.to_string());
+    }
+}
+
+fn configured(socket: TcpStream) -> io::Result<TcpStream> {
     // tonic sets no options on sockets that it is given: without this, small answers wait 40 ms for an acknowledgement.
     socket.set_nodelay(true)?;
     socket.set_unsent_max(UNSENT_MAX)?;
-    Ok(Socket(socket))
+    Ok(socket.metered(Direction::Accepted))
+}
+
+impl Socket {
+    /// Returns the stream, unless the time of a stranger is up.
+    fn alive(&mut self, context: &mut Context<'_>) -> io::Result<Pin<&mut Stream>> {
+        if let Life::Until(end) = &mut self.life
+            && end.as_mut().poll(context).is_ready()
+        {
+            self.life = Life::Over;
+        }
+        if matches!(self.life, Life::Over) { Err(io::ErrorKind::TimedOut.into()) } else { Ok(Pin::new(&mut self.stream)) }
+    }
 }
 
 impl Connected for Socket {
-    type ConnectInfo = ();
+    type ConnectInfo = Arc<Peer>;
 
-    /// No connection info is needed, because each call carries its caller's identity.
-    fn connect_info(&self) -> Self::ConnectInfo {}
+    fn connect_info(&self) -> Self::ConnectInfo {
+        Arc::clone(&self.peer)
+    }
 }
 
 impl AsyncRead for Socket {
-    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_read(context, buffer)
+    fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        self.get_mut().alive(context)?.poll_read(context, buffer)
     }
 }
 
 impl AsyncWrite for Socket {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(context, bytes)
+    fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        self.get_mut().alive(context)?.poll_write(context, bytes)
     }
 
-    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_flush(context)
+    fn poll_flush(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.get_mut().alive(context)?.poll_flush(context)
     }
 
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(context)
+    fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.get_mut().alive(context)?.poll_shutdown(context)
     }
 
-    fn poll_write_vectored(mut self: Pin<&mut Self>, context: &mut Context<'_>, parts: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write_vectored(context, parts)
+    fn poll_write_vectored(self: Pin<&mut Self>, context: &mut Context<'_>, parts: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
+        self.get_mut().alive(context)?.poll_write_vectored(context, parts)
     }
 
     fn is_write_vectored(&self) -> bool {
-        self.0.is_write_vectored()
+        self.stream.is_write_vectored()
     }
 }

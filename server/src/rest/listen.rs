@@ -1,4 +1,4 @@
-//! The HTTP listener: a connection limit, idle and header timeouts, and graceful shutdown.
+//! The HTTP listener: TLS, a connection limit, idle and header timeouts, and graceful shutdown.
 
 use super::dispatch::Dispatcher;
 use super::request_target::TargetRepair;
@@ -7,6 +7,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
 use parking_lot::Mutex;
 use std::io;
+use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -15,7 +16,9 @@ use std::time::Duration;
 use tandem_common::Tasks;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::net::{TcpListener, TcpStream};
+use tandem_common::tls::{PeerCertificate, Stream, Tls};
 use tandem_node::action::ConnectionCounts;
+use tandem_node::audit;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Semaphore;
 
@@ -33,38 +36,65 @@ const READ_BYTES_MIN: usize = 64 << 10;
 const STREAMS_MAX: u32 = 200;
 
 /// Dispatches requests from `listener` to `door` and counts connections, until `tasks` is stopped. Requests in flight then finish.
-pub fn serve(listener: TcpListener, door: Dispatcher, counts: Arc<ConnectionCounts>, tasks: &Tasks) {
+pub fn serve(listener: TcpListener, door: Dispatcher, tls: Option<Arc<Tls>>, counts: Arc<ConnectionCounts>, tasks: &Tasks) {
     let head_bytes_max = door.head_bytes_max();
     let spawner = tasks.clone();
     tasks.spawn_graceful("rest listener", async move {
         let stopping = spawner.cancellation();
         let free = Arc::new(Semaphore::new(CONNECTIONS_MAX));
         loop {
-            let (Ok(permit), stream) = (tokio::select! {
+            let (Ok(permit), (socket, from)) = (tokio::select! {
                 biased;
                 () = stopping.cancelled() => return,
                 accepted = async { (free.clone().acquire_owned().await, listener.next_connection().await) } => accepted,
             }) else {
                 return;
             };
-            let (door, stopping) = (door.clone(), stopping.clone());
+            let (door, stopping, tls) = (door.clone(), stopping.clone(), tls.clone());
             let requests = spawner.clone();
             let counted = Counted::new(&counts);
             spawner.spawn_graceful("rest connection", async move {
-                serve_connection(stream, door, head_bytes_max, requests, stopping.cancelled()).await;
+                if let Some(Some(client)) = stopping.run_until_cancelled(Client::accept(socket, from, tls)).await {
+                    serve_connection(client, door, head_bytes_max, requests, stopping.cancelled()).await;
+                }
                 drop((permit, counted));
             });
         }
     });
 }
 
-async fn serve_connection(stream: TcpStream, door: Dispatcher, head_bytes_max: usize, tasks: Tasks, stopping: impl Future<Output = ()>) {
-    if stream.set_nodelay(true).is_err() {
-        return;
+/// A connection after its handshake.
+struct Client {
+    stream: Stream,
+    address: SocketAddr,
+    certificate: Option<PeerCertificate>,
+}
+
+impl Client {
+    async fn accept(socket: TcpStream, address: SocketAddr, tls: Option<Arc<Tls>>) -> Option<Self> {
+        socket.set_nodelay(true).ok()?;
+        let Some(tls) = tls else { return Some(Self { stream: Stream::plain(socket), address, certificate: None }) };
+        match tls.accept_http(socket).await {
+            Ok((stream, certificate)) => Some(Self { stream, address, certificate }),
+            // A probe that only looks whether the port is open.
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => None,
+            Err(error) => {
+                audit::refused_peer(Some(address.ip()), &error.to_string());
+                None
+            }
+        }
     }
+}
+
+async fn serve_connection(client: Client, door: Dispatcher, head_bytes_max: usize, tasks: Tasks, stopping: impl Future<Output = ()>) {
+    let Client { stream, address, certificate } = client;
     let activity = Arc::new(Mutex::new(Activity::new()));
     let socket = Socket { watched: Watched { stream, activity: activity.clone() }, repair: TargetRepair::default() };
-    let service = service_fn(|request| {
+    let service = service_fn(|mut request: http::Request<hyper::body::Incoming>| {
+        request.extensions_mut().insert(address);
+        if let Some(certificate) = &certificate {
+            request.extensions_mut().insert(certificate.clone());
+        }
         let (door, activity) = (door.clone(), activity.clone());
         async move {
             let running = Running::start(activity);
@@ -195,7 +225,7 @@ impl Drop for Running {
 
 /// A stream that records reads and writes in [`Activity`].
 struct Watched {
-    stream: TcpStream,
+    stream: Stream,
     activity: Arc<Mutex<Activity>>,
 }
 

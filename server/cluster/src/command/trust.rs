@@ -1,21 +1,134 @@
-//! Changes join tokens, pairing codes or paired clusters.
+//! Changes which other clusters are trusted, and the invitations to become one.
 
 use super::Facts;
 use crate::state::ClusterState;
+use crate::state::trust::{Invitation, Trust, TrustedCluster};
 use serde::{Deserialize, Serialize};
-use tandem_common::Result;
+use std::sync::Arc;
+use tandem_common::{Error, Result};
 
-/// Changes join tokens, pairing codes or paired clusters.
+/// How many pairing codes may be open at once.
+const INVITATIONS_MAX: usize = 16;
+/// How many clusters may be trusted. A stranger's certificate is tried against each.
+const CLUSTERS_MAX: usize = 256;
+
+/// Changes the trusted clusters or the invitations.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum TrustCommand {}
+pub enum TrustCommand {
+    /// Opens an invitation, and drops those that have expired.
+    Invite {
+        /// The new invitation.
+        invitation: Invitation,
+        /// The time, in epoch milliseconds.
+        now_millis: i64,
+    },
+    /// Trusts a cluster that has proved to know a pairing code.
+    Pair {
+        /// The invitation that this uses up; `None` on the side where the code was typed.
+        redeemed: Option<Invitation>,
+        /// The cluster's UUID.
+        uuid: String,
+        /// The cluster.
+        cluster: TrustedCluster,
+    },
+    /// Trusts a cluster as an administrator describes it.
+    Put {
+        /// The cluster's UUID.
+        uuid: String,
+        /// The cluster.
+        cluster: TrustedCluster,
+    },
+    /// Ends the trust in a cluster.
+    Remove {
+        /// The cluster's UUID.
+        uuid: String,
+    },
+}
 
 impl TrustCommand {
     /// The source of the command in `_cluster/pending_tasks`.
     pub(super) fn source(&self) -> String {
-        match *self {}
+        match self {
+            Self::Invite { .. } => "invite-remote-cluster".to_owned(),
+            Self::Pair { uuid, .. } | Self::Put { uuid, .. } => format!("trust-remote-cluster [{uuid}]"),
+            Self::Remove { uuid } => format!("distrust-remote-cluster [{uuid}]"),
+        }
     }
 
-    pub(super) fn apply(&self, _state: &mut ClusterState, _facts: &mut Facts) -> Result<()> {
-        match *self {}
+    pub(super) fn apply(&self, state: &mut ClusterState, _facts: &mut Facts) -> Result<()> {
+        let no_users = || Error::illegal_argument("other clusters can be trusted only by a cluster that has users and roles");
+        let document = state.security.as_mut().ok_or_else(no_users)?;
+        let mut trust = document.trust.clone();
+        self.change(&mut trust)?;
+        Arc::make_mut(document).trust = trust;
+        Ok(())
+    }
+
+    fn change(&self, trust: &mut Trust) -> Result<()> {
+        match self {
+            Self::Invite { invitation, now_millis } => {
+                trust.invitations.retain(|open| open.expires_millis > *now_millis);
+                if trust.invitations.len() >= INVITATIONS_MAX {
+                    return Err(Error::illegal_argument(format!("[{INVITATIONS_MAX}] pairing codes are open; use one, or let it expire")));
+                }
+                trust.invitations.push(invitation.clone());
+            }
+            Self::Pair { redeemed, uuid, cluster } => {
+                if let Some(redeemed) = redeemed {
+                    let position = trust.invitations.iter().position(|open| open == redeemed).ok_or_else(wrong_code)?;
+                    trust.invitations.remove(position);
+                }
+                // A cluster names its own UUID, so it must not be able to take the place of another.
+                if trust.clusters.get(uuid).is_some_and(|known| known.certificates.trusted_cas != cluster.certificates.trusted_cas) {
+                    let reason = format!("a cluster with the UUID [{uuid}] is trusted under other certificates; remove it first");
+                    return Err(Error::illegal_argument(reason));
+                }
+                insert(trust, uuid, cluster)?;
+            }
+            Self::Put { uuid, cluster } => insert(trust, uuid, cluster)?,
+            Self::Remove { uuid } => {
+                trust.clusters.remove(uuid);
+            }
+        }
+        Ok(())
+    }
+}
+
+fn insert(trust: &mut Trust, uuid: &str, cluster: &TrustedCluster) -> Result<()> {
+    if trust.clusters.len() >= CLUSTERS_MAX && !trust.clusters.contains_key(uuid) {
+        return Err(Error::illegal_argument(format!("at most [{CLUSTERS_MAX}] clusters can be trusted")));
+    }
+    trust.clusters.insert(uuid.to_owned(), cluster.clone());
+    Ok(())
+}
+
+/// The refusal of a pairing code. It does not say which of the three is the case.
+pub fn wrong_code() -> Error {
+    Error::named("security_exception", 403, "the pairing code is wrong, used or expired")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tandem_common::tls::RemoteCertificates;
+
+    fn pair(redeemed: Option<Invitation>, trusted_cas: &str) -> TrustCommand {
+        let certificates = RemoteCertificates { trusted_cas: trusted_cas.to_owned(), nodes_dn: Vec::new() };
+        TrustCommand::Pair { redeemed, uuid: "b".to_owned(), cluster: TrustedCluster { certificates, ..TrustedCluster::default() } }
+    }
+
+    #[test]
+    fn an_invitation_is_redeemed_once() {
+        let invitation = Invitation { key: "k".to_owned(), expires_millis: 9, ..Invitation::default() };
+        let mut trust = Trust::default();
+        TrustCommand::Invite { invitation: invitation.clone(), now_millis: 1 }.change(&mut trust).unwrap();
+        let redeem = pair(Some(invitation), "one");
+        assert_eq!((redeem.change(&mut trust), redeem.change(&mut trust)), (Ok(()), Err(wrong_code())));
+    }
+
+    #[test]
+    fn a_pairing_does_not_replace_the_certificates_of_a_trusted_cluster() {
+        let mut trust = Trust::default();
+        assert_eq!(["one", "one", "other"].map(|authority| pair(None, authority).change(&mut trust).is_ok()), [true, true, false]);
     }
 }

@@ -4,6 +4,7 @@ use super::formation::{Found, voters_to_begin_with};
 use super::rollback_check;
 use crate::service::{ClusterService, read_node};
 use crate::state::{ClusterState, DiscoveryNode};
+use crate::transport::with_port;
 use futures::stream::{FuturesUnordered, Stream, StreamExt as _};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -24,8 +25,6 @@ const PAUSE_SPREAD: Duration = Duration::from_millis(20);
 const RECALL_PAUSE_MAX: Duration = Duration::from_millis(100);
 /// How long a discovery round waits for an election that is likely in progress.
 const ELECTED_WAIT: Duration = Duration::from_millis(50);
-/// The port for a seed host that specifies none.
-const DEFAULT_PORT: &str = "9300";
 
 /// How a node finds its cluster.
 #[derive(Clone, Debug, Default)]
@@ -220,27 +219,4 @@ async fn ask(service: &ClusterService, address: &str) -> Result<Option<(Found, w
         initialized: answer.initialized,
     };
     Ok(Some((found, answer)))
-}
-
-fn with_port(host: &str) -> String {
-    let bare_ipv6 = host.matches(':').count() > 1 && !host.contains(']');
-    match host.rsplit_once(':') {
-        Some((_, port)) if !bare_ipv6 && !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit()) => host.to_owned(),
-        _ if bare_ipv6 => format!("[{host}]:{DEFAULT_PORT}"),
-        _ => format!("{host}:{DEFAULT_PORT}"),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_seed_host_without_a_port_is_asked_at_the_usual_one() {
-        for (host, expected) in
-            [("a", "a:9300"), ("a:1", "a:1"), ("10.0.0.1", "10.0.0.1:9300"), ("::1", "[::1]:9300"), ("[::1]:5", "[::1]:5")]
-        {
-            assert_eq!(with_port(host), expected);
-        }
-    }
 }

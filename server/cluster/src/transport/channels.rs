@@ -3,7 +3,8 @@
 use super::{CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY, MESSAGE_BYTES_MAX, status};
 use hyper_util::rt::TokioIo;
 use std::time::Duration;
-use tandem_common::env::{clock, net};
+use tandem_common::env::clock;
+use tandem_common::tls::{Dialer, Stream};
 use tandem_common::{Error, Result};
 use tonic::metadata::MetadataValue;
 use tonic::transport::{Channel, Endpoint, Uri};
@@ -53,6 +54,7 @@ macro_rules! client {
 }
 client!(tandem_proto::history::history_client::HistoryClient<Channel>);
 client!(tandem_proto::cluster::cluster_client::ClusterClient<Channel>);
+client!(tandem_proto::cluster::enrolment_client::EnrolmentClient<Channel>);
 client!(tandem_proto::shard::shard_client::ShardClient<Channel>);
 client!(tandem_proto::shard::remote_search_client::RemoteSearchClient<Channel>);
 
@@ -90,6 +92,16 @@ pub(super) fn request_of<Q>(message: Q, identity: &Identity, limit: Option<Durat
     request
 }
 
+/// Adds the usual transport port to a host that names none.
+pub fn with_port(host: &str) -> String {
+    let bare_ipv6 = host.matches(':').count() > 1 && !host.contains(']');
+    match host.rsplit_once(':') {
+        Some((_, port)) if !bare_ipv6 && !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit()) => host.to_owned(),
+        _ if bare_ipv6 => format!("[{host}]:{DEFAULT_PORT}"),
+        _ => format!("{host}:{DEFAULT_PORT}"),
+    }
+}
+
 fn endpoint(address: &str) -> Result<Endpoint> {
     let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(|error| failed(address, &error.to_string()))?;
     Ok(endpoint
@@ -106,19 +118,19 @@ fn failed(address: &str, what: &str) -> Error {
     Error::no_connection(address, why.unwrap_or(what))
 }
 
-async fn dial(uri: Uri) -> std::io::Result<TokioIo<net::TcpStream>> {
+async fn dial(dialer: Dialer, uri: Uri) -> std::io::Result<TokioIo<Stream>> {
     let address = format!("{}:{}", uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(DEFAULT_PORT));
-    net::connect(&address).await.map(TokioIo::new)
+    dialer.connect(&address).await.map(TokioIo::new)
 }
 
 /// Connects to a remote cluster. With a ping schedule, the connection is also pinged while idle, so that firewalls do not drop it. The
 /// schedule never makes pings less frequent than the default.
-pub(super) async fn connect(address: &str, ping_schedule: Option<Duration>) -> Result<Channel> {
+pub(super) async fn connect(address: &str, ping_schedule: Option<Duration>, dialer: Dialer) -> Result<Channel> {
     let mut endpoint = endpoint(address)?.keep_alive_timeout(REMOTE_KEEP_ALIVE_TIMEOUT);
     if let Some(time) = ping_schedule {
         endpoint = endpoint.http2_keep_alive_interval(time.min(KEEP_ALIVE_INTERVAL)).keep_alive_while_idle(true);
     }
-    match clock::timeout(CONNECT_TIMEOUT, endpoint.connect_with_connector(tower::service_fn(dial))).await {
+    match clock::timeout(CONNECT_TIMEOUT, endpoint.connect_with_connector(tower::service_fn(move |uri| dial(dialer.clone(), uri)))).await {
         Some(Ok(channel)) => Ok(channel),
         Some(Err(error)) => Err(failed(address, &source_of(&error))),
         None => Err(Error::unreachable(format!("[][{address}] connect_timeout[{}s]", CONNECT_TIMEOUT.as_secs()))),
@@ -126,8 +138,8 @@ pub(super) async fn connect(address: &str, ping_schedule: Option<Duration>) -> R
 }
 
 /// Creates a lazy connection, which the first call establishes and the next call re-establishes after a failure.
-pub(super) fn connect_when_called(address: &str) -> Result<Channel> {
-    Ok(endpoint(address)?.connect_with_connector_lazy(tower::service_fn(dial)))
+pub(super) fn connect_when_called(address: &str, dialer: Dialer) -> Result<Channel> {
+    Ok(endpoint(address)?.connect_with_connector_lazy(tower::service_fn(move |uri| dial(dialer.clone(), uri))))
 }
 
 /// The innermost cause, which is what a person needs to read.
@@ -142,6 +154,15 @@ fn source_of(error: &dyn std::error::Error) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_seed_host_without_a_port_is_asked_at_the_usual_one() {
+        for (host, expected) in
+            [("a", "a:9300"), ("a:1", "a:1"), ("10.0.0.1", "10.0.0.1:9300"), ("::1", "[::1]:9300"), ("[::1]:5", "[::1]:5")]
+        {
+            assert_eq!(with_port(host), expected);
+        }
+    }
 
     #[test]
     fn why_there_is_no_connection_is_said_once() {

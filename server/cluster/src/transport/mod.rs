@@ -2,11 +2,13 @@
 //!
 //! - *What it is*: [`Peers`] for the nodes of this cluster; [`RemoteClusters`] with one connection per alias.
 //! - *Types to know*: [`HistoryCalls`], [`ShardCalls`], [`RemoteCluster`].
-//! - **Invariants**: every call has a deadline. The caller's identity travels in the metadata, and the typed error inside the status.
+//! - **Invariants**: every call has a deadline. With TLS a caller is known by its certificate, and without it by the metadata. The typed
+//!   error travels inside the status.
 //! - *How it fails*: `connect_transport_exception` at once when a port is closed; the next call reconnects.
 //! - *How it is tested*: with real clusters in `cluster-tests`.
 
 mod channels;
+pub mod enrolment;
 mod history_calls;
 mod peers;
 mod remote_cluster;
@@ -14,7 +16,7 @@ mod remote_probe;
 mod remote_settings;
 pub mod status;
 
-pub use channels::{Identity, REMOTE_SILENCE_MAX};
+pub use channels::{Identity, REMOTE_SILENCE_MAX, with_port};
 pub use history_calls::HistoryCalls;
 pub use peers::{Peers, ShardCalls};
 pub use remote_cluster::{Contact, RemoteCluster, RemoteClusters};

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::Result;
+use tandem_common::tls::{Dialer, Tls};
 use tandem_proto::cluster as wire;
 use tandem_proto::cluster::cluster_client::ClusterClient;
 use tandem_proto::shard as shard_wire;
@@ -50,6 +51,7 @@ pub struct Peers {
 #[derive(Default)]
 struct Inner {
     identity: Identity,
+    dialer: Dialer,
     addresses: BTreeMap<u64, String>,
     channels: BTreeMap<(String, Purpose), Channel>,
 }
@@ -62,6 +64,12 @@ impl Peers {
         let peers = Self::default();
         peers.inner.lock().identity = Identity { cluster_name: cluster_name.to_owned(), is_member: true, ..Identity::default() };
         peers
+    }
+
+    /// Makes every connection use TLS, if the node has it.
+    pub(crate) fn with_tls(self, tls: Option<Arc<Tls>>) -> Self {
+        self.inner.lock().dialer = tls.map_or(Dialer::Plain, Dialer::Node);
+        self
     }
 
     /// Sets the cluster UUID once it is known.
@@ -99,7 +107,7 @@ impl Peers {
         if let Some(channel) = inner.channels.get(&key) {
             return Ok((channel.clone(), identity));
         }
-        let channel = connect_when_called(address)?;
+        let channel = connect_when_called(address, inner.dialer.clone())?;
         inner.channels.insert(key, channel.clone());
         Ok((channel, identity))
     }

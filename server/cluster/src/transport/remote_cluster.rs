@@ -6,11 +6,13 @@ use super::history_calls::HistoryCalls;
 use super::remote_probe::{self, OtherService};
 use super::remote_settings::{PREFIX, RemoteMode, RemoteSettings};
 use crate::state::ClusterState;
+use crate::state::trust::trusted_clusters;
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::tls::{Dialer, RemoteTrust, Tls};
 use tandem_common::{Backoff, Error, Result, Settings};
 use tandem_proto::history as wire;
 use tandem_proto::shard::{AskRequest, AskResponse};
@@ -36,6 +38,7 @@ const TEST_LIMIT: Duration = Duration::from_secs(2);
 pub struct RemoteClusters {
     /// Settings from the node configuration. Cluster settings override them.
     configured: Arc<Settings>,
+    tls: Option<Arc<Tls>>,
     open: Arc<Mutex<Open>>,
 }
 
@@ -50,6 +53,7 @@ struct Open {
 pub struct RemoteCluster {
     alias: String,
     settings: RemoteSettings,
+    dialer: Dialer,
     cluster_uuid: String,
     cluster_name: String,
     connection: tokio::sync::Mutex<Connection>,
@@ -96,7 +100,13 @@ pub struct Contact {
 impl RemoteClusters {
     /// Creates the registry. `configured` holds the node's static settings, such as `cluster.remote.<alias>.seeds`.
     pub fn new(configured: Arc<Settings>) -> Self {
-        Self { configured, open: Arc::default() }
+        Self { configured, tls: None, open: Arc::default() }
+    }
+
+    /// Makes the connections use TLS, if the node has it.
+    #[must_use]
+    pub fn with_tls(self, tls: Option<Arc<Tls>>) -> Self {
+        Self { tls, ..self }
     }
 
     /// Returns all remote clusters, sorted by alias.
@@ -110,9 +120,9 @@ impl RemoteClusters {
             return open;
         }
         let wanted = self.named_by(&state.effective_settings());
-        open.clusters.retain(|alias, cluster| wanted.get(alias) == Some(&cluster.settings) && cluster.cluster_uuid == state.cluster_uuid);
+        open.clusters.retain(|alias, cluster| wanted.get(alias) == Some(&cluster.settings) && cluster.is_current(state));
         for (alias, settings) in wanted {
-            open.clusters.entry(alias.clone()).or_insert_with(|| Arc::new(RemoteCluster::new(state, alias, settings)));
+            open.clusters.entry(alias.clone()).or_insert_with(|| Arc::new(RemoteCluster::new(state, alias, settings, self.tls.as_ref())));
         }
         open.version = Some(state.version);
         open
@@ -133,8 +143,20 @@ impl RemoteClusters {
         let present = self.named_by(&state.effective_settings());
         let mut changed = self.named_by(proposed);
         changed.retain(|alias, new| present.get(alias).is_none_or(|old| old.addresses != new.addresses));
-        let tests = changed.into_iter().map(|(alias, settings)| RemoteCluster::new(state, alias, settings).test());
+        let tests = changed.into_iter().map(|(alias, settings)| RemoteCluster::new(state, alias, settings, self.tls.as_ref()).test());
         futures::future::try_join_all(tests).await.map(drop)
+    }
+
+    /// Connects to `alias` as it would be with the cluster settings `proposed`, and returns how that cluster describes itself.
+    ///
+    /// # Errors
+    /// The cluster cannot be reached, is not trusted, or does not trust this one.
+    #[tandem_common::boxed]
+    pub async fn try_out(&self, state: &ClusterState, proposed: &Settings, alias: &str) -> Result<wire::DescribeClusterResponse> {
+        let settings = self.named_by(proposed).remove(alias).ok_or_else(|| Error::NoSuchRemoteCluster { alias: alias.to_owned() })?;
+        let cluster = RemoteCluster::new(state, alias.to_owned(), settings, self.tls.as_ref());
+        let calls = cluster.calls().await?;
+        calls.describe_cluster(GREETING_LIMIT).await
     }
 
     /// Returns the remote cluster with this alias.
@@ -162,16 +184,35 @@ impl OpenFailure {
 }
 
 impl RemoteCluster {
-    fn new(state: &ClusterState, alias: String, settings: RemoteSettings) -> Self {
+    fn new(state: &ClusterState, alias: String, settings: RemoteSettings, tls: Option<&Arc<Tls>>) -> Self {
+        let dialer = tls.filter(|_| !settings.is_plain).map_or(Dialer::Plain, |tls| {
+            let trust = RemoteTrust {
+                fingerprints: settings.fingerprints.clone(),
+                trusted_cas: settings.trusted_cas.clone(),
+                server_name: settings.server_name.clone(),
+                known: trusted_clusters(state).values().map(|cluster| cluster.certificates.clone()).collect(),
+            };
+            Dialer::Remote(Arc::clone(tls), Arc::new(trust))
+        });
         Self {
             alias,
             settings,
+            dialer,
             cluster_uuid: state.cluster_uuid.clone(),
             cluster_name: state.cluster_name.clone(),
             connection: tokio::sync::Mutex::default(),
             contact: Mutex::default(),
             nodes: Mutex::default(),
         }
+    }
+
+    /// Whether this cluster has the same identity, and trusts the same others, as when the connection was set up.
+    fn is_current(&self, state: &ClusterState) -> bool {
+        let trusts_same = match &self.dialer {
+            Dialer::Remote(_, trust) => trust.known.iter().eq(trusted_clusters(state).values().map(|cluster| &cluster.certificates)),
+            _ => true,
+        };
+        trusts_same && self.cluster_uuid == state.cluster_uuid
     }
 
     /// Tries every address and logs the failures. Returns an error only if all addresses are REST ports, which can never work.
@@ -368,7 +409,7 @@ impl RemoteCluster {
 
     /// Connects to `address` and checks that the node responds to the handshake.
     async fn open(&self, address: &str) -> Result<Channel, OpenFailure> {
-        let channel = connect(address, self.settings.ping_schedule).await.map_err(OpenFailure::Unavailable)?;
+        let channel = connect(address, self.settings.ping_schedule, self.dialer.clone()).await.map_err(OpenFailure::Unavailable)?;
         match self.greeted(&self.calls_over(address.to_owned(), channel.clone())).await {
             Ok(()) => Ok(channel),
             Err(error @ Error::ConnectTransport { .. }) => {

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::settings::SettingValue;
 use tandem_common::settings::catalogue::{
-    CONNECTIONS_PER_CLUSTER, REMOTE_COMPRESS, REMOTE_MODE, REMOTE_NODE_CONNECTIONS, REMOTE_PING_SCHEDULE, REMOTE_PROXY_ADDRESS,
-    REMOTE_PROXY_CONNECTIONS, REMOTE_SEEDS, REMOTE_SERVER_NAME, REMOTE_SKIP_UNAVAILABLE,
+    CONNECTIONS_PER_CLUSTER, REMOTE_COMPRESS, REMOTE_FINGERPRINTS, REMOTE_MODE, REMOTE_NODE_CONNECTIONS, REMOTE_PING_SCHEDULE,
+    REMOTE_PROXY_ADDRESS, REMOTE_PROXY_CONNECTIONS, REMOTE_SEEDS, REMOTE_SERVER_NAME, REMOTE_SKIP_UNAVAILABLE, REMOTE_TLS, REMOTE_TRUSTED,
 };
+use tandem_common::tls::{fingerprint_of, read_certificates};
 use tandem_common::{Error, Result, Settings};
 
 /// The key prefix of remote cluster settings.
@@ -50,8 +51,14 @@ pub struct RemoteSettings {
     pub mode: RemoteMode,
     /// The seeds, or the one address of a proxy.
     pub addresses: Vec<String>,
-    /// The SNI server name for a proxy. Never sent, because the connection does not use TLS.
+    /// The SNI server name for a proxy.
     pub server_name: String,
+    /// Whether a secured node connects without TLS.
+    pub is_plain: bool,
+    /// The fingerprints of the remote cluster's authorities or certificates.
+    pub fingerprints: Vec<String>,
+    /// Its authorities, in PEM.
+    pub trusted_cas: String,
     /// The configured connection limit. Only one connection is opened, and calls are multiplexed over it.
     pub connections_max: u32,
     /// A keep-alive ping is sent after this much silence, even with no call in flight.
@@ -77,10 +84,15 @@ impl RemoteSettings {
             RemoteMode::Sniff => (REMOTE_SEEDS.key_for(alias), REMOTE_NODE_CONNECTIONS, CONNECTIONS_PER_CLUSTER.get(settings)),
             RemoteMode::Proxy => (REMOTE_PROXY_ADDRESS.key_for(alias), REMOTE_PROXY_CONNECTIONS, REMOTE_PROXY_CONNECTIONS.default_value()),
         };
+        let fingerprints = REMOTE_FINGERPRINTS.explicit_for(alias, settings).unwrap_or_default();
         Self {
             mode,
             addresses: addresses(settings, &key),
             server_name: REMOTE_SERVER_NAME.explicit_for(alias, settings).unwrap_or_default(),
+            is_plain: REMOTE_TLS.explicit_for(alias, settings) == Some(false),
+            // One that cannot be read still pins the connection: it matches nothing.
+            fingerprints: fingerprints.into_iter().map(|text| fingerprint_of(&text).unwrap_or(text)).collect(),
+            trusted_cas: REMOTE_TRUSTED.explicit_for(alias, settings).unwrap_or_default(),
             connections_max: connections.explicit_for(alias, settings).unwrap_or(default),
             ping_schedule: REMOTE_PING_SCHEDULE.explicit_for(alias, settings).flatten().filter(|time| !time.is_zero()),
             compress: REMOTE_COMPRESS.explicit_for(alias, settings).unwrap_or_default(),
@@ -118,6 +130,13 @@ pub fn check_remotes(settings: &Settings) -> Result<()> {
         match (name, value) {
             ("mode", SettingValue::One(text)) => drop(RemoteMode::named(text)?),
             ("seeds" | "proxy_address", _) => addresses(settings, key).iter().try_for_each(|address| check_address(address))?,
+            ("tls.fingerprints", _) if settings.list(key).iter().flatten().any(|text| fingerprint_of(text).is_none()) => {
+                return Err(Error::illegal_argument(format!("[{key}] takes SHA-256 fingerprints of 64 hexadecimal digits")));
+            }
+            ("tls.pemtrustedcas_content", SettingValue::One(text)) if !text.is_empty() => drop(read_certificates(text.as_bytes())?),
+            ("tls.pemtrustedcas_content", SettingValue::List(_)) => {
+                return Err(Error::illegal_argument(format!("[{key}] takes one text, which may hold several certificates")));
+            }
             _ => {}
         }
     }

@@ -16,9 +16,11 @@ use crate::settings::catalogue::{
     SEED_HOSTS, TRANSPORT_HOST, TRANSPORT_PORT, of_configuration,
 };
 use crate::settings::{self, Definition, Effect, Setting, SettingScope, SettingSource, SettingValue, Settings};
+use crate::tls::{JoinToken, Tls};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// Where settings come from.
 #[derive(Clone, Debug, Default)]
@@ -76,12 +78,17 @@ pub struct Config {
     pub insecure: bool,
     /// Warnings about settings and variables that have no effect.
     pub warnings: Vec<String>,
+    /// The variables in the environment that have an effect only on a secured node.
+    pub security_variables: Vec<String>,
+    /// The token with which the node fetches the certificate authority of its cluster. Not a setting, so that no API shows it.
+    pub join_token: Option<JoinToken>,
+    /// The node's TLS. The server sets it before it opens a secured node.
+    pub tls: Option<Arc<Tls>>,
 }
 
 /// `TANDEM_*` variables that are not settings.
-const NOT_SETTINGS: [&str; 4] = ["TANDEM_LOG", "TANDEM_CONFIG", "TANDEM_INSECURE", "TANDEM_URL"];
-
-const NO_SECURITY: &str = "Tandem has no TLS and no authentication: whoever reaches the node may do everything";
+const NOT_SETTINGS: [&str; 7] =
+    ["TANDEM_LOG", "TANDEM_CONFIG", "TANDEM_INSECURE", "TANDEM_URL", "TANDEM_CACERT", "TANDEM_USER", "TANDEM_PASSWORD"];
 
 impl Config {
     /// Reads every source.
@@ -108,20 +115,18 @@ impl Config {
         }
         config.http_ports()?;
         config.transport_ports()?;
-        config.refuse_security()?;
         Ok(config)
     }
 
-    /// Fails if the configuration enables security, rather than silently starting an unprotected node.
-    fn refuse_security(&self) -> Result<()> {
-        match self.entries.get(SECURITY_DISABLED.key) {
-            Some((_, origin)) if !SECURITY_DISABLED.get(self) => Err(Error::Settings {
-                reason: format!(
-                    "[{SECURITY_DISABLED}] is false ({origin}), but {NO_SECURITY}. Remove the setting or set it to true to start an open node"
-                ),
-            }),
-            _ => Ok(()),
-        }
+    /// Records that users must sign in.
+    pub fn require_sign_in(&mut self) {
+        self.entries.entry(SECURITY_DISABLED.key.to_owned()).or_insert((SettingValue::Null, Origin::Default)).0 =
+            SettingValue::One("false".into());
+    }
+
+    /// Records that the node has TLS but no users.
+    pub fn without_sign_in(&mut self) {
+        self.entries.remove(SECURITY_DISABLED.key);
     }
 
     /// Builds a configuration from these settings only, for an embedded node.
@@ -133,7 +138,6 @@ impl Config {
         for (key, value) in values {
             config.set(key.as_ref(), SettingValue::One(value.into()), Origin::CommandLine)?;
         }
-        config.refuse_security()?;
         Ok(config)
     }
 
@@ -149,7 +153,13 @@ impl Config {
 
     fn read_variable(&mut self, name: &str, value: &str) -> Result<()> {
         let one = || SettingValue::One(value.to_owned());
-        if let Some(rest) = name.strip_prefix("TANDEM_") {
+        if name.contains("_INITIAL_ADMIN_PASSWORD") || (name, value) == ("DISABLE_SECURITY_PLUGIN", "false") {
+            self.security_variables.extend((!value.is_empty()).then(|| name.to_owned()));
+        } else if (name, value) == ("DISABLE_SECURITY_PLUGIN", "true") {
+            self.set(SECURITY_DISABLED.key, one(), Origin::Environment(name.to_owned()))?;
+        } else if name == "TANDEM_JOIN_TOKEN" {
+            self.join_token = (!value.is_empty()).then(|| JoinToken::parse(value)).transpose()?;
+        } else if let Some(rest) = name.strip_prefix("TANDEM_") {
             if NOT_SETTINGS.contains(&name) {
                 return Ok(());
             }
@@ -158,8 +168,6 @@ impl Config {
                 // Not an error: Kubernetes injects such variables for a service named `tandem`.
                 None => self.warnings.push(format!("the variable {name} is not a setting and was ignored")),
             }
-        } else if matches!((name, value), ("OPENSEARCH_INITIAL_ADMIN_PASSWORD", _) | ("DISABLE_SECURITY_PLUGIN", "false")) {
-            self.warnings.push(format!("the variable {name} has no effect. {NO_SECURITY}"));
         } else if is_meant_as_setting(name) {
             self.set(name, one(), Origin::Environment(name.to_owned()))?;
         }
@@ -426,14 +434,11 @@ mod tests {
     }
 
     #[test]
-    fn asking_for_security_is_refused() {
-        let asked = [("TANDEM_PLUGINS_SECURITY_DISABLED", "false")];
-        for sources in [sources(&asked, &[]), sources(&[], &["plugins.security.disabled=false"])] {
-            assert!(Config::load(&sources).unwrap_err().to_string().contains(NO_SECURITY));
-        }
-        assert!(Config::load(&sources(&asked, &["plugins.security.disabled=true"])).is_ok());
-        let warnings = Config::load(&sources(&[("OPENSEARCH_INITIAL_ADMIN_PASSWORD", "secret")], &[])).unwrap().warnings;
-        assert!(warnings[0].contains(NO_SECURITY) && !warnings[0].contains("secret"), "{warnings:?}");
+    fn secrets_in_the_environment_become_no_settings() {
+        let token = format!("{}.hush", "0".repeat(64));
+        let config = Config::load(&sources(&[("OPENSEARCH_INITIAL_ADMIN_PASSWORD", "hush"), ("TANDEM_JOIN_TOKEN", &token)], &[])).unwrap();
+        assert_eq!(config.security_variables, ["OPENSEARCH_INITIAL_ADMIN_PASSWORD"]);
+        assert!(config.join_token.is_some() && !format!("{config:?}").contains("hush"), "{config:?}");
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -21,11 +22,56 @@ enum Listening {
 }
 
 /// One end of a connection.
-pub struct TcpStream(Connected);
+pub struct TcpStream(Connected, Option<Direction>);
 
 enum Connected {
     Real(tokio::net::TcpStream),
     Simulated(Box<dyn simulation::Stream>),
+}
+
+/// Which side has opened a connection of the transport port.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Direction {
+    /// The other side.
+    Accepted,
+    /// This process.
+    Connected,
+}
+
+/// The traffic of this process with other nodes and clusters.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct TransportFigures {
+    /// The accepted connections that are open.
+    pub server_open: u64,
+    /// The connections that this process has ever opened.
+    pub outbound_total: u64,
+    /// The reads that brought bytes.
+    pub rx_count: u64,
+    /// The bytes received.
+    pub rx_bytes: u64,
+    /// The writes.
+    pub tx_count: u64,
+    /// The bytes sent.
+    pub tx_bytes: u64,
+}
+
+static SERVER_OPEN: AtomicU64 = AtomicU64::new(0);
+static OUTBOUND_TOTAL: AtomicU64 = AtomicU64::new(0);
+/// Each holds calls and bytes.
+static RECEIVED: [AtomicU64; 2] = [const { AtomicU64::new(0) }; 2];
+static SENT: [AtomicU64; 2] = [const { AtomicU64::new(0) }; 2];
+
+/// Returns what the [metered](TcpStream::metered) connections have carried.
+pub fn transport_figures() -> TransportFigures {
+    let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+    TransportFigures {
+        server_open: read(&SERVER_OPEN),
+        outbound_total: read(&OUTBOUND_TOTAL),
+        rx_count: read(&RECEIVED[0]),
+        rx_bytes: read(&RECEIVED[1]),
+        tx_count: read(&SENT[0]),
+        tx_bytes: read(&SENT[1]),
+    }
 }
 
 /// Listens on `address`; port 0 lets the system choose.
@@ -46,7 +92,8 @@ pub async fn connect(address: &str) -> io::Result<TcpStream> {
         },
         None => tokio::net::TcpStream::connect(address).await.map(Connected::Real),
     };
-    let stream = connected.map(TcpStream).map_err(|error| io::Error::new(error.kind(), format!("cannot connect to {address}: {error}")))?;
+    let stream =
+        connected.map(TcpStream::of).map_err(|error| io::Error::new(error.kind(), format!("cannot connect to {address}: {error}")))?;
     stream.set_nodelay(true)?;
     Ok(stream)
 }
@@ -62,6 +109,14 @@ pub async fn resolve(address: &str) -> io::Result<SocketAddr> {
         .ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no address for {address}")))
 }
 
+/// Resolves `host:port` to all of its addresses.
+pub async fn resolve_all(address: &str) -> io::Result<Vec<SocketAddr>> {
+    if let Some(world) = simulation::world() {
+        return Ok(vec![world.resolve(address)?]);
+    }
+    Ok(tokio::net::lookup_host(address).await?.collect())
+}
+
 impl fmt::Debug for TcpListener {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("TcpListener").field(&self.local_addr().ok()).finish()
@@ -70,11 +125,11 @@ impl fmt::Debug for TcpListener {
 
 impl TcpListener {
     /// The next connection, however long accepting fails: out of file descriptors it fails at once until one is closed. Cancel-safe.
-    pub async fn next_connection(&self) -> TcpStream {
+    pub async fn next_connection(&self) -> (TcpStream, SocketAddr) {
         let mut logged = false;
         loop {
             match self.accept().await {
-                Ok((stream, _)) => return stream,
+                Ok(accepted) => return accepted,
                 Err(error) if !std::mem::replace(&mut logged, true) => tracing::warn!(%error, "cannot accept a connection"),
                 Err(_) => {}
             }
@@ -87,11 +142,11 @@ impl TcpListener {
         match &self.0 {
             Listening::Real(listener) => {
                 let (stream, from) = listener.accept().await?;
-                Ok((TcpStream(Connected::Real(stream)), from))
+                Ok((TcpStream::of(Connected::Real(stream)), from))
             }
             Listening::Simulated(listener) => {
                 let (stream, from) = listener.accept().await?;
-                Ok((TcpStream(Connected::Simulated(stream)), from))
+                Ok((TcpStream::of(Connected::Simulated(stream)), from))
             }
         }
     }
@@ -105,7 +160,42 @@ impl TcpListener {
     }
 }
 
+impl Drop for TcpStream {
+    fn drop(&mut self) {
+        if self.1 == Some(Direction::Accepted) {
+            SERVER_OPEN.fetch_sub(1, Ordering::Relaxed);
+        }
+    }
+}
+
 impl TcpStream {
+    fn of(connected: Connected) -> Self {
+        Self(connected, None)
+    }
+
+    /// Counts this connection in [`transport_figures`].
+    #[must_use]
+    pub fn metered(mut self, direction: Direction) -> Self {
+        let counter = if direction == Direction::Accepted { &SERVER_OPEN } else { &OUTBOUND_TOTAL };
+        counter.fetch_add(1, Ordering::Relaxed);
+        self.1 = Some(direction);
+        self
+    }
+
+    fn count(&self, [calls, total]: &[AtomicU64; 2], bytes: usize) {
+        if self.1.is_some() && bytes > 0 {
+            calls.fetch_add(1, Ordering::Relaxed);
+            total.fetch_add(bytes as u64, Ordering::Relaxed);
+        }
+    }
+
+    fn count_sent(&self, polled: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
+        if let Poll::Ready(Ok(bytes)) = &polled {
+            self.count(&SENT, *bytes);
+        }
+        polled
+    }
+
     /// Limits the unsent bytes in the kernel's buffer, so that an urgent message does not queue for long on a slow connection.
     pub fn set_unsent_max(&self, bytes: u32) -> io::Result<()> {
         match &self.0 {
@@ -113,6 +203,13 @@ impl TcpStream {
             Connected::Real(stream) => socket2::SockRef::from(stream).set_tcp_notsent_lowat(bytes),
             _ => Ok(()),
         }
+    }
+
+    /// Waits for the next byte, and leaves it to be read.
+    pub async fn peek_byte(&mut self) -> io::Result<u8> {
+        let Connected::Real(stream) = &mut self.0 else { return Err(io::ErrorKind::Unsupported.into()) };
+        let mut byte = [0];
+        if stream.peek(&mut byte).await? == 0 { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(byte[0]) }
     }
 
     /// Whether small packets are sent at once.
@@ -126,19 +223,23 @@ impl TcpStream {
 
 impl AsyncRead for TcpStream {
     fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        match &mut self.0 {
+        let before = buffer.filled().len();
+        let polled = match &mut self.0 {
             Connected::Real(stream) => Pin::new(stream).poll_read(context, buffer),
             Connected::Simulated(stream) => Pin::new(stream).poll_read(context, buffer),
-        }
+        };
+        self.count(&RECEIVED, buffer.filled().len() - before);
+        polled
     }
 }
 
 impl AsyncWrite for TcpStream {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        match &mut self.0 {
+        let polled = match &mut self.0 {
             Connected::Real(stream) => Pin::new(stream).poll_write(context, bytes),
             Connected::Simulated(stream) => Pin::new(stream).poll_write(context, bytes),
-        }
+        };
+        self.count_sent(polled)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -156,10 +257,11 @@ impl AsyncWrite for TcpStream {
     }
 
     fn poll_write_vectored(mut self: Pin<&mut Self>, context: &mut Context<'_>, parts: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
-        match &mut self.0 {
+        let polled = match &mut self.0 {
             Connected::Real(stream) => Pin::new(stream).poll_write_vectored(context, parts),
             Connected::Simulated(stream) => Pin::new(stream).poll_write_vectored(context, parts),
-        }
+        };
+        self.count_sent(polled)
     }
 
     fn is_write_vectored(&self) -> bool {

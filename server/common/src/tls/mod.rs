@@ -1,8 +1,59 @@
-//! TLS.
+//! TLS for the REST port and the transport port.
+//!
+//! - *What it is*: the certificates of a node, made by itself or read from files; handshakes; and the checks of who is at the other end.
+//! - *Types to know*: [`Tls`], [`Dialer`], [`Stream`], [`Chain`], [`Authority`], [`Folder`].
+//! - **Invariants**: on the transport port a handshake proves only that the peer holds the key of its certificate; the certificate is
+//!   judged right after it, before any call. New certificates apply to new connections, so a reload breaks none.
+//! - *How it fails*: at the start with the file or the setting at fault; a failed reload keeps the old certificates.
+//! - *How it is tested*: unit tests, and `cluster-tests/tests/it/tls`.
+
+mod accept;
+mod authority;
+mod certificate;
+mod chain;
+mod dial;
+mod folder;
+pub mod names;
+mod options;
+mod port;
+mod secrets;
+mod service;
+mod stream;
+
+pub use crate::env::user::write_secret;
+pub use accept::Caller;
+pub use authority::{Authority, Issued};
+pub use certificate::{Description, fingerprint_of, read_certificates};
+pub use chain::{Chain, RemoteCertificates};
+pub use dial::{Dialer, RemoteTrust, connect_https};
+pub use folder::{Folder, PASSWORD_FILE};
+pub use options::{Options, Port};
+pub use secrets::{JoinToken, PairingKey};
+pub use service::Tls;
+pub use stream::Stream;
+
+use rustls::crypto::CryptoProvider;
+use std::sync::{Arc, LazyLock};
 
 /// The verified certificate of a REST client. The listener puts it into the extensions of each request of the connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerCertificate {
     /// The subject, as RFC 2253 writes it: `CN=kirk,OU=client,O=client,L=test,C=de`.
     pub subject_dn: String,
+}
+
+static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| Arc::new(rustls::crypto::ring::default_provider()));
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn sha256(bytes: &[u8]) -> String {
+    hex(ring::digest::digest(&ring::digest::SHA256, bytes).as_ref())
+}
+
+fn random_hex(bytes: usize) -> String {
+    let mut random = vec![0; bytes];
+    crate::env::rng::fill(&mut random);
+    hex(&random)
 }

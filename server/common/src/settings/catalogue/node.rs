@@ -18,7 +18,7 @@ settings! {
     NODE_ATTRIBUTES: String = "node.attr.*", "", Text;
     /// The data directory.
     DATA_PATH: String = "path.data", "./data", Text;
-    /// The bind address of both ports; beyond loopback it needs --insecure.
+    /// The bind address of both ports; beyond loopback a new node is secured, unless it has --insecure.
     NETWORK_HOST: String = "network.host", "127.0.0.1", Text;
     /// The bind address of the REST port, if other than network.host.
     HTTP_HOST: String = "http.host", "", Text;
@@ -48,7 +48,7 @@ settings! {
     INDEX_BUFFER_SIZE: String = "indices.memory.index_buffer_size", "10%", Text;
     /// The memory for the bodies of writes in flight; further writes get 429.
     INDEXING_PRESSURE_LIMIT: String = "indexing_pressure.memory.limit", "10%", Memory;
-    /// Must be true: there is no TLS and no authentication.
+    /// With false the node is secured, with true it is open. Unset, that depends on its addresses and its data directory.
     SECURITY_DISABLED: bool = "plugins.security.disabled", "true", Bool;
     /// One HTTP/2 connection carries all calls to a remote node.
     CONNECTIONS_PER_CLUSTER: u32 = "cluster.remote.connections_per_cluster", "3", int(1), NoEffect;

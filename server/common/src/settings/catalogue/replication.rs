@@ -20,8 +20,8 @@ settings! {
     REMOTE_NODE_CONNECTIONS: u32 = "cluster.remote.*.node_connections", "3", int(1), NoEffect;
     /// One HTTP/2 connection carries all calls to a remote node.
     REMOTE_PROXY_CONNECTIONS: u32 = "cluster.remote.*.proxy_socket_connections", "18", int(1), NoEffect;
-    /// Connections to remote clusters do not use TLS.
-    REMOTE_SERVER_NAME: String = "cluster.remote.*.server_name", "", Text, NoEffect;
+    /// The name that a TLS connection in proxy mode sends and checks, instead of the host of the proxy.
+    REMOTE_SERVER_NAME: String = "cluster.remote.*.server_name", "", Text;
     /// Whether a cross-cluster search leaves this cluster out when it fails.
     REMOTE_SKIP_UNAVAILABLE: bool = "cluster.remote.*.skip_unavailable", "false", Bool;
     /// The most operations in one pull.

@@ -1,0 +1,36 @@
+//! The client of the `Enrolment` service, which a caller uses before it is trusted.
+
+use super::channels::{Identity, connect, unary};
+use std::time::Duration;
+use tandem_common::Result;
+use tandem_common::tls::{Authority, Dialer, Issued, JoinToken};
+use tandem_proto::cluster as wire;
+use tandem_proto::cluster::enrolment_client::EnrolmentClient;
+use tonic::transport::Channel;
+
+/// The timeout of either call. A node keeps the connection of a stranger only a little longer.
+pub const LIMIT: Duration = Duration::from_secs(8);
+
+type Client = EnrolmentClient<Channel>;
+
+/// Gives a join token to the node at `address`, for the authority of its cluster.
+///
+/// # Errors
+/// The node cannot be reached, is not of the authority that the token names, or refuses the token.
+#[tandem_common::boxed]
+pub async fn enrol(address: &str, token: &JoinToken) -> Result<Authority> {
+    let channel = connect(address, None, Dialer::Enrolment(token.fingerprint.clone())).await?;
+    let (request, nobody) = (wire::EnrolRequest { secret: token.secret.clone() }, Identity::default());
+    let answer = unary(channel, address, &nobody, LIMIT, request, async |mut client: Client, request| client.enrol(request).await).await?;
+    Authority::of(Issued { certificate: answer.certificate, key: answer.key })
+}
+
+/// Sends an offer to pair to whoever answers at `address`. The caller must check the proof in the answer.
+///
+/// # Errors
+/// The node cannot be reached, or refuses the proof.
+#[tandem_common::boxed]
+pub async fn pair(address: &str, server_name: &str, request: wire::PairMessage) -> Result<wire::PairMessage> {
+    let (channel, nobody) = (connect(address, None, Dialer::Pairing(server_name.to_owned())).await?, Identity::default());
+    unary(channel, address, &nobody, LIMIT, request, async |mut client: Client, request| client.pair(request).await).await
+}

@@ -1,0 +1,89 @@
+//! The server's side of a handshake.
+
+use super::chain::Side;
+use super::{Chain, PeerCertificate, Stream, Tls};
+use crate::env::clock;
+use crate::env::net::TcpStream;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio_rustls::{TlsAcceptor, TlsStream};
+
+/// How long a client may take for its handshake.
+const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
+/// The first byte of every TLS connection.
+const HANDSHAKE_RECORD: u8 = 0x16;
+/// How much of a plain request is read, so that the client gets to read the hint and not a reset.
+const DRAINED_BYTES_MAX: u64 = 1 << 20;
+const HINT: &str = "{\"error\":{\"type\":\"illegal_argument_exception\",\"reason\":\"this port speaks TLS: use https:// instead of http://\"},\"status\":400}\n";
+
+/// What a caller has shown on the transport port.
+#[derive(Clone, Debug)]
+pub enum Caller {
+    /// It does not use TLS.
+    Plain,
+    /// It has no certificate.
+    Anonymous,
+    /// It holds the key of a certificate, which is not judged yet.
+    Certified(Box<Chain>),
+}
+
+impl Tls {
+    /// Takes a connection of the REST port, and returns the client's certificate if it has shown one.
+    ///
+    /// # Errors
+    /// The handshake fails or takes too long. Plain HTTP is answered with a hint first.
+    #[crate::boxed]
+    pub async fn accept_http(&self, mut socket: TcpStream) -> io::Result<(Stream, Option<PeerCertificate>)> {
+        let Some(loaded) = &self.http else { return Ok((Stream::plain(socket), None)) };
+        let handshake = async move {
+            if socket.peek_byte().await? != HANDSHAKE_RECORD {
+                hint(socket).await;
+                return Err(io::Error::other("plain HTTP was sent to the HTTPS port"));
+            }
+            let acceptor = TlsAcceptor::from(Arc::clone(&loaded.load().server));
+            let stream = acceptor.accept(socket).await?;
+            let peer = client_chain(stream.get_ref().1).map(|chain| PeerCertificate { subject_dn: chain.leaf.subject_dn });
+            Ok((Stream::encrypted(TlsStream::Server(stream)), peer))
+        };
+        clock::timeout(HANDSHAKE_LIMIT, handshake).await.unwrap_or_else(|| Err(too_slow()))
+    }
+
+    /// Takes a connection of the transport port. Whoever serves it must judge the caller.
+    ///
+    /// # Errors
+    /// The handshake fails or takes too long.
+    #[crate::boxed]
+    pub async fn accept_transport(&self, mut socket: TcpStream) -> io::Result<(Stream, Caller)> {
+        let handshake = async move {
+            if socket.peek_byte().await? != HANDSHAKE_RECORD {
+                let stream = if self.is_dual_mode() { Stream::tolerated(socket, &self.dual_mode) } else { Stream::plain(socket) };
+                return Ok((stream, Caller::Plain));
+            }
+            let acceptor = TlsAcceptor::from(Arc::clone(&self.transport.load().server));
+            let stream = acceptor.accept(socket).await?;
+            let caller = client_chain(stream.get_ref().1).map_or(Caller::Anonymous, |chain| Caller::Certified(Box::new(chain)));
+            Ok::<_, io::Error>((Stream::encrypted(TlsStream::Server(stream)), caller))
+        };
+        clock::timeout(HANDSHAKE_LIMIT, handshake).await.unwrap_or_else(|| Err(too_slow()))
+    }
+}
+
+fn client_chain(connection: &rustls::ServerConnection) -> Option<Chain> {
+    Chain::new(connection.peer_certificates()?, Side::Client)
+}
+
+fn too_slow() -> io::Error {
+    io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake took too long")
+}
+
+async fn hint(mut socket: TcpStream) {
+    let length = HINT.len();
+    let answer = format!(
+        "HTTP/1.1 400 Bad Request\r\ncontent-type: application/json\r\ncontent-length: {length}\r\nconnection: close\r\n\r\n{HINT}"
+    );
+    if socket.write_all(answer.as_bytes()).await.is_ok() && socket.shutdown().await.is_ok() {
+        tokio::io::copy(&mut socket.take(DRAINED_BYTES_MAX), &mut tokio::io::sink()).await.ok();
+    }
+}

@@ -1,0 +1,164 @@
+//! The certificates that a peer has shown, and the checks of them.
+
+use super::{Description, PROVIDER};
+use crate::env::clock;
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::verify_server_cert_signed_by_trust_anchor;
+use rustls::crypto::{verify_tls12_signature, verify_tls13_signature};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
+use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureScheme};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How the nodes of another cluster are recognized.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RemoteCertificates {
+    /// The authorities that issue their certificates, in PEM. Empty: those that this node trusts for its own cluster.
+    pub trusted_cas: String,
+    /// The patterns of their subjects.
+    pub nodes_dn: Vec<String>,
+}
+
+/// The end of the connection that a certificate was shown for.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Side {
+    Client,
+    Server,
+}
+
+/// The certificates of a peer that has proved to hold the key of the first. Nothing else about them is checked yet.
+#[derive(Clone, Debug)]
+pub struct Chain {
+    pub(super) certificates: Vec<CertificateDer<'static>>,
+    pub(super) leaf: Description,
+    side: Side,
+    /// The time of the handshake. A connection may outlive the certificate that opened it.
+    shown_millis: i64,
+}
+
+impl Chain {
+    /// Returns `None` if there is no certificate that can be read.
+    pub(super) fn new(certificates: &[CertificateDer<'static>], side: Side) -> Option<Self> {
+        let leaf = Description::of(certificates.first()?).ok()?;
+        Some(Self { certificates: certificates.to_vec(), leaf, side, shown_millis: clock::wall_millis() })
+    }
+
+    /// The subject of the peer's own certificate.
+    pub fn subject_dn(&self) -> &str {
+        &self.leaf.subject_dn
+    }
+
+    pub(super) fn check_time(&self) -> Result<(), String> {
+        self.leaf.check_time(self.shown_millis)
+    }
+
+    /// Checks that one of `authorities` has issued the certificate for this use, and that it is valid.
+    pub(super) fn check_issuer(&self, authorities: &[CertificateDer<'static>]) -> Result<(), String> {
+        self.check_time()?;
+        let Description { subject_dn, issuer_dn, .. } = &self.leaf;
+        self.verify(authorities).map_err(|error| match error {
+            rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
+                format!("the certificate [{subject_dn}] is issued by [{issuer_dn}], which is not trusted")
+            }
+            other => format!("the certificate [{subject_dn}] is refused: {other}"),
+        })
+    }
+
+    fn verify(&self, authorities: &[CertificateDer<'static>]) -> Result<(), rustls::Error> {
+        let (leaf, others) = self.certificates.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
+        let roots = roots(authorities);
+        let time = UnixTime::since_unix_epoch(Duration::from_millis(self.shown_millis.unsigned_abs()));
+        match self.side {
+            Side::Server => {
+                let algorithms = PROVIDER.signature_verification_algorithms.all;
+                verify_server_cert_signed_by_trust_anchor(&ParsedCertificate::try_from(leaf)?, &roots, others, time, algorithms)
+            }
+            Side::Client => {
+                let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&PROVIDER)).build();
+                verifier.map_err(|_| CertificateError::UnknownIssuer)?.verify_client_cert(leaf, others, time).map(drop)
+            }
+        }
+    }
+
+    /// Whether the certificate names this host or address.
+    pub(super) fn names(&self, host: &ServerName<'_>) -> bool {
+        let parsed = self.certificates.first().and_then(|leaf| ParsedCertificate::try_from(leaf).ok());
+        parsed.is_some_and(|parsed| rustls::client::verify_server_name(&parsed, host).is_ok())
+    }
+}
+
+pub(super) fn roots(authorities: &[CertificateDer<'static>]) -> RootCertStore {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(authorities.iter().cloned());
+    roots
+}
+
+/// Lets a handshake of the transport port succeed with any certificate whose key the peer holds.
+///
+/// Who is trusted depends on the cluster state, changes while a connection is open, and may need a name lookup, so the [`Chain`] is judged
+/// after the handshake. A peer that is refused then also learns why.
+#[derive(Debug)]
+pub(super) struct JudgedLater;
+
+type Signed = Result<HandshakeSignatureValid, rustls::Error>;
+
+impl ServerCertVerifier for JudgedLater {
+    fn verify_server_cert(
+        &self,
+        _leaf: &CertificateDer<'_>,
+        _others: &[CertificateDer<'_>],
+        _name: &ServerName<'_>,
+        _ocsp: &[u8],
+        _now: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
+        verify_tls12_signature(message, leaf, signature, &PROVIDER.signature_verification_algorithms)
+    }
+
+    fn verify_tls13_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
+        verify_tls13_signature(message, leaf, signature, &PROVIDER.signature_verification_algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        PROVIDER.signature_verification_algorithms.supported_schemes()
+    }
+}
+
+impl ClientCertVerifier for JudgedLater {
+    /// A node that comes with a join token has no certificate yet.
+    fn client_auth_mandatory(&self) -> bool {
+        false
+    }
+
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        &[]
+    }
+
+    fn verify_client_cert(
+        &self,
+        _leaf: &CertificateDer<'_>,
+        _others: &[CertificateDer<'_>],
+        _now: UnixTime,
+    ) -> Result<ClientCertVerified, rustls::Error> {
+        Ok(ClientCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
+        verify_tls12_signature(message, leaf, signature, &PROVIDER.signature_verification_algorithms)
+    }
+
+    fn verify_tls13_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
+        verify_tls13_signature(message, leaf, signature, &PROVIDER.signature_verification_algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        PROVIDER.signature_verification_algorithms.supported_schemes()
+    }
+}

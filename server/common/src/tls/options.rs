@@ -1,0 +1,210 @@
+//! What the settings of a node say about TLS.
+
+use super::authority::NODE_NAMES;
+use super::names;
+use crate::settings::Setting;
+use crate::settings::catalogue::{
+    ALLOW_DEMO_CERTIFICATES, DUAL_MODE, GENERATED_HOSTS, GENERATED_LIFETIME, HOT_RELOAD, HTTP_CERTIFICATE, HTTP_CLIENT_AUTH, HTTP_KEY,
+    HTTP_PROTOCOLS, HTTP_TLS, HTTP_TRUSTED, NODE_OID, NODES_DN, OLD_RESOLVE_HOSTNAME, OLD_VERIFY_HOSTNAME, RESOLVE_HOSTNAME, SSL_ONLY,
+    TRANSPORT_CERTIFICATE, TRANSPORT_KEY, TRANSPORT_PROTOCOLS, TRANSPORT_TRUSTED, VERIFY_HOSTNAME,
+};
+use crate::{Config, Error, Result};
+use rustls::SupportedProtocolVersion;
+use rustls::version::{TLS12, TLS13};
+use serde::{Deserialize, Serialize};
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// One of the two ports of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Port {
+    /// REST.
+    Http,
+    /// gRPC.
+    Transport,
+}
+
+impl Port {
+    /// `http` or `transport`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Port::Http => "http",
+            Port::Transport => "transport",
+        }
+    }
+}
+
+/// The PEM files of one port.
+#[derive(Clone, Debug)]
+pub(super) struct Files {
+    pub(super) certificate: PathBuf,
+    pub(super) key: PathBuf,
+}
+
+/// Whether REST clients are asked for a certificate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ClientAuth {
+    None,
+    Optional,
+    Require,
+}
+
+/// The TLS settings of a node.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// The subject's common name in generated certificates.
+    pub name: String,
+    /// The names and addresses in generated certificates.
+    pub hosts: Vec<String>,
+    /// Whether the REST port uses TLS.
+    pub is_https: bool,
+    /// `None`: the certificate is generated.
+    pub(super) http_files: Option<Files>,
+    pub(super) http_trusted: Option<PathBuf>,
+    pub(super) transport_files: Option<Files>,
+    pub(super) transport_trusted: Option<PathBuf>,
+    pub(super) client_auth: ClientAuth,
+    pub(super) http_versions: Vec<&'static SupportedProtocolVersion>,
+    pub(super) nodes_dn: Vec<String>,
+    pub(super) node_oid: String,
+    pub(super) verifies_hostname: bool,
+    pub(super) resolves_hostname: bool,
+    pub(super) watches_files: bool,
+    pub(super) allows_demo: bool,
+    pub(super) dual_mode: Option<bool>,
+    pub(super) lifetime: Duration,
+}
+
+impl Options {
+    /// Whether the settings name a certificate or ask for HTTPS.
+    pub fn are_given(config: &Config) -> bool {
+        let files = [HTTP_CERTIFICATE, HTTP_KEY, HTTP_TRUSTED, TRANSPORT_CERTIFICATE, TRANSPORT_KEY, TRANSPORT_TRUSTED];
+        HTTP_TLS.explicit(config) == Some(true) || files.iter().any(|file| path(config, file).is_some())
+    }
+
+    /// Reads the settings.
+    ///
+    /// # Errors
+    /// A setting is invalid, or lacks another that belongs to it.
+    pub fn of(config: &Config) -> Result<Self> {
+        let http_files = files(config, &HTTP_CERTIFICATE, &HTTP_KEY)?;
+        let transport_files = files(config, &TRANSPORT_CERTIFICATE, &TRANSPORT_KEY)?;
+        let transport_trusted = path(config, &TRANSPORT_TRUSTED);
+        if transport_files.is_some() != transport_trusted.is_some() {
+            return Err(together(&TRANSPORT_CERTIFICATE, &TRANSPORT_TRUSTED));
+        }
+        // A configuration of OpenSearch that names only the files of the transport port serves plain HTTP.
+        let is_https = HTTP_TLS.explicit(config).unwrap_or(http_files.is_some() || transport_files.is_none());
+        if !versions(config, &TRANSPORT_PROTOCOLS)?.contains(&&TLS13) {
+            return Err(Error::Settings { reason: format!("[{TRANSPORT_PROTOCOLS}] must hold TLSv1.3, the only version between nodes") });
+        }
+        let client_auth = match HTTP_CLIENT_AUTH.get(config).to_uppercase().as_str() {
+            "NONE" => ClientAuth::None,
+            "OPTIONAL" => ClientAuth::Optional,
+            "REQUIRE" => ClientAuth::Require,
+            other => {
+                return Err(Error::Settings { reason: format!("[{HTTP_CLIENT_AUTH}] takes NONE, OPTIONAL or REQUIRE, not [{other}]") });
+            }
+        };
+        let mut nodes_dn = names::list(&NODES_DN, config);
+        names::check(&nodes_dn)?;
+        if transport_files.is_none() {
+            nodes_dn.push(NODE_NAMES.to_owned());
+        } else if nodes_dn.is_empty() && SSL_ONLY.get(config) {
+            nodes_dn.push("*".to_owned());
+        }
+        Ok(Self {
+            name: config.node_name().unwrap_or_else(|| "node".to_owned()),
+            hosts: GENERATED_HOSTS.get(config),
+            is_https,
+            http_files: http_files.or_else(|| transport_files.clone()),
+            http_trusted: path(config, &HTTP_TRUSTED),
+            transport_files,
+            transport_trusted,
+            client_auth,
+            http_versions: versions(config, &HTTP_PROTOCOLS)?,
+            nodes_dn,
+            node_oid: NODE_OID.get(config),
+            verifies_hostname: VERIFY_HOSTNAME.explicit(config).unwrap_or_else(|| OLD_VERIFY_HOSTNAME.get(config)),
+            resolves_hostname: RESOLVE_HOSTNAME.explicit(config).unwrap_or_else(|| OLD_RESOLVE_HOSTNAME.get(config)),
+            watches_files: HOT_RELOAD.get(config),
+            allows_demo: ALLOW_DEMO_CERTIFICATES.get(config),
+            dual_mode: DUAL_MODE.explicit(config),
+            lifetime: GENERATED_LIFETIME.get(config).or_else(|| GENERATED_LIFETIME.default_value()).unwrap_or_default(),
+        })
+    }
+
+    /// Whether the node issues its own certificates, and so needs the authority of its cluster.
+    pub fn needs_authority(&self) -> bool {
+        self.transport_files.is_none()
+    }
+
+    /// The files of a port: its certificate with its key, and the authorities that it trusts.
+    pub(super) fn files_of(&self, port: Port) -> (Option<&Files>, Option<&PathBuf>) {
+        match port {
+            Port::Http => (self.http_files.as_ref(), self.http_trusted.as_ref()),
+            Port::Transport => (self.transport_files.as_ref(), self.transport_trusted.as_ref()),
+        }
+    }
+}
+
+/// A relative path starts at the folder of the configuration.
+fn path(config: &Config, setting: &Setting<String>) -> Option<PathBuf> {
+    Some(setting.get(config)).filter(|path| !path.is_empty()).map(|path| config.folder().join(path))
+}
+
+fn files(config: &Config, certificate: &Setting<String>, key: &Setting<String>) -> Result<Option<Files>> {
+    match (path(config, certificate), path(config, key)) {
+        (Some(certificate), Some(key)) => Ok(Some(Files { certificate, key })),
+        (None, None) => Ok(None),
+        _ => Err(together(certificate, key)),
+    }
+}
+
+fn together(one: &Setting<String>, other: &Setting<String>) -> Error {
+    Error::Settings { reason: format!("[{one}] and [{other}] must be set together") }
+}
+
+fn versions(config: &Config, setting: &Setting<Vec<String>>) -> Result<Vec<&'static SupportedProtocolVersion>> {
+    let version = |name: &String| match name.as_str() {
+        "TLSv1.3" => Ok(&TLS13),
+        "TLSv1.2" => Ok(&TLS12),
+        _ => Err(Error::Settings { reason: format!("[{setting}] takes TLSv1.3 and TLSv1.2, not [{name}]") }),
+    };
+    setting.get(config).iter().map(version).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn options(settings: &[(&str, &str)]) -> Result<Options> {
+        Options::of(&Config::of(settings.iter().map(|(key, value)| (format!("plugins.security.{key}"), *value)))?)
+    }
+
+    #[test]
+    fn rest_is_plain_only_as_it_would_be_in_opensearch() {
+        let transport = [
+            ("ssl.transport.pemcert_filepath", "c"),
+            ("ssl.transport.pemkey_filepath", "k"),
+            ("ssl.transport.pemtrustedcas_filepath", "t"),
+        ];
+        assert!(options(&[]).unwrap().is_https);
+        assert!(!options(&transport).unwrap().is_https);
+        assert!(options(&transport[..2]).unwrap_err().to_string().contains("must be set together"));
+    }
+
+    #[test]
+    fn what_cannot_be_obeyed_is_refused() {
+        for (key, value, part) in [
+            ("ssl.http.keystore_filepath", "a.jks", "PEM"),
+            ("ssl.transport.pemkey_password", "hush", "encrypted"),
+            ("ssl.http.enabled_protocols", "TLSv1.1", "TLSv1.2"),
+            ("ssl.transport.enabled_protocols", "TLSv1.2", "TLSv1.3"),
+            ("ssl.http.clientauth_mode", "maybe", "REQUIRE"),
+        ] {
+            let error = options(&[(key, value)]).unwrap_err().to_string();
+            assert!(error.contains(part) && !error.contains("hush"), "{error}");
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! Loads the certificates of one port, from files or from the node's own authority.
+
+use super::chain::{JudgedLater, Side, roots};
+use super::options::ClientAuth;
+use super::{Authority, Chain, Description, Issued, Options, PROVIDER, Port, read_certificates, sha256};
+use crate::env::{clock, fs};
+use crate::settings::catalogue::{ALLOW_DEMO_CERTIFICATES, HTTP_CLIENT_AUTH, HTTP_TRUSTED};
+use crate::{Error, Result};
+use rustls::ServerConfig;
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::server::WebPkiClientVerifier;
+use rustls::server::danger::ClientCertVerifier;
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use std::path::Path;
+use std::sync::Arc;
+
+/// The issuer of the certificates that come with OpenSearch. Their keys are published.
+const DEMO_ISSUER: &str = "CN=Example Com Inc. Root CA";
+
+/// The certificates that a port uses until the next reload.
+#[derive(Debug)]
+pub(super) struct Loaded {
+    pub(super) server: Arc<ServerConfig>,
+    pub(super) own: Arc<CertifiedKey>,
+    /// The node's own certificate.
+    pub(super) leaf: Description,
+    pub(super) trusted: Vec<CertificateDer<'static>>,
+}
+
+/// Loads and checks the certificates of `port`. Blocks.
+pub(super) fn load(port: Port, options: &Options, authority: Option<&Authority>) -> Result<Loaded> {
+    let (files, trusted_file) = options.files_of(port);
+    let own = match (files, authority) {
+        (Some(files), _) => {
+            let issued = Issued { certificate: text(&files.certificate)?, key: text(&files.key)? };
+            certified(&issued)
+                .map_err(|error| refused(&format!("[{}] with [{}]", files.certificate.display(), files.key.display()), &error))?
+        }
+        (None, Some(authority)) => {
+            certified(&authority.issue_node(&options.name, &options.hosts, clock::wall_millis(), options.lifetime)?)?
+        }
+        (None, None) => return Err(Error::internal("there is neither a certificate nor an authority")),
+    };
+    let trusted = match (trusted_file, authority) {
+        (Some(path), _) => read_certificates(&fs::read(path)?).map_err(|error| refused(&format!("[{}]", path.display()), &error))?,
+        (None, Some(authority)) => read_certificates(authority.own().certificate.as_bytes())?,
+        (None, None) => Vec::new(),
+    };
+    let leaf = check(port, options, &own, &trusted).map_err(|why| refused(&format!("the {} certificate", port.as_str()), &why))?;
+    let server = server_config(port, options, &own, &trusted)?;
+    Ok(Loaded { server: Arc::new(server), own, leaf, trusted })
+}
+
+/// A hash of the files of `port`, which changes when they do. Blocks.
+pub(super) fn stamp(port: Port, options: &Options) -> String {
+    let (files, trusted) = options.files_of(port);
+    let paths = files.into_iter().flat_map(|files| [&files.certificate, &files.key]).chain(trusted);
+    paths.map(|path| sha256(&fs::read(path).unwrap_or_default())).collect()
+}
+
+/// Reads a certificate with its key.
+pub(super) fn certified(issued: &Issued) -> Result<Arc<CertifiedKey>> {
+    let chain = read_certificates(issued.certificate.as_bytes())?;
+    if issued.key.contains("ENCRYPTED") {
+        return Err(Error::illegal_argument("the key is encrypted; `openssl pkcs8 -topk8 -nocrypt` writes it without a password"));
+    }
+    let key = PrivateKeyDer::from_pem_slice(issued.key.as_bytes()).map_err(|_| Error::illegal_argument("no PEM key was found"))?;
+    match CertifiedKey::from_der(chain, key, &PROVIDER) {
+        Ok(certified) => Ok(Arc::new(certified)),
+        Err(rustls::Error::InconsistentKeys(_)) => Err(Error::illegal_argument("the key is not that of the certificate")),
+        Err(error) => Err(Error::illegal_argument(error.to_string())),
+    }
+}
+
+/// Refuses a certificate that every peer would refuse, so that a bad reload cannot cut a node off.
+fn check(
+    port: Port,
+    options: &Options,
+    own: &CertifiedKey,
+    trusted: &[CertificateDer<'static>],
+) -> std::result::Result<Description, String> {
+    let chain = |side| Chain::new(&own.cert, side).ok_or_else(|| "it cannot be read".to_owned());
+    let served = chain(Side::Server)?;
+    served.check_time()?;
+    if served.leaf.issuer_dn.contains(DEMO_ISSUER) && !options.allows_demo {
+        return Err(format!("it is a demo certificate of OpenSearch, whose key is public, and [{ALLOW_DEMO_CERTIFICATES}] is not true"));
+    }
+    if port == Port::Transport {
+        served.check_issuer(trusted)?;
+        chain(Side::Client)?.check_issuer(trusted)?;
+    }
+    Ok(served.leaf)
+}
+
+fn server_config(port: Port, options: &Options, own: &Arc<CertifiedKey>, trusted: &[CertificateDer<'static>]) -> Result<ServerConfig> {
+    let (versions, verifier, protocols): (_, Arc<dyn ClientCertVerifier>, _) = match port {
+        Port::Http => (options.http_versions.clone(), http_verifier(options, trusted)?, vec![b"h2".to_vec(), b"http/1.1".to_vec()]),
+        Port::Transport => (vec![&rustls::version::TLS13], Arc::new(JudgedLater), vec![b"h2".to_vec()]),
+    };
+    let builder = ServerConfig::builder_with_provider(Arc::clone(&PROVIDER)).with_protocol_versions(&versions);
+    let builder = builder.map_err(|error| refused("the versions of TLS", &error))?.with_client_cert_verifier(verifier);
+    let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(own))));
+    config.alpn_protocols = protocols;
+    if port == Port::Transport {
+        // Every connection shows its certificate anew.
+        config.send_tls13_tickets = 0;
+    }
+    Ok(config)
+}
+
+fn http_verifier(options: &Options, trusted: &[CertificateDer<'static>]) -> Result<Arc<dyn ClientCertVerifier>> {
+    let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(roots(trusted)), Arc::clone(&PROVIDER));
+    let built = match options.client_auth {
+        ClientAuth::None => return Ok(WebPkiClientVerifier::no_client_auth()),
+        ClientAuth::Optional if trusted.is_empty() => return Ok(WebPkiClientVerifier::no_client_auth()),
+        ClientAuth::Optional => builder.allow_unauthenticated().build(),
+        ClientAuth::Require => builder.build(),
+    };
+    built.map_err(|_| Error::Settings { reason: format!("[{HTTP_CLIENT_AUTH}] needs an authority in [{HTTP_TRUSTED}]") })
+}
+
+fn text(path: &Path) -> Result<String> {
+    Ok(String::from_utf8_lossy(&fs::read(path)?).into_owned())
+}
+
+fn refused(what: &str, why: &dyn std::fmt::Display) -> Error {
+    Error::Settings { reason: format!("{what} cannot be used: {why}") }
+}

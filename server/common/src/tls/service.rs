@@ -1,0 +1,203 @@
+//! The TLS of a running node: its current certificates, their renewal, dual mode, and who counts as a node.
+
+use super::certificate::{REGISTERED_ID, to_pem};
+use super::port::{self, Loaded};
+use super::{Authority, Chain, Description, Folder, Options, Port, RemoteCertificates, names, read_certificates};
+use crate::env::clock;
+use crate::settings::catalogue::NODES_DN;
+use crate::{Error, Result, blocking};
+use arc_swap::ArcSwap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// How often files and the expiry of generated certificates are looked at.
+const WATCH_INTERVAL: Duration = Duration::from_secs(1);
+/// A certificate that does not renew itself is reported from this long before it expires.
+const WARNING_MILLIS: i64 = 30 * 24 * 3_600_000;
+
+/// The TLS of one node.
+#[derive(Debug)]
+pub struct Tls {
+    pub(super) options: Options,
+    pub(super) transport: ArcSwap<Loaded>,
+    /// `None` when REST is plain.
+    pub(super) http: Option<ArcSwap<Loaded>>,
+    /// Shared with the plain connections, which end when it turns false.
+    pub(super) dual_mode: Arc<AtomicBool>,
+    authority: Option<Authority>,
+    folder: Folder,
+    /// The stamps of the files before they were first loaded, by port.
+    first_stamps: Vec<(Port, String)>,
+}
+
+impl Tls {
+    /// Loads or issues the certificates. Blocks.
+    ///
+    /// # Errors
+    /// A file is missing or invalid; a certificate has expired or does not fit its key or the trusted authorities.
+    pub fn open(options: Options, folder: Folder, authority: Option<Authority>) -> Result<Self> {
+        let ports = [Port::Transport, Port::Http].into_iter().filter(|port| *port == Port::Transport || options.is_https);
+        let first_stamps = ports.map(|port| (port, port::stamp(port, &options))).collect();
+        let load = |port| port::load(port, &options, authority.as_ref()).map(ArcSwap::from_pointee);
+        let (transport, http) = (load(Port::Transport)?, options.is_https.then(|| load(Port::Http)).transpose()?);
+        let dual_mode = match folder.dual_mode()? {
+            // The cluster has ended it. A line that is left in the configuration must not open the port at each start.
+            Some(false) => false,
+            remembered => options.dual_mode.or(remembered).unwrap_or(false),
+        };
+        Ok(Self { options, transport, http, dual_mode: Arc::new(AtomicBool::new(dual_mode)), authority, folder, first_stamps })
+    }
+
+    /// Whether the REST port uses TLS.
+    pub fn is_https(&self) -> bool {
+        self.http.is_some()
+    }
+
+    /// The authority of the cluster, unless the node's certificates come from files.
+    pub fn authority(&self) -> Option<&Authority> {
+        self.authority.as_ref()
+    }
+
+    /// Uses up a join token, and returns the authority if the token was valid. Blocks.
+    ///
+    /// # Errors
+    /// The data directory cannot be read.
+    pub fn redeem(&self, secret: &str) -> Result<Option<&Authority>> {
+        Ok(if self.folder.redeem(secret)? { self.authority() } else { None })
+    }
+
+    /// Whether the transport port also takes and makes connections without TLS.
+    pub fn is_dual_mode(&self) -> bool {
+        self.dual_mode.load(Ordering::Relaxed)
+    }
+
+    /// Turns dual mode on until the node stops or [`Self::end_dual_mode`] is called.
+    pub fn begin_dual_mode(&self) {
+        self.dual_mode.store(true, Ordering::Relaxed);
+    }
+
+    /// Ends dual mode and every plain connection, also for later starts. Blocks.
+    ///
+    /// # Errors
+    /// The data directory cannot be written; the mode has ended all the same.
+    pub fn end_dual_mode(&self) -> Result<()> {
+        self.dual_mode.store(false, Ordering::Relaxed);
+        self.folder.remember_dual_mode("false")
+    }
+
+    fn slot(&self, port: Port) -> Option<&ArcSwap<Loaded>> {
+        match port {
+            Port::Http => self.http.as_ref(),
+            Port::Transport => Some(&self.transport),
+        }
+    }
+
+    fn is_generated(&self, port: Port) -> bool {
+        self.options.files_of(port).0.is_none()
+    }
+
+    /// Reads the files of `port` again, or issues a new certificate for it. Blocks.
+    ///
+    /// # Errors
+    /// As [`Self::open`]; the old certificates stay in use.
+    pub fn reload(&self, port: Port) -> Result<()> {
+        let slot = self.slot(port).ok_or_else(|| Error::illegal_argument("SSL for HTTP is disabled"))?;
+        let loaded = port::load(port, &self.options, self.authority())?;
+        let until = crate::units::iso_time(loaded.leaf.not_after_millis);
+        tracing::info!(port = port.as_str(), subject = loaded.leaf.subject_dn, until, "a new certificate is in use");
+        slot.store(Arc::new(loaded));
+        Ok(())
+    }
+
+    /// Reloads changed files, and renews a generated certificate when a third of its lifetime is left. Never ends.
+    #[crate::boxed]
+    pub async fn maintain(self: Arc<Self>) {
+        let mut stamps = self.first_stamps.clone();
+        loop {
+            clock::sleep(WATCH_INTERVAL).await;
+            for (port, known) in &mut stamps {
+                let (tls, port, before) = (Arc::clone(&self), *port, known.clone());
+                if let Ok(now) = blocking::run(move || Ok(tls.look_after(port, before))).await {
+                    *known = now;
+                }
+            }
+        }
+    }
+
+    /// Returns the stamp of the files. Files that cannot be used are tried again when they change, so the log names them once.
+    fn look_after(&self, port: Port, before: String) -> String {
+        let now = if self.options.watches_files { port::stamp(port, &self.options) } else { before.clone() };
+        let left = self.slot(port).map_or(i64::MAX, |slot| slot.load().leaf.not_after_millis - clock::wall_millis());
+        let is_due = self.is_generated(port) && u128::try_from(left).unwrap_or(0) < self.options.lifetime.as_millis() / 3;
+        if (is_due || now != before)
+            && let Err(error) = self.reload(port)
+        {
+            tracing::warn!(port = port.as_str(), %error, "the old certificate stays in use");
+        }
+        now
+    }
+
+    /// Describes the certificates of `port`: the node's own first, then its issuers and the trusted authorities.
+    pub fn certificates(&self, port: Port) -> Vec<Description> {
+        let Some(loaded) = self.slot(port).map(|slot| slot.load_full()) else { return Vec::new() };
+        let trusted = loaded.trusted.iter().filter(|authority| !loaded.own.cert.contains(authority));
+        loaded.own.cert.iter().chain(trusted).filter_map(|certificate| Description::of(certificate).ok()).collect()
+    }
+
+    /// When the certificate of `port` expires, in epoch milliseconds.
+    pub fn expires_millis(&self, port: Port) -> Option<i64> {
+        self.slot(port).map(|slot| slot.load().leaf.not_after_millis)
+    }
+
+    /// Returns a sentence for each certificate that somebody has to replace soon.
+    pub fn expiry_warnings(&self) -> Vec<String> {
+        let soon = clock::wall_millis() + WARNING_MILLIS;
+        let mut warnings = Vec::new();
+        for port in [Port::Http, Port::Transport] {
+            let watched = self.certificates(port).into_iter().skip(usize::from(self.is_generated(port)));
+            warnings.extend(watched.filter(|one| one.not_after_millis < soon).map(|one| {
+                let until = crate::units::iso_time(one.not_after_millis);
+                format!("the {} certificate [{}] is valid only until {until}", port.as_str(), one.subject_dn)
+            }));
+        }
+        warnings
+    }
+
+    /// How another cluster recognizes the nodes of this one.
+    pub fn own_certificates(&self) -> RemoteCertificates {
+        let loaded = self.transport.load();
+        let mut nodes_dn = self.options.nodes_dn.clone();
+        if !names::matches(&nodes_dn, &loaded.leaf.subject_dn) {
+            nodes_dn.push(loaded.leaf.subject_dn.clone());
+        }
+        RemoteCertificates { trusted_cas: to_pem(&loaded.trusted), nodes_dn }
+    }
+
+    /// Checks that `chain` is that of a node of this cluster.
+    ///
+    /// # Errors
+    /// A sentence that says why not.
+    pub fn check_node(&self, chain: &Chain) -> std::result::Result<(), String> {
+        let loaded = self.transport.load();
+        chain.check_issuer(&loaded.trusted)?;
+        let subject = chain.subject_dn();
+        let is_marked = chain.leaf.names_of(REGISTERED_ID).any(|id| id == self.options.node_oid);
+        let is_own = !subject.is_empty() && subject == loaded.leaf.subject_dn;
+        if is_marked || is_own || names::matches(&self.options.nodes_dn, subject) {
+            return Ok(());
+        }
+        Err(format!("the certificate [{subject}] is not that of a node: its subject is not among [{NODES_DN}]"))
+    }
+
+    /// Whether `chain` is that of a node of the cluster that `remote` describes.
+    pub fn is_of_remote(&self, chain: &Chain, remote: &RemoteCertificates) -> bool {
+        if !names::matches(&remote.nodes_dn, chain.subject_dn()) {
+            return false;
+        }
+        if remote.trusted_cas.is_empty() {
+            return chain.check_issuer(&self.transport.load().trusted).is_ok();
+        }
+        read_certificates(remote.trusted_cas.as_bytes()).is_ok_and(|authorities| chain.check_issuer(&authorities).is_ok())
+    }
+}

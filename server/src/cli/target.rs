@@ -1,0 +1,137 @@
+//! The node that a client command calls, and what it shows there.
+//!
+//! On the machine of a secured node nothing has to be typed: its data directory has the authority and the first password.
+
+use super::client::{Access, Request, Response, send, split_url};
+use base64::Engine as _;
+use serde_json::Value;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use tandem_common::config::{Config, ConfigSources};
+use tandem_common::env::fs;
+use tandem_common::settings::catalogue::HTTP_TLS;
+use tandem_common::tls::{Folder, Issued};
+use tandem_common::{Error, Result};
+
+/// The longest wait for the answer to [`Target::json`].
+const ANSWER_WAIT_MAX: Duration = Duration::from_secs(120);
+
+/// The options of every command that calls a node.
+#[derive(Debug, Default, clap::Args)]
+pub(super) struct Target {
+    /// The URL of a node; default: $TANDEM_URL, or port 9200 of this machine
+    #[arg(long)]
+    url: Option<String>,
+    /// The certificate authorities to trust, in PEM; default: $TANDEM_CACERT, the local node's, or the system's
+    #[arg(long, value_name = "FILE")]
+    cacert: Option<PathBuf>,
+    /// Who signs in; default: $TANDEM_USER, or admin. The password may also be in $TANDEM_PASSWORD
+    #[arg(long, short, value_name = "NAME[:PASSWORD]")]
+    user: Option<String>,
+    /// A file with the password
+    #[arg(long, value_name = "FILE")]
+    password_file: Option<PathBuf>,
+    /// A client certificate, in PEM
+    #[arg(long, value_name = "FILE", requires = "key")]
+    cert: Option<PathBuf>,
+    /// Its key
+    #[arg(long, value_name = "FILE", requires = "cert")]
+    key: Option<PathBuf>,
+    /// The data directory of a node on this machine, for its authority and first password; default: path.data
+    #[arg(long, value_name = "FOLDER")]
+    data: Option<PathBuf>,
+}
+
+impl Target {
+    /// Returns the URL to call, and how.
+    ///
+    /// # Errors
+    /// A file cannot be read; a user has no password.
+    pub(super) fn resolve(&self) -> Result<(String, Access)> {
+        let config = Config::load(&ConfigSources { file: variable("TANDEM_CONFIG").map(PathBuf::from), ..super::environment() });
+        // A client works also where the settings of a node would be refused.
+        let config = config.unwrap_or_default();
+        let folder = Folder::of(&self.data.clone().unwrap_or_else(|| config.data_path()));
+        let scheme = if folder.is_secured() && HTTP_TLS.explicit(&config) != Some(false) { "https" } else { "http" };
+        let url = self.url.clone().or_else(|| variable("TANDEM_URL")).unwrap_or_else(|| format!("{scheme}://127.0.0.1:9200"));
+        let given = self.cacert.clone().or_else(|| variable("TANDEM_CACERT").map(PathBuf::from));
+        let is_local = self.data.is_some() || is_loopback(&split_url(&url)?.0);
+        let is_own = url.starts_with("https://") && is_local && given.is_none() && fs::exists(&folder.authority_file());
+        let trusted = given.or_else(|| is_own.then(|| folder.authority_file())).map(|path| fs::read(&path)).transpose()?;
+        let certificate = match (&self.cert, &self.key) {
+            (Some(certificate), Some(key)) => Some(Issued { certificate: text(certificate)?, key: text(key)? }),
+            _ => None,
+        };
+        // The first password goes only to a server that has proved to be of the cluster that it belongs to.
+        let first_password = (is_own && certificate.is_none()).then(|| text(&folder.password_file()).ok()).flatten();
+        Ok((url, Access { trusted, certificate, authorization: self.authorization(first_password)? }))
+    }
+
+    fn authorization(&self, first_password: Option<String>) -> Result<Option<String>> {
+        let user = self.user.clone().or_else(|| variable("TANDEM_USER"));
+        let (name, typed) = match user.as_deref().map(|user| (user, user.split_once(':'))) {
+            Some((_, Some((name, password)))) => (name, Some(password.to_owned())),
+            Some((name, None)) => (name, None),
+            None => ("admin", None),
+        };
+        let from_file = self.password_file.as_deref().map(text).transpose()?;
+        let password = typed.or(from_file).or_else(|| variable("TANDEM_PASSWORD")).or_else(|| first_password.filter(|_| name == "admin"));
+        match password {
+            Some(password) => {
+                let pair = format!("{name}:{}", password.trim_end_matches(['\r', '\n']));
+                Ok(Some(format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(pair))))
+            }
+            None if user.is_some() => Err(Error::illegal_argument(format!("[{name}] needs --password-file or $TANDEM_PASSWORD"))),
+            None => Ok(None),
+        }
+    }
+
+    /// Sends a request whose `url` this target fills in.
+    ///
+    /// # Errors
+    /// As [`Self::resolve`]; no answer within `limit`.
+    pub(super) async fn send(&self, request: Request, limit: Duration) -> Result<Response> {
+        let (url, access) = self.resolve()?;
+        send(&Request { url, ..request }, &access, limit).await
+    }
+
+    /// Sends JSON or no body, and returns the status and the answer. An answer that is not JSON becomes a string.
+    ///
+    /// # Errors
+    /// As [`Self::send`].
+    pub(super) async fn json(&self, method: &str, path: &str, body: Option<&Value>) -> Result<(u16, Value)> {
+        let request = Request {
+            method: method.to_owned(),
+            path: path.to_owned(),
+            body: body.map(|body| body.to_string().into_bytes()).unwrap_or_default(),
+            content_type: "application/json".to_owned(),
+            ..Request::default()
+        };
+        let response = self.send(request, ANSWER_WAIT_MAX).await?;
+        let answer = serde_json::from_slice(&response.body).unwrap_or_else(|_| Value::from(String::from_utf8_lossy(&response.body)));
+        Ok((response.status, answer))
+    }
+}
+
+/// Returns the answer of a request that has succeeded, or else the server's reason as an error.
+pub(super) fn succeeded((status, answer): (u16, Value)) -> Result<Value> {
+    if status < 400 {
+        return Ok(answer);
+    }
+    let reason = [&answer["error"]["reason"], &answer["error"], &answer["message"], &answer].into_iter().find_map(Value::as_str);
+    Err(Error::illegal_argument(format!("status {status}: {}", reason.map_or_else(|| answer.to_string(), str::to_owned))))
+}
+
+fn is_loopback(authority: &str) -> bool {
+    let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host).trim_matches(['[', ']']);
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+}
+
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
+}
+
+fn text(path: &Path) -> Result<String> {
+    Ok(String::from_utf8_lossy(&fs::read(path)?).into_owned())
+}

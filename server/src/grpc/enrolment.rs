@@ -1,0 +1,47 @@
+//! The `Enrolment` service: join tokens and pairing codes.
+
+use super::{answer, context_of};
+use crate::identity::Peer;
+use std::net::IpAddr;
+use std::sync::Arc;
+use tandem_common::Action;
+use tandem_node::action::certificates::{self, pairing};
+use tandem_node::audit;
+use tandem_node::ccr::CcrServices;
+use tandem_proto::cluster as wire;
+use tandem_proto::cluster::enrolment_server::Enrolment;
+use tonic::{Request, Response, Status};
+
+/// The largest message of a caller that is not known yet.
+pub(super) const MESSAGE_BYTES_MAX: usize = 64 << 10;
+
+/// Serves callers that have a secret instead of a certificate.
+pub(super) struct EnrolmentHandlers {
+    pub(super) services: CcrServices,
+}
+
+type RpcResult<T> = Result<Response<T>, Status>;
+
+#[tonic::async_trait]
+impl Enrolment for EnrolmentHandlers {
+    async fn enrol(&self, request: Request<wire::EnrolRequest>) -> RpcResult<wire::EnrolResponse> {
+        let (_context, address) = (context_of(&request, Action("internal:security/enrol"))?, address_of(&request));
+        audited(address, certificates::answer_enrol(&self.services, request.into_inner()).await)
+    }
+
+    async fn pair(&self, request: Request<wire::PairMessage>) -> RpcResult<wire::PairMessage> {
+        let (context, address) = (context_of(&request, Action("internal:security/pair"))?, address_of(&request));
+        audited(address, pairing::answer_pair(&self.services, &context, request.into_inner()).await)
+    }
+}
+
+fn address_of<T>(request: &Request<T>) -> Option<IpAddr> {
+    request.extensions().get::<Arc<Peer>>().map(|peer| peer.address)
+}
+
+fn audited<T>(address: Option<IpAddr>, outcome: tandem_common::Result<T>) -> RpcResult<T> {
+    if let Some(refusal) = outcome.as_ref().err().filter(|error| error.status() == 403) {
+        audit::refused_peer(address, &refusal.to_string());
+    }
+    answer(outcome)
+}

@@ -1,0 +1,68 @@
+//! Lets a call through to a service only if the service is for its caller.
+//!
+//! Only a gate gives a call its [`Subject`], and no handler runs without one, so a service that lacks a gate refuses everybody.
+
+use crate::identity::{Identity, Peer};
+use std::sync::Arc;
+use tandem_cluster::ClusterService;
+use tandem_cluster::transport::status;
+use tandem_common::{Error, Subject};
+use tandem_node::audit;
+use tonic::service::Interceptor;
+use tonic::{Request, Status};
+
+/// Whom a service is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OpenTo {
+    /// The nodes of this cluster, also before this process has joined it.
+    Coordination,
+    /// The nodes of this cluster.
+    Nodes,
+    /// Those, and trusted clusters.
+    NodesAndRemotes,
+    /// Anybody who uses TLS. The handlers ask for a secret.
+    Strangers,
+}
+
+/// The gate of one service.
+#[derive(Clone)]
+pub(super) struct Gate {
+    pub(super) cluster: ClusterService,
+    pub(super) open_to: OpenTo,
+}
+
+impl Interceptor for Gate {
+    fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
+        let peer = request.extensions().get::<Arc<Peer>>().ok_or_else(|| Status::unauthenticated("the connection has no peer"))?;
+        let subject = self.admit(peer, &request).map_err(|error| status::from_error(&error))?;
+        request.extensions_mut().insert(subject);
+        Ok(request)
+    }
+}
+
+impl Gate {
+    fn admit(&self, peer: &Peer, request: &Request<()>) -> Result<Subject, Error> {
+        // Before the join the cluster state may be stale: it may lack indices, and clusters that are trusted.
+        let is_early = matches!(self.open_to, OpenTo::Nodes | OpenTo::NodesAndRemotes) && !self.cluster.is_member();
+        if is_early {
+            return Err(Error::ShardNotReady { reason: "the node has not joined its cluster yet".into() });
+        }
+        if self.open_to == OpenTo::Strangers {
+            let nobody = Subject::RemoteCluster { uuid: String::new(), name: String::new() };
+            return if peer.is_encrypted() { Ok(nobody) } else { Err(refuse(peer, "enrolment and pairing need TLS on both sides")) };
+        }
+        match peer.identify(&self.cluster.state(), request.metadata().as_ref()) {
+            Identity::Insider(subject) => Ok(subject),
+            Identity::Remote(subject) if self.open_to == OpenTo::NodesAndRemotes => Ok(subject),
+            Identity::Remote(_) => {
+                Err(refuse(peer, "the caller belongs to another cluster, and this service is for the nodes of this one"))
+            }
+            Identity::Stranger(why) => Err(refuse(peer, &why)),
+        }
+    }
+}
+
+fn refuse(peer: &Peer, why: &str) -> Error {
+    audit::refused_peer(Some(peer.address), why);
+    Error::named("security_exception", 403, format!("the call is refused: {why}"))
+}

@@ -1,0 +1,226 @@
+//! Decides whether a node is open or secured, and gets a secured one its certificates.
+
+use futures::stream::{FuturesUnordered, StreamExt as _};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_cluster::transport::{enrolment, with_port};
+use tandem_common::config::Config;
+use tandem_common::env::{clock, fs};
+use tandem_common::settings::catalogue::{DUAL_MODE, HTTP_TLS, PUBLISH_HOST, SECURITY_DISABLED, SSL_ONLY};
+use tandem_common::tls::{Authority, Folder, JoinToken, Options, Tls};
+use tandem_common::{Error, Result, blocking};
+
+/// How long a node with a join token waits for the node that made it.
+const ENROLMENT_WAIT: Duration = Duration::from_secs(60);
+const ENROLMENT_PAUSE: Duration = Duration::from_millis(500);
+
+/// What the decision depends on.
+#[derive(Clone, Copy, Debug, Default)]
+struct Facts {
+    /// `plugins.security.disabled`, if it is set.
+    disabled: Option<bool>,
+    /// A setting, a join token or the data directory asks for security.
+    is_asked_for: bool,
+    /// A port is bound beyond loopback.
+    is_exposed: bool,
+    /// `--insecure`, or a volume that `tandem certs init` has left open.
+    may_be_open: bool,
+    /// A node has run on the data directory.
+    is_used: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Decision {
+    Open,
+    Secured,
+    /// Open, but beyond loopback without leave.
+    Refused,
+}
+
+fn decide(facts: Facts) -> Decision {
+    match facts.disabled {
+        Some(false) => Decision::Secured,
+        None if facts.is_asked_for => Decision::Secured,
+        _ if !facts.is_exposed || facts.may_be_open => Decision::Open,
+        // A used directory may belong to a cluster of open nodes, which nobody has asked to change.
+        None if !facts.is_used => Decision::Secured,
+        None | Some(true) => Decision::Refused,
+    }
+}
+
+/// Returns the configuration with which to open the node: for a secured one with its TLS, and with sign-in required. `bound` and
+/// `published` hold the addresses of REST and of transport, in this order.
+///
+/// # Errors
+/// The node would be open beyond loopback without `--insecure`; its certificates are missing or invalid.
+pub(crate) async fn prepare(mut config: Config, bound: [SocketAddr; 2], published: [SocketAddr; 2]) -> Result<Config> {
+    let folder = Folder::of(&config.data_path());
+    let exposed = bound.iter().find(|address| !address.ip().is_loopback());
+    let facts = Facts {
+        disabled: SECURITY_DISABLED.explicit(&config),
+        is_asked_for: SSL_ONLY.get(&config) || Options::are_given(&config) || config.join_token.is_some() || folder.is_secured(),
+        is_exposed: exposed.is_some(),
+        may_be_open: config.insecure || folder.stays_open(),
+        is_used: folder.is_used(),
+    };
+    match decide(facts) {
+        Decision::Refused => {
+            return Err(Error::IllegalState {
+                reason: format!(
+                    "[{}] can be reached from other machines, and this node is open: whoever reaches it may do everything. Turn security on \
+                     with -E {SECURITY_DISABLED}=false; or, if that network is trusted, start with --insecure",
+                    exposed.unwrap_or(&bound[0])
+                ),
+            });
+        }
+        Decision::Open => {
+            stay_open(&config, &folder, facts)?;
+            return Ok(config);
+        }
+        Decision::Secured => {}
+    }
+    let mut options = Options::of(&config)?;
+    if !options.is_https && !bound[0].ip().is_loopback() && !config.insecure {
+        let reason = format!("passwords would reach [{}] without TLS. Set [{HTTP_TLS}] to true, or start with --insecure", bound[0]);
+        return Err(Error::IllegalState { reason });
+    }
+    options.hosts.extend(own_hosts(&config, bound.iter().chain(&published)));
+    options.hosts.sort();
+    options.hosts.dedup();
+    let authority = if options.needs_authority() { Some(authority(&config, &folder).await?) } else { None };
+    let is_alone = config.is_single_node();
+    let tls = blocking::run(move || {
+        // First of all, so that a start that fails for its certificates leaves the directory as it was.
+        Tls::open(options.clone(), folder.clone(), authority.clone())?;
+        if is_alone {
+            folder.secure_alone()?;
+        } else {
+            folder.secure()?;
+        }
+        if let Some(authority) = authority.as_ref().filter(|new| folder.authority().ok().flatten().is_none_or(|old| old.own() != new.own()))
+        {
+            folder.store(authority)?;
+        }
+        Tls::open(options, folder, authority)
+    })
+    .await?;
+    for warning in tls.expiry_warnings() {
+        tracing::warn!("{warning}");
+    }
+    if tls.is_dual_mode() {
+        tracing::warn!("dual mode is on: anybody who reaches the transport port may do everything, until [{DUAL_MODE}] is set to false");
+    }
+    config.tls = Some(Arc::new(tls));
+    if SSL_ONLY.get(&config) {
+        config.without_sign_in();
+    } else {
+        config.require_sign_in();
+    }
+    Ok(config)
+}
+
+fn stay_open(config: &Config, folder: &Folder, facts: Facts) -> Result<()> {
+    for name in &config.security_variables {
+        tracing::warn!("the variable {name} has no effect: this node is open, and whoever reaches it may do everything");
+    }
+    if facts.is_asked_for {
+        tracing::warn!("[{SECURITY_DISABLED}] is true, so this node has neither TLS nor users");
+        folder.forget_dual_mode()?;
+    } else if facts.is_exposed && !config.insecure {
+        tracing::warn!(
+            "this node is open, as its volume was before: whoever reaches it may do everything. docs/containers.md says how to secure it"
+        );
+    }
+    Ok(())
+}
+
+/// The names and addresses under which a client may call this node.
+fn own_hosts<'a>(config: &Config, addresses: impl Iterator<Item = &'a SocketAddr>) -> Vec<String> {
+    let machine = fs::read(Path::new("/proc/sys/kernel/hostname")).unwrap_or_default();
+    let mut hosts = ["localhost", "127.0.0.1", "::1", String::from_utf8_lossy(&machine).trim()].map(str::to_owned).to_vec();
+    hosts.extend([config.http_host(), config.transport_host(), PUBLISH_HOST.get(config)]);
+    // In Compose and Kubernetes a node is usually called by its name.
+    hosts.extend(config.node_name());
+    hosts.extend(addresses.map(|address| address.ip().to_string()));
+    let is_host = |host: &str| host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-:".contains(&byte));
+    hosts.retain(|host| is_host(host) && !["", "0.0.0.0", "::"].contains(&host.as_str()));
+    hosts
+}
+
+/// Reads, fetches or makes the authority of the cluster.
+async fn authority(config: &Config, folder: &Folder) -> Result<Authority> {
+    let reader = folder.clone();
+    let stored = blocking::run(move || reader.authority()).await?;
+    let token = config.join_token.as_ref();
+    // A token that is left in the environment has done its work.
+    if let Some(stored) = stored.filter(|stored| token.is_none_or(|token| token.fingerprint == stored.fingerprint())) {
+        return Ok(stored);
+    }
+    if let Some(token) = token {
+        return enrol(config, token).await;
+    }
+    let advice = "Run `tandem certs token` on a secured node of its cluster, and start this one with --join-token";
+    let begins = config.initial_cluster_manager_nodes().into_iter().min();
+    let reason = match (folder.is_used(), folder.is_secured()) {
+        (true, true) => format!("this node is secured, but [{}] is missing. {advice}", folder.authority_file().display()),
+        _ if config.is_single_node() => return Authority::generate(),
+        (true, false) => {
+            format!("this node has no certificates. {advice}; on the first node run `tandem certs init --used secure` instead")
+        }
+        (false, _) if begins.is_some() && begins == config.node_name() => return Authority::generate(),
+        (false, _) => format!("this node has no certificates. {advice}; or, to join an open cluster, start it with --insecure"),
+    };
+    Err(Error::IllegalState { reason })
+}
+
+/// Only the node that made the token takes it, so every seed host is tried.
+async fn enrol(config: &Config, token: &JoinToken) -> Result<Authority> {
+    let addresses: Vec<String> = config.seed_hosts().iter().map(|host| with_port(host)).collect();
+    if addresses.is_empty() {
+        return Err(Error::Settings { reason: "a join token needs [discovery.seed_hosts] with the node that made it".into() });
+    }
+    let (deadline, mut is_told) = (clock::now() + ENROLMENT_WAIT, false);
+    loop {
+        let mut attempts: FuturesUnordered<_> = addresses.iter().map(|address| enrolment::enrol(address, token)).collect();
+        let mut failures = Vec::new();
+        while let Some(outcome) = attempts.next().await {
+            match outcome {
+                Ok(authority) if authority.fingerprint() == token.fingerprint => return Ok(authority),
+                Ok(_) => failures.push(Error::illegal_argument("a node has sent another authority than the token names")),
+                Err(error) => failures.push(error),
+            }
+        }
+        let reasons: Vec<String> = failures.iter().map(|error| error.cause().unwrap_or(error).to_string()).collect();
+        if clock::now() >= deadline || failures.iter().any(|error| error.status() == 403) {
+            return Err(Error::IllegalState { reason: format!("no seed host has taken the join token: {}", reasons.join("; ")) });
+        }
+        if !std::mem::replace(&mut is_told, true) {
+            tracing::warn!(reason = reasons.join("; "), "waiting for the node that made the join token");
+        }
+        clock::sleep(ENROLMENT_PAUSE).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_new_node_beyond_loopback_secures_itself_unasked() {
+        let exposed = Facts { is_exposed: true, ..Facts::default() };
+        for (facts, expected) in [
+            (Facts::default(), Decision::Open),
+            (Facts { disabled: Some(false), ..Facts::default() }, Decision::Secured),
+            (exposed, Decision::Secured),
+            (Facts { may_be_open: true, ..exposed }, Decision::Open),
+            (Facts { is_used: true, ..exposed }, Decision::Refused),
+            (Facts { is_used: true, is_asked_for: true, may_be_open: true, ..exposed }, Decision::Secured),
+            (Facts { disabled: Some(true), ..exposed }, Decision::Refused),
+            (Facts { disabled: Some(true), is_asked_for: true, may_be_open: true, ..exposed }, Decision::Open),
+        ] {
+            assert_eq!(decide(facts), expected, "{facts:?}");
+        }
+    }
+}
