@@ -1,23 +1,59 @@
-# A leader cluster and a follower cluster, three nodes each. Build the image first: scripts/image.sh
+# A leader cluster and a follower cluster, three nodes each, with TLS and passwords. Build the image first: scripts/image.sh
 #
-#   docker-compose up -d          leader at http://127.0.0.1:9200 to 9202, follower at http://127.0.0.1:9210 to 9212
+#   docker-compose up -d          leader at https://127.0.0.1:9200 to 9202, follower at https://127.0.0.1:9210 to 9212
+#   docker-compose exec leader-1 /tandem req GET /_cat/nodes
 #   docker-compose down -v
+#
+# Volumes that an open cluster has used stay open until they are started with USED_VOLUMES=secure. See docs/containers.md.
 version: "3.7"
 
-x-node: &node
+x-confined: &confined
   image: tandem:latest
-  command: ["--insecure"]
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+# Runs before the nodes of a cluster, and gives their new volumes one certificate authority and one password.
+x-init: &init
+  <<: *confined
+  command: ["certs", "init", "--used", "${USED_VOLUMES:-open}", "/volumes/1", "/volumes/2", "/volumes/3"]
+  # It is root only to hand the volumes to the user of the nodes.
+  cap_add: [CHOWN, DAC_OVERRIDE]
+  network_mode: none
+
+x-node: &node
+  <<: *confined
+  user: "1000:1000"
+  pids_limit: 4096
   healthcheck:
-    test: ["CMD", "/tandem", "health", "--wait", "yellow", "--timeout", "5s"]
+    test: ["CMD", "/tandem", "health", "--ready", "--timeout", "5s"]
     interval: 2s
     timeout: 10s
     retries: 15
   stop_grace_period: 10s
   restart: unless-stopped
 
+x-leader: &leader-node
+  <<: *node
+  depends_on:
+    leader-init: {condition: service_completed_successfully}
+
+x-follower: &follower-node
+  <<: *node
+  depends_on:
+    follower-init: {condition: service_completed_successfully}
+
 services:
+  leader-init:
+    <<: *init
+    volumes: ["leader-1-data:/volumes/1", "leader-2-data:/volumes/2", "leader-3-data:/volumes/3"]
+
+  follower-init:
+    <<: *init
+    volumes: ["follower-1-data:/volumes/1", "follower-2-data:/volumes/2", "follower-3-data:/volumes/3"]
+
   leader-1:
-    <<: *node
+    <<: *leader-node
     environment: &leader
       cluster.name: leader-east
       node.name: leader-1
@@ -28,7 +64,7 @@ services:
     ports: ["127.0.0.1:9200:9200"]
 
   leader-2:
-    <<: *node
+    <<: *leader-node
     environment:
       <<: *leader
       node.name: leader-2
@@ -36,7 +72,7 @@ services:
     ports: ["127.0.0.1:9201:9200"]
 
   leader-3:
-    <<: *node
+    <<: *leader-node
     environment:
       <<: *leader
       node.name: leader-3
@@ -44,7 +80,7 @@ services:
     ports: ["127.0.0.1:9202:9200"]
 
   follower-1:
-    <<: *node
+    <<: *follower-node
     environment: &follower
       cluster.name: follower-west
       node.name: follower-1
@@ -55,7 +91,7 @@ services:
     ports: ["127.0.0.1:9210:9200"]
 
   follower-2:
-    <<: *node
+    <<: *follower-node
     environment:
       <<: *follower
       node.name: follower-2
@@ -63,7 +99,7 @@ services:
     ports: ["127.0.0.1:9211:9200"]
 
   follower-3:
-    <<: *node
+    <<: *follower-node
     environment:
       <<: *follower
       node.name: follower-3

@@ -3,6 +3,7 @@
 #
 #   scripts/ccr-demo.sh                                             builds Tandem, starts both clusters here, removes them
 #   scripts/ccr-demo.sh --leader URL --follower URL --seed HOST:PORT --back-seed HOST:PORT     uses clusters that run
+#   scripts/ccr-demo.sh --compose                                   uses the clusters of docker-compose.yml, secured or not
 #
 # --seed is the leader's gRPC address as the follower reaches it; --back-seed is the follower's as the leader reaches it.
 # Its own clusters take free ports, unless $LEADER_HTTP, $LEADER_TRANSPORT, $FOLLOWER_HTTP and $FOLLOWER_TRANSPORT name others.
@@ -12,8 +13,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 source scripts/demo-lib.sh
 
-leader='' follower='' seed='' back_seed=''
+leader='' follower='' seed='' back_seed='' in_compose=''
 while [[ $# -gt 0 ]]; do
+  if [[ $1 == --compose ]]; then in_compose=yes; shift; continue; fi
   [[ $# -ge 2 ]] || usage scripts/ccr-demo.sh
   case $1 in
     --leader) leader=$2 ;; --follower) follower=$2 ;; --seed) seed=$2 ;; --back-seed) back_seed=$2 ;;
@@ -44,7 +46,12 @@ start_node() {
   url=$(awk '$1 == "REST" { print $2 }' "$log") transport=$(awk '$1 == "gRPC" { print $2 }' "$log")
 }
 
-if [[ -z $leader ]]; then
+if [[ -n $in_compose ]]; then
+  reach_compose leader-1 9200 "$work/leader"
+  leader=$url seed=leader-1:9300
+  reach_compose follower-1 9210 "$work/follower"
+  follower=$url back_seed=follower-1:9300
+elif [[ -z $leader ]]; then
   start_node leader-east "${LEADER_HTTP:-0}" "${LEADER_TRANSPORT:-0}"
   leader=$url seed=$transport
   start_node follower-west "${FOLLOWER_HTTP:-0}" "${FOLLOWER_TRANSPORT:-0}"
@@ -53,7 +60,7 @@ fi
 cluster_at=(["$leader"]=leader-east ["$follower"]=follower-west)
 say "Two clusters: leader-east at $leader, follower-west at $follower"
 for url in "$leader" "$follower"; do
-  "$tandem" health --wait yellow --timeout 30s --url "$url" || fail "$url is not there"
+  at "$url" health --wait yellow --timeout 30s || fail "$url is not there"
   send "$url" HEAD /catalog
   [[ $status == 404 ]] || die "$url has an index [catalog] already; the demo needs that name"
 done
@@ -70,6 +77,7 @@ awk -v dir="$work" '
     before = id }' "$work/cities"
 
 say "On the follower: a connection to the leader"
+pair "$follower" leader-east "$leader" "$seed"
 ask "$follower" PUT /_cluster/settings "{\"persistent\":{\"cluster.remote.leader-east.seeds\":[\"$seed\"]}}"
 must 200 '"acknowledged":true'
 until_holds 10 "$follower" /_remote/info '"connected":true'
@@ -81,7 +89,7 @@ must 200 '"acknowledged":true' '"shards_acknowledged":true'
 bulk "$leader" catalog < "$work/load-00"
 
 say "On the follower: follow it, while the leader goes on indexing"
-ask "$follower" PUT /_plugins/_replication/catalog/_start '{"leader_alias":"leader-east","leader_index":"catalog","use_roles":{"leader_cluster_role":"cross_cluster_replication_leader_full_access","follower_cluster_role":"cross_cluster_replication_follower_full_access"}}'
+ask "$follower" PUT /_plugins/_replication/catalog/_start '{"leader_alias":"leader-east","leader_index":"catalog",'"$use_roles"'}'
 must 200 '"acknowledged":true'
 for part in "$work"/load-0[1-4]; do bulk "$leader" catalog < "$part"; done
 until_holds 60 "$follower" /_plugins/_replication/catalog/_status '"status":"SYNCING"'
@@ -110,7 +118,7 @@ dump() {
   : > "$file"
   while :; do
     body="{\"size\":5000,\"version\":true,\"seq_no_primary_term\":true,\"sort\":[\"id\"],\"query\":{\"match_all\":{}}$after}"
-    page=$("$tandem" req POST '/catalog/_search?filter_path=hits.hits' --url "$url" --body "$body")
+    page=$(at "$url" req POST '/catalog/_search?filter_path=hits.hits' --body "$body")
     [[ $page == *'"_id"'* ]] || break
     printf '%s\n' "$page" | sed 's/},{"_index"/},\n{"_index"/g' | grep -o '"_id".*' | sed 's/]}}$//; s/,$//' >> "$file"
     after=",\"search_after\":[\"$(tail -1 "$file" | sed 's/.*"sort":\["\(.*\)"\]}*$/\1/')\"]"
@@ -175,7 +183,7 @@ if [[ ${#pids[@]} -gt 0 ]]; then
 fi
 ask "$leader" PUT /_cluster/settings "{\"persistent\":{\"cluster.remote.follower-west.seeds\":[\"$back_seed\"]}}"
 must 200 '"acknowledged":true'
-ask "$leader" PUT /_plugins/_replication/catalog/_start '{"leader_alias":"follower-west","leader_index":"catalog"}'
+ask "$leader" PUT /_plugins/_replication/catalog/_start '{"leader_alias":"follower-west","leader_index":"catalog",'"$use_roles"'}'
 must 200 '"acknowledged":true'
 until_holds 60 "$leader" /_plugins/_replication/catalog/_status '"delta":{"state":"done"'
 until_holds 30 "$leader" /catalog/_doc/mine 'Follower West takes writes'
@@ -186,7 +194,7 @@ send "$leader" POST /_plugins/_replication/catalog/_stop '{}'
 must 200 '"acknowledged":true'
 for url in "$leader" "$follower"; do send "$url" DELETE /catalog; must 200; done
 for url in "$leader" "$follower"; do
-  send "$url" PUT /_cluster/settings '{"persistent":{"cluster.remote.leader-east.seeds":null,"cluster.remote.follower-west.seeds":null}}'
+  send "$url" PUT /_cluster/settings '{"persistent":{"cluster.remote.leader-east.*":null,"cluster.remote.follower-west.*":null}}'
 done
 
 say "Every step was as it must be."

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The containers as a user runs them: builds the image, starts both clusters, runs the demo against them, removes everything.
+# The containers as a user runs them: builds the image, starts both clusters, runs the demo and the failover runbook against them,
+# removes everything. $STATIC_TANDEM names a binary to use instead of building one.
 # That takes long, so one check in three does it; see scripts/share.sh.
 # Starts a container engine when none runs and there is one to start (as root); without an engine it says so and ends with 0.
 set -euo pipefail
@@ -36,7 +37,7 @@ skip() { echo "compose: $1, so the containers were not tried"; exit 0; }
 docker network create tandem-compose-check > /dev/null 2>&1 || skip "the container engine here has no networks"
 docker network rm tandem-compose-check > /dev/null
 # A static binary needs a build of its own, so only a full check pays for it. Others use the binary that the tests have built.
-if [[ $part == all ]]; then
+if [[ $part == all || -n ${STATIC_TANDEM:-} ]]; then
   scripts/image.sh
 else
   cargo test --quiet --workspace --locked --no-run
@@ -48,13 +49,15 @@ docker run --rm tandem:latest --version || skip "the container engine here canno
 scripts/container-check.sh
 if docker compose version > /dev/null 2>&1; then compose="docker compose"; else compose=docker-compose; fi
 $compose up -d
-for port in 9200 9201 9202 9210 9211 9212; do
-  dist/tandem health --wait green --timeout 60s --url "http://127.0.0.1:$port"
+demo() { TANDEM=dist/tandem "scripts/$1-demo.sh" --compose > "dist/compose-$1.log" 2>&1 || { cat "dist/compose-$1.log"; exit 1; }; }
+demo ccr
+demo failover
+mapfile -t nodes < <($compose ps -q leader-{1,2,3} follower-{1,2,3})
+states() { docker inspect --format '{{.State.Health.Status}} {{.Config.User}} {{.HostConfig.ReadonlyRootfs}} {{.HostConfig.CapDrop}}' "${nodes[@]}"; }
+end=$((SECONDS + 30))
+until [[ $(states | sort -u) == "healthy 1000:1000 true [ALL]" ]]; do
+  [[ $SECONDS -lt $end ]] || { echo "compose: not every node is healthy and confined: $(states)"; exit 1; }
+  sleep 0.5
 done
-TANDEM=dist/tandem scripts/ccr-demo.sh --leader http://127.0.0.1:9200 --follower http://127.0.0.1:9210 \
-  --seed leader-1:9300 --back-seed follower-1:9300 > dist/compose-demo.log || { cat dist/compose-demo.log; exit 1; }
-for service in leader-1 leader-2 leader-3 follower-1 follower-2 follower-3; do
-  id=$($compose ps -q "$service")
-  [[ $(docker inspect --format '{{.State.Health.Status}}' "$id") == healthy ]] || { echo "compose: $service is not healthy"; exit 1; }
-done
-tail -n 1 dist/compose-demo.log
+docker exec "${nodes[0]}" /tandem req GET / --user admin:admin --expect 401 --quiet
+tail -qn 1 dist/compose-ccr.log dist/compose-failover.log

@@ -6,7 +6,7 @@ source scripts/lib.sh
 
 name=tandem-check-$$
 remove() { docker rm --force "$name" > /dev/null 2>&1 || true; }
-finish() { remove; docker volume rm --force "$name-old" "$name-new" "$name-confined" > /dev/null; }
+finish() { remove; docker volume rm --force "$name-old" "$name-new" "$name-confined" "$name-secured" > /dev/null; }
 trap finish EXIT
 
 # start ARGUMENT...: replaces the container with one of these arguments of `docker run`.
@@ -15,7 +15,7 @@ start() {
   docker run --detach --name "$name" "$@" > /dev/null
   docker exec "$name" /tandem health --wait yellow > /dev/null || die "no node with $*: $(docker logs "$name" 2>&1)"
 }
-# publish VOLUME [OPTION...]: the documented line, on a free port.
+# publish VOLUME [OPTION...]: an open node, on a free port.
 publish() {
   start -p 127.0.0.1::9200 -v "$name-$1:/data" "${@:2}" tandem:latest --insecure -E http.host=0.0.0.0
   url=http://$(docker port "$name" 9200)
@@ -34,6 +34,21 @@ write 201
 publish old
 runs_as 1000
 write 200
+
+# What the one-shot service of docker-compose.yml does with such a volume: it stays open until somebody turns security on.
+init() { remove; docker run --rm -v "$name-old:/data" tandem:latest certs init --used "$1" > /dev/null 2>&1; }
+init open
+start -v "$name-old:/data" tandem:latest -E http.host=0.0.0.0
+[[ $(docker logs "$name" 2>&1) == *"this node is open"* ]] || die "the log does not warn of an open node"
+init secure
+start -v "$name-old:/data" tandem:latest -E http.host=0.0.0.0
+docker exec "$name" /tandem req GET /kept/_doc/1 --url https://127.0.0.1:9200 --quiet
+
+# The documented line.
+start -p 127.0.0.1::9200 -v "$name-secured:/data" tandem:latest -E http.host=0.0.0.0
+url=http://$(docker port "$name" 9200)
+write 400
+docker exec "$name" /tandem req GET / --user admin:admin --expect 401 --quiet
 
 publish new --user 4321
 runs_as 4321

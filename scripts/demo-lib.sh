@@ -4,15 +4,50 @@
 # The binary whose `req` sends them, and the names of the clusters by their URLs.
 tandem=${TANDEM:-}
 declare -A cluster_at
+# For each secured cluster, by its URL: a folder with its authority and its password, laid out as a node's data.
+declare -A secrets_at=()
+# shellcheck disable=SC2034
+use_roles='"use_roles":{"leader_cluster_role":"cross_cluster_replication_leader_full_access","follower_cluster_role":"cross_cluster_replication_follower_full_access"}'
 
 fail() { printf '\nNOT AS IT MUST BE: %s\n' "$*" >&2; exit 1; }
 say() { printf '\n# %s\n' "$*"; }
+
+compose() {
+  [[ -n ${compose_command:-} ]] || { docker compose version > /dev/null 2>&1 && compose_command="docker compose"; } || compose_command=docker-compose
+  $compose_command "$@"
+}
+
+# at URL COMMAND...: runs a command of the binary against that cluster.
+at() { "$tandem" "${@:2}" --url "$1" ${secrets_at[$1]:+--data "${secrets_at[$1]}"}; }
+
+# reach_compose SERVICE PORT FOLDER: leaves the URL of a node of docker-compose.yml in $url, and its secrets, if it has any, in the folder.
+reach_compose() {
+  local id
+  id=$(compose ps -q "$1")
+  [[ -n $id ]] || die "$1 does not run; start it with docker-compose up -d"
+  mkdir -p "$3/tls" "$3/security"
+  url=http://127.0.0.1:$2
+  docker cp "$id:/data/tls/ca.pem" "$3/tls/ca.pem" > /dev/null 2>&1 || return 0
+  docker cp "$id:/data/security/admin-password" "$3/security/admin-password" > /dev/null
+  url=https://127.0.0.1:$2
+  secrets_at[$url]=$3
+}
+
+# pair URL ALIAS OTHER_URL OTHER_SEED: pairs two secured clusters. Open ones need no pairing.
+pair() {
+  local code
+  [[ -n ${secrets_at[$1]:-} ]] || return 0
+  printf '\n[%s] tandem remote invite\n' "${cluster_at[$3]}"
+  code=$(at "$3" remote invite) || fail "there is no pairing code"
+  printf '\n[%s] tandem remote add %s %s --code ...\n' "${cluster_at[$1]}" "$2" "$4"
+  at "$1" remote add "$2" "$4" --code "$code" || fail "the clusters were not paired"
+}
 
 # send URL METHOD PATH [BODY]: leaves the answer in $answer and its status in $status.
 send() {
   local whole
   # A refusal is often the expected answer; `must` judges it.
-  whole=$("$tandem" req "$2" "$3" --url "$1" --with-status --body "${4:-}" 2>/dev/null || true)
+  whole=$(at "$1" req "$2" "$3" --with-status --body "${4:-}" 2>/dev/null || true)
   [[ -n $whole ]] || whole=$'none\n'"no answer from $1"
   status=${whole%%$'\n'*}
   answer=${whole#*$'\n'}
@@ -47,6 +82,6 @@ until_holds() {
 
 # bulk URL INDEX: sends the lines of standard input.
 bulk() {
-  answer=$("$tandem" req POST "/$2/_bulk" - --url "$1" || true)
+  answer=$(at "$1" req POST "/$2/_bulk" - || true)
   [[ $answer == *'"errors":false'* ]] || fail "a bulk had errors: ${answer:0:500}"
 }

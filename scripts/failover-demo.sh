@@ -1,18 +1,21 @@
 #!/usr/bin/env bash
 # The runbook of docs/failover.md from the disaster to the failback, on two clusters of three nodes each.
 #
-#   scripts/failover-demo.sh [--binary FILE]
+#   scripts/failover-demo.sh [--binary FILE] [--compose]
 #
-# Starts the clusters with scripts/dev-cluster.sh on free ports and in a folder of its own, and removes them. Every answer is checked;
+# Starts the clusters with scripts/dev-cluster.sh on free ports and in a folder of its own, and removes them. With --compose it uses
+# the running clusters of docker-compose.yml, which must be empty, and kills and starts the leader's containers. Every answer is checked;
 # ends with 0 only when each was what it must be.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 source scripts/demo-lib.sh
 
+in_compose=
 while [[ $# -gt 0 ]]; do
   case $1 in
     --binary) tandem=${2:?--binary needs a file}; shift 2 ;;
+    --compose) in_compose=yes; shift ;;
     *) usage scripts/failover-demo.sh ;;
   esac
 done
@@ -20,7 +23,7 @@ done
 [[ -n $tandem ]] || tandem=$(cargo_binary build --release)
 folder=$(mktemp -d)
 finish() {
-  scripts/dev-cluster.sh stop --folder "$folder" || true
+  [[ -n $in_compose ]] || scripts/dev-cluster.sh stop --folder "$folder" || true
   rm -rf "$folder"
 }
 trap finish EXIT
@@ -29,8 +32,14 @@ write() { # URL FROM TO
   seq "$2" "$3" | sed 's/.*/{"index":{"_id":"&"}}\n{"order":&}/' | bulk "$1" orders
   send "$1" POST /orders/_refresh
 }
+read_saved() { # FILE: on whichever node of east has it
+  if [[ -z $in_compose ]]; then cat "$1"; return; fi
+  local id
+  for id in "${east_containers[@]}"; do docker cp "$id:$1" - 2> /dev/null | tar -xO 2> /dev/null && return; done
+}
 saved_lines() { # how many documents are in the files that the last answer names
-  { grep -o '"saved":"[^"]*"' <<< "$answer" || true; } | cut -d'"' -f4 | xargs -r -d '\n' cat | wc -l
+  local file
+  { grep -o '"saved":"[^"]*"' <<< "$answer" || true; } | cut -d'"' -f4 | while read -r file; do read_saved "$file"; done | wc -l
 }
 sum_of() { # FIELD: over the shards of the last answer
   grep -o "\"$1\":[0-9]*" <<< "$answer" | awk -F: '{ sum += $2 } END { print sum }'
@@ -41,33 +50,56 @@ moved_little() { # the shards of the last answer moved less than a fifth of what
   printf 'moved %s of %s bytes\n' "$moved" "$total"
   [[ $((moved * 5)) -lt $total ]] || fail "$moved bytes of $total were moved"
 }
-connect() { # URL ALIAS FIRST_TRANSPORT_PORT
-  local seeds="\"127.0.0.1:$3\",\"127.0.0.1:$(($3 + 1))\",\"127.0.0.1:$(($3 + 2))\""
-  ask "$1" PUT /_cluster/settings "{\"persistent\":{\"cluster.remote.$2.seeds\":[$seeds]}}"
+connect() { # URL ALIAS SEED...
+  local seeds
+  seeds=$(printf '"%s",' "${@:3}")
+  ask "$1" PUT /_cluster/settings "{\"persistent\":{\"cluster.remote.$2.seeds\":[${seeds%,}]}}"
 }
 resync() { # URL ALIAS: every index of that cluster is followed by a delta resync
-  ask "$1" POST /_plugins/_replication/_bulk_start "{\"leader_alias\":\"$2\",\"pattern\":\"*\"}"
+  ask "$1" POST /_plugins/_replication/_bulk_start "{\"leader_alias\":\"$2\",\"pattern\":\"*\",$use_roles}"
   must 200 '"acknowledged":true'
   until_holds 60 "$1" /_plugins/_replication/_status '"delta":{"state":"done"'
 }
-kill_cluster() { # NAME: as a power cut would
+kill_east() { # as a power cut would
   local file
-  for file in "$folder/$1"/*.pid; do kill -KILL "$(cat "$file")"; rm -f "$file"; done
+  if [[ -n $in_compose ]]; then docker kill "${east_containers[@]}" > /dev/null; return; fi
+  for file in "$folder/leader"/*.pid; do kill -KILL "$(cat "$file")"; rm -f "$file"; done
+}
+start_east() {
+  if [[ -z $in_compose ]]; then scripts/dev-cluster.sh start --folder "$folder" --binary "$tandem" --leader-only; return; fi
+  docker start "${east_containers[@]}" > /dev/null
+  at "$east" health --wait green --timeout 60s || fail "east did not come back"
 }
 
 say "Two clusters of three nodes"
-scripts/dev-cluster.sh start --folder "$folder" --binary "$tandem" --port free
-port=$(< "$folder/port")
-east=http://127.0.0.1:$port west=http://127.0.0.1:$((port + 10))
+if [[ -n $in_compose ]]; then
+  reach_compose leader-1 9200 "$folder/leader"
+  east=$url east_seeds=(leader-{1,2,3}:9300)
+  reach_compose follower-1 9210 "$folder/follower"
+  west=$url west_seeds=(follower-{1,2,3}:9300)
+  mapfile -t east_containers < <(compose ps -q leader-{1,2,3})
+  for url in "$east" "$west"; do
+    at "$url" health --wait green --timeout 60s || fail "$url is not there"
+    send "$url" GET '/*/_settings?filter_path=*.settings.index.uuid'
+    [[ $answer == '{}' ]] || die "$url has indices, and the runbook follows and promotes all there are"
+  done
+else
+  scripts/dev-cluster.sh start --folder "$folder" --binary "$tandem" --port free
+  port=$(< "$folder/port")
+  east=http://127.0.0.1:$port west=http://127.0.0.1:$((port + 10))
+  east_seeds=() west_seeds=()
+  for node in 0 1 2; do east_seeds+=("127.0.0.1:$((port + 100 + node))") west_seeds+=("127.0.0.1:$((port + 110 + node))"); done
+fi
 cluster_at=(["$east"]=east ["$west"]=west)
 
 say "East takes the writes; a rule in west follows what there is and what comes"
 ask "$east" PUT /orders '{"settings":{"number_of_shards":2,"number_of_replicas":1},"aliases":{"orders-write":{"is_write_index":true}}}'
 must 200 '"acknowledged":true'
 write "$east" 1 5000
-connect "$west" east $((port + 100))
+pair "$west" east "$east" "${east_seeds[0]}"
+connect "$west" east "${east_seeds[@]}"
 must 200 '"acknowledged":true'
-ask "$west" POST /_plugins/_replication/_autofollow '{"leader_alias":"east","name":"all","pattern":"*"}'
+ask "$west" POST /_plugins/_replication/_autofollow '{"leader_alias":"east","name":"all","pattern":"*",'"$use_roles"'}'
 must 200 '"acknowledged":true'
 until_holds 30 "$west" /_plugins/_replication/orders/_status '"status":"SYNCING"'
 write "$east" 5001 5100
@@ -81,7 +113,7 @@ ask "$west" PUT /orders/_doc/x '{}'
 must 403 'FORBIDDEN/1000'
 
 say "East is lost"
-kill_cluster leader
+kill_east
 until_holds 30 "$west" /_plugins/_replication/orders/_status '"leader":"unreachable"'
 must 200 '"status":"SYNCING"'
 ask "$west" GET /orders/_count
@@ -99,12 +131,12 @@ ask "$west" GET /orders/_count
 must 200 '"count":5200'
 
 say "East returns, and a writer that nobody stopped finds it"
-scripts/dev-cluster.sh start --folder "$folder" --binary "$tandem" --leader-only
+start_east
 until_holds 60 "$east" /orders/_count '"count":5100'
 write "$east" 9001 9010
 
 say "East follows west by delta resync, and keeps what it gives up in a file"
-connect "$east" west $((port + 110))
+connect "$east" west "${west_seeds[@]}"
 must 200 '"acknowledged":true'
 resync "$east" west
 ask "$east" PUT /orders/_doc/x '{}'
