@@ -7,6 +7,7 @@ use http::HeaderMap;
 use parking_lot::Mutex;
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use tandem_cluster::state::security::SecurityDocument;
 use tandem_cluster::transport::{CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY};
 use tandem_cluster::{ClusterState, is_another_cluster};
@@ -17,6 +18,7 @@ use tandem_common::tls::{Caller, Chain, RemoteCertificates, Tls};
 pub(crate) struct Peer {
     pub(crate) address: IpAddr,
     proof: Proof,
+    attempts: AtomicUsize,
 }
 
 enum Proof {
@@ -57,7 +59,7 @@ pub(crate) enum Identity {
 impl Peer {
     /// A peer of an open node.
     pub(crate) fn of_open_node(address: IpAddr) -> Self {
-        Self { address, proof: Proof::NotNeeded }
+        Self { address, proof: Proof::NotNeeded, attempts: AtomicUsize::new(0) }
     }
 
     /// A peer that has shown `caller` in its handshake.
@@ -72,7 +74,12 @@ impl Peer {
                 }
             },
         };
-        Self { address, proof }
+        Self { address, proof, attempts: AtomicUsize::new(0) }
+    }
+
+    /// Counts an attempt with a token or a code, and returns how many this connection has made before.
+    pub(crate) fn count_attempt(&self) -> usize {
+        self.attempts.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Whether the connection uses TLS.

@@ -11,6 +11,9 @@ use tandem_node::audit;
 use tonic::service::Interceptor;
 use tonic::{Request, Status};
 
+/// How many calls a connection may make with a token or a code. With the limit on such connections, it bounds the work for strangers.
+const ATTEMPTS_MAX: usize = 2;
+
 /// Whom a service is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OpenTo {
@@ -48,6 +51,9 @@ impl Gate {
             return Err(Error::ShardNotReady { reason: "the node has not joined its cluster yet".into() });
         }
         if self.open_to == OpenTo::Strangers {
+            if peer.count_attempt() >= ATTEMPTS_MAX {
+                return Err(refuse(peer, "too many attempts on one connection"));
+            }
             let nobody = Subject::RemoteCluster { uuid: String::new(), name: String::new() };
             return if peer.is_encrypted() { Ok(nobody) } else { Err(refuse(peer, "enrolment and pairing need TLS on both sides")) };
         }

@@ -22,6 +22,8 @@ use tandem_proto::cluster as wire;
 /// How long a code is valid unless the request says otherwise.
 const LIFETIME: Duration = Duration::from_secs(15 * 60);
 const LIFETIME_MAX: Duration = Duration::from_secs(24 * 3_600);
+/// How long a code that is not known is waited for.
+const STATE_WAIT: Duration = Duration::from_millis(300);
 
 /// What a cluster says of itself.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -62,16 +64,20 @@ pub async fn invite(
 #[tandem_common::boxed]
 pub async fn answer_pair(services: &Services, context: &Context, request: wire::PairMessage) -> Result<wire::PairMessage> {
     let own = own_offer(services)?;
-    // The code may have been made through another node a moment ago.
-    let state = services.cluster.read_index(context).await?;
-    let is_proved = |open: &&Invitation| {
-        open.expires_millis > clock::wall_millis() && PairingKey(open.key.clone()).verify(&[&request.offer[..]], &request.proof)
-    };
-    let invitation = state.security.as_ref().and_then(|document| document.trust.invitations.iter().find(is_proved));
-    let invitation = invitation.cloned().ok_or_else(wrong_code)?;
+    // The code may have been made through another node a moment ago. A stranger must not be able to make work for the cluster manager, so
+    // this waits for the state to arrive instead of asking for it.
+    let patience = Context::with_timeout(context.subject.clone(), context.action, STATE_WAIT);
+    let found = services
+        .cluster
+        .wait_for(&patience, |state| state.security.as_ref()?.trust.invitations.iter().find(|open| is_proved(open, &request)).cloned());
+    let invitation = found.await.ok_or_else(wrong_code)?;
     let proof = PairingKey(invitation.key.clone()).prove(&[&request.offer[..], &own[..]]);
     trust(services, context, &request.offer, invitation.roles.clone(), Some(invitation)).await?;
     Ok(wire::PairMessage { offer: own, proof: proof.into() })
+}
+
+fn is_proved(invitation: &Invitation, request: &wire::PairMessage) -> bool {
+    invitation.expires_millis > clock::wall_millis() && PairingKey(invitation.key.clone()).verify(&[&request.offer[..]], &request.proof)
 }
 
 /// Redeems `code` at the first of `addresses` that answers, and returns how the nodes of that cluster are recognized.
