@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tandem_common::config::{Config, ConfigSources};
 use tandem_common::env::fs;
-use tandem_common::settings::catalogue::HTTP_TLS;
+use tandem_common::settings::catalogue::{HTTP_TLS, SECURITY_DISABLED};
 use tandem_common::tls::{Folder, Issued};
 use tandem_common::{Error, Result};
 
@@ -53,7 +53,8 @@ impl Target {
         // A client works also where the settings of a node would be refused.
         let config = config.unwrap_or_default();
         let folder = Folder::of(&self.data.clone().unwrap_or_else(|| config.data_path()));
-        let scheme = if folder.is_secured() && HTTP_TLS.explicit(&config) != Some(false) { "https" } else { "http" };
+        let is_plain = HTTP_TLS.explicit(&config) == Some(false) || SECURITY_DISABLED.explicit(&config) == Some(true);
+        let scheme = if folder.is_secured() && !is_plain { "https" } else { "http" };
         let url = self.url.clone().or_else(|| variable("TANDEM_URL")).unwrap_or_else(|| format!("{scheme}://127.0.0.1:9200"));
         let given = self.cacert.clone().or_else(|| variable("TANDEM_CACERT").map(PathBuf::from));
         let is_local = self.data.is_some() || is_loopback(&split_url(&url)?.0);

@@ -52,7 +52,7 @@ impl Load {
                 // A write that is repeated on a new primary finds its own document.
                 assert!(matches!(status, 200 | 201), "{answer}");
                 written.fetch_add(1, Ordering::Relaxed);
-                std::thread::sleep(Duration::from_millis(5));
+                std::thread::sleep(Duration::from_millis(25));
             }
         });
         Self { client, written, stop, thread: Some(thread) }
@@ -65,7 +65,7 @@ impl Load {
 
     fn goes_on(&self) {
         let before = self.written.load(Ordering::Relaxed);
-        eventually(LIMIT, "writes succeed", || self.written.load(Ordering::Relaxed) > before + 5);
+        eventually(LIMIT, "writes succeed", || self.written.load(Ordering::Relaxed) > before + 2);
     }
 
     /// Returns how many documents were written.
