@@ -206,7 +206,7 @@ fn json_request(method: &str, target: &str, body: Option<&Value>) -> Request {
 pub fn tls_config(trusted: &str, own: Option<&Issued>) -> io::Result<rustls::ClientConfig> {
     let mut roots = rustls::RootCertStore::empty();
     roots.add_parsable_certificates(CertificateDer::pem_slice_iter(trusted.as_bytes()).flatten());
-    let builder = rustls::ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+    let builder = rustls::ClientConfig::builder_with_provider(tandem_common::tls::provider());
     let builder = builder.with_safe_default_protocol_versions().map_err(io::Error::other)?.with_root_certificates(roots);
     let Some(own) = own else { return Ok(builder.with_no_client_auth()) };
     let chain = CertificateDer::pem_slice_iter(own.certificate.as_bytes()).flatten().collect();

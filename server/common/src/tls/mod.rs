@@ -42,7 +42,13 @@ pub struct PeerCertificate {
     pub subject_dn: String,
 }
 
+#[allow(deprecated, reason = "rustls prefers aws-lc for its post-quantum key exchange, but that needs cmake to build")]
 static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| Arc::new(rustls::crypto::ring::default_provider()));
+
+/// The cryptography of every TLS connection.
+pub fn provider() -> Arc<CryptoProvider> {
+    Arc::clone(&PROVIDER)
+}
 
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
