@@ -43,7 +43,7 @@ pub struct PeerCertificate {
 }
 
 #[allow(deprecated, reason = "rustls prefers aws-lc for its post-quantum key exchange, but that needs cmake to build")]
-static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| Arc::new(rustls::crypto::ring::default_provider()));
+pub(crate) static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| Arc::new(rustls::crypto::ring::default_provider()));
 
 /// The cryptography of every TLS connection.
 pub fn provider() -> Arc<CryptoProvider> {
