@@ -63,3 +63,18 @@ fn nodes_do_what_their_roles_say_and_may_change_their_address() {
         write.is_ok_and(|(status, _)| status == 201 || status == 200)
     });
 }
+
+#[test]
+fn a_node_without_a_vote_that_was_removed_while_it_hung_joins_again() {
+    let manager = TestNode::start(NODE, "hung");
+    let settings = vec![format!("discovery.seed_hosts={}", manager.seed()), "node.roles=data".to_owned()];
+    let mut node = TestNode::new(NODE, "hung", "data", settings);
+    node.restart();
+    node.pause();
+    manager.must(200, "GET", "/_cluster/health?wait_for_nodes=1", None);
+    // Long enough for the cluster manager to take the node out of Raft as well, which no API shows.
+    std::thread::sleep(Duration::from_millis(500));
+    node.resume();
+    manager.must(200, "GET", "/_cluster/health?wait_for_nodes=2", None);
+    node.must(201, "PUT", "/i/_doc/1", Some(&json!({})));
+}

@@ -16,7 +16,7 @@ use tandem_proto::cluster as wire;
 /// The timeout of a discovery request.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
 /// The timeout of a join request.
-const JOIN_LIMIT: Duration = Duration::from_secs(10);
+pub(super) const JOIN_LIMIT: Duration = Duration::from_secs(10);
 /// The backoff between discovery rounds grows from `PAUSE_FIRST` to `PAUSE_MAX`.
 const PAUSE_FIRST: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_secs(1);

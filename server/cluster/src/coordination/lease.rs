@@ -4,11 +4,13 @@
 //! request arrived. The lease is timed from when the request was *sent*. It takes effect once this node has applied everything committed
 //! before the response. So any change that fences this node is either known to it or newer than the start of the lease.
 
+use super::discovery::JOIN_LIMIT;
+use super::fault_detection;
 use crate::service::ClusterService;
 use crate::state::NODE_LEASE;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Action, Context, Result, Tasks};
+use tandem_common::{Action, Context, Error, NodeId, Result, Tasks};
 use tandem_proto::cluster as wire;
 use tokio::sync::watch;
 
@@ -17,6 +19,10 @@ const RENEW_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_millis(30);
 /// How long one renewal may take.
 const RENEW_LIMIT: Duration = Duration::from_secs(2);
+/// How long the cluster manager waits for a node that asks for a lease and is no member.
+const PROBE_LIMIT: Duration = Duration::from_millis(500);
+/// The type of the error for a caller that the cluster manager does not count as a member.
+const NOT_A_MEMBER: &str = "not_a_member_exception";
 
 /// The expiry time of this node's lease.
 #[derive(Debug)]
@@ -56,17 +62,27 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     let service = service.clone();
     tasks.spawn("cluster-manager-lease", async move {
         loop {
-            let sent = clock::now();
+            let (sent, was_member) = (clock::now(), service.is_member());
             let pause = match clock::timeout(RENEW_LIMIT, renew(&service)).await {
                 Some(Ok(())) => {
                     service.lease.extend(sent);
                     RENEW_INTERVAL
+                }
+                Some(Err(error)) if error.type_name() == NOT_A_MEMBER && was_member && service.is_member() => {
+                    if join_again(&service).await.is_ok() { RETRY_INTERVAL } else { RENEW_INTERVAL }
                 }
                 Some(Err(_)) | None => RETRY_INTERVAL,
             };
             clock::sleep(pause).await;
         }
     });
+}
+
+/// A node that is no voter gets no more entries once it is removed, so its own state may never tell it of the removal.
+async fn join_again(service: &ClusterService) -> Result<()> {
+    let address = service.manager_address()?.ok_or_else(crate::raft::not_discovered)?;
+    tracing::warn!("the cluster manager has removed this node; it joins again");
+    service.peers.join(&address, service.join_request()?, JOIN_LIMIT).await.map(drop)
 }
 
 /// Requests a lease from the cluster manager, then waits until this node has applied everything committed before the grant.
@@ -86,5 +102,13 @@ pub(crate) async fn grant(service: &ClusterService, request: &wire::LeaseRequest
     service.raft.confirm_leadership().await?;
     let state = service.state();
     let member = state.nodes.values().any(|node| node.id.as_str() == request.node_id && node.session.0 == request.session);
-    if member { Ok(state.version) } else { Err(crate::raft::not_discovered()) }
+    if member {
+        return Ok(state.version);
+    }
+    // Only a process that can be reached is told to join again. One that is stopping, or is cut off one way, would be removed again.
+    let address = service.address_of(NodeId(request.node_id.clone()).raft_id()).ok_or_else(crate::raft::not_discovered)?;
+    match fault_detection::ask(service, &address, PROBE_LIMIT).await {
+        Some(node) if node.session.0 == request.session => Err(Error::named(NOT_A_MEMBER, 503, "the node is not a member of the cluster")),
+        _ => Err(crate::raft::not_discovered()),
+    }
 }
