@@ -27,7 +27,7 @@ x-node: &node
   pids_limit: 4096
   healthcheck:
     test: ["CMD", "/tandem", "health", "--ready", "--timeout", "5s"]
-    interval: 2s
+    interval: 5s
     timeout: 10s
     retries: 15
   stop_grace_period: 10s
