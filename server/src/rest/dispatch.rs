@@ -5,22 +5,30 @@ use super::body::{self, Shared};
 use super::params::{Params, decode};
 use super::respond::{Answer, Outcome, View, response};
 use super::routes::router;
-use crate::identity::{Listener, authenticate};
+use super::security::{self, Door};
 use axum::Router;
 use axum::extract::OriginalUri;
 use bytes::Bytes;
 use futures::FutureExt as _;
-use http::header::{CONNECTION, HeaderMap, HeaderValue};
+use http::header::{CONNECTION, CONTENT_ENCODING, HeaderMap, HeaderValue};
 use http::request::Parts;
-use http::{Request, Response, Uri, Version};
+use http::{Method, Request, Response, Uri, Version};
 use http_body::Body;
 use http_body_util::Full;
 use std::panic::AssertUnwindSafe;
-use tandem_common::{Error, Result};
+use std::sync::Arc;
+use tandem_common::security::User;
+use tandem_common::{Error, Result, Subject};
+use tandem_node::action::Services;
+use tandem_node::audit::{self, RequestLine};
 use tower::ServiceExt as _;
 
 /// OpenSearch's limit on the first line of a request.
 const URI_BYTES_MAX: usize = 4_096;
+
+/// The largest body that is read and discarded for a client that has not signed in. A larger one, or one of unknown length, closes the
+/// connection.
+const STRANGER_BODY_BYTES_MAX: u64 = 64 << 10;
 
 /// A placeholder for an empty path segment, which the router cannot match. No real segment equals it, because percent-escapes are validated
 /// first.
@@ -31,12 +39,17 @@ const EMPTY_SEGMENT: &str = "%";
 pub struct Dispatcher {
     router: Router,
     head_bytes_max: usize,
+    /// `None` on a node without security.
+    secured: Option<Arc<Services>>,
 }
 
 impl Dispatcher {
     /// Builds the router for `app`.
     pub fn new(app: App) -> Self {
-        Self { router: router(&app, super::routes()), head_bytes_max: app.head_bytes_max }
+        let secured = app.services.authenticator.is_enabled().then(|| Arc::new(Services::clone(&app.services)));
+        let mut routes = super::routes();
+        routes.retain(|route| secured.is_some() || !route.action.0.starts_with(security::ACTIONS));
+        Self { router: router(&app, routes), head_bytes_max: app.head_bytes_max, secured }
     }
 
     /// Returns the maximum size of a request's headers, in bytes.
@@ -54,20 +67,22 @@ impl Dispatcher {
         let mut body = Shared::new(body);
         let (method, uri, version) = (head.method.clone(), head.uri.clone(), head.version);
         let mut view = View::of_headers(&method, &head.headers);
-        let served = AssertUnwindSafe(self.answer(head, body.clone(), &mut view)).catch_unwind().await;
+        let mut is_stranger = self.secured.is_some();
+        let served = AssertUnwindSafe(self.answer(head, body.clone(), &mut view, &mut is_stranger)).catch_unwind().await;
         let outcome = served.unwrap_or_else(|_| {
             tracing::error!(%method, path = uri.path(), "a request panicked");
             Err(Error::internal("the request failed unexpectedly"))
         });
         let mut response = response(outcome, &view).await;
         // Drain an unread body so that it is not parsed as the next request. Most clients send all of it before they read the response.
-        if !body::drain(&mut body).await && version < Version::HTTP_2 {
+        let is_drained = (!is_stranger || is_small(&body)) && body::drain(&mut body).await;
+        if !is_drained && version < Version::HTTP_2 {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         response
     }
 
-    async fn answer<B>(&self, mut head: Parts, body: Shared<B>, view: &mut View) -> Result<Answer>
+    async fn answer<B>(&self, mut head: Parts, body: Shared<B>, view: &mut View, is_stranger: &mut bool) -> Result<Answer>
     where
         B: Body<Data = Bytes> + Unpin + Send + 'static,
         B::Error: Into<axum::BoxError>,
@@ -75,20 +90,54 @@ impl Dispatcher {
         if let Some(refusal) = self.refuse_long(&head.uri, &head.headers) {
             return Ok(refusal);
         }
-        let params = Params::parse(head.uri.query().unwrap_or_default())?;
+        let mut params = Params::parse(head.uri.query().unwrap_or_default())?;
         view.read(&params)?;
         let Ok(routed) = routed(&head.uri) else {
             return Ok(Answer::refusal(400, "invalid uri has been requested".into(), false));
         };
+        let (mut user, mut connection) = (None, None);
+        if let Some(services) = &self.secured {
+            let door = Door { head: &head, params: &params, path: routed.as_ref().unwrap_or(&head.uri).path() };
+            connection = door.connection();
+            match security::sign_in(services, &door).await {
+                Ok(Some(signed_in)) => {
+                    if let Some(name) = &signed_in.parameter {
+                        params = params_without(&head.uri, name)?;
+                    }
+                    (user, *is_stranger) = (Some(signed_in.user), false);
+                }
+                Ok(None) if is_small(&body) && !head.headers.contains_key(CONTENT_ENCODING) => {}
+                Ok(None) => {
+                    return Ok(Answer::refusal(413, "a request without credentials may have only a small, plain body".into(), true));
+                }
+                Err(refusal) => return Ok(refusal),
+            }
+        }
         head.extensions.insert(params);
-        head.extensions.insert(authenticate(Listener::Rest, &head.headers));
+        head.extensions.insert(user.clone().map_or(Subject::Everyone, Subject::User));
         if let Some(routed) = routed {
             head.extensions.insert(OriginalUri(std::mem::replace(&mut head.uri, routed)));
         }
-        let served = self.router.clone().oneshot(Request::from_parts(head, axum::body::Body::new(body))).await;
+        let mut change = self.secured.as_deref().zip(user).map(|(services, user)| Change {
+            services,
+            user,
+            method: head.method.clone(),
+            uri: head.uri.clone(),
+            has_failed: false,
+        });
+        let served = self.router.clone().oneshot(Request::from_parts(head, axum::body::Body::new(body)));
+        let served = match connection {
+            Some(connection) => Box::pin(connection.around(served)).await,
+            None => served.await,
+        };
         let outcome = served.map(|mut response| response.extensions_mut().remove::<Outcome>());
         match outcome {
-            Ok(Some(Outcome(outcome))) => outcome,
+            Ok(Some(Outcome(outcome))) => {
+                if let Some(change) = &mut change {
+                    change.has_failed = (400..500).contains(&outcome.as_ref().map_or_else(Error::status, Answer::status));
+                }
+                outcome
+            }
             Ok(None) => Err(Error::internal("the router answered by itself")),
         }
     }
@@ -102,6 +151,38 @@ impl Dispatcher {
         let reason = || format!("HTTP header is larger than {} bytes.", self.head_bytes_max);
         (head_bytes > self.head_bytes_max).then(|| Answer::failure(400, "too_long_http_header_exception", &reason()))
     }
+}
+
+/// A request that may change something. It is audited when dropped unless it was refused, because a change can outlast a timeout or a client
+/// that hangs up.
+struct Change<'a> {
+    services: &'a Services,
+    user: Arc<User>,
+    method: Method,
+    uri: Uri,
+    has_failed: bool,
+}
+
+impl Drop for Change<'_> {
+    fn drop(&mut self) {
+        if !self.has_failed {
+            audit::request_accepted(
+                &self.services.cluster,
+                RequestLine { method: self.method.as_str(), path: self.uri.path() },
+                &self.user,
+            );
+        }
+    }
+}
+
+fn is_small(body: &impl Body) -> bool {
+    body.is_end_stream() || body.size_hint().upper().is_some_and(|bytes| bytes <= STRANGER_BODY_BYTES_MAX)
+}
+
+/// Parses the query without the parameter `name`.
+fn params_without(uri: &Uri, name: &str) -> Result<Params> {
+    let pairs = uri.query().unwrap_or_default().split('&').filter(|pair| pair.split('=').next() != Some(name));
+    Params::parse(&pairs.collect::<Vec<_>>().join("&"))
 }
 
 /// Normalizes `uri` for the router: strips trailing slashes, and replaces empty inner segments with [`EMPTY_SEGMENT`]. Returns `None` if
@@ -128,7 +209,6 @@ mod tests {
     use super::super::Call;
     use super::super::routes::Route;
     use super::*;
-    use http::Method;
     use http_body_util::BodyExt as _;
     use tandem_common::Action;
     use tandem_common::config::Config;

@@ -78,6 +78,11 @@ impl Answer {
         Self::ok(&json!({"acknowledged": acknowledged}))
     }
 
+    /// Returns the HTTP status.
+    pub(crate) fn status(&self) -> u16 {
+        self.status
+    }
+
     /// Adds a header, unless `value` is not a valid header value.
     #[must_use]
     pub(crate) fn with_header(mut self, name: HeaderName, value: &str) -> Self {

@@ -1,11 +1,16 @@
 //! The security document: users, roles, role mappings, action groups and the sign-in configuration.
 
+mod change;
+
+pub use change::Change;
+
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::fmt;
 
 /// Everything that decides who may do what. Built-in roles and action groups are not stored here.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SecurityDocument {
     /// Incremented by every change.
@@ -32,6 +37,13 @@ pub struct SecurityDocument {
     pub salt: String,
     /// Join tokens, pairing codes and paired clusters.
     pub trust: super::trust::Trust,
+}
+
+/// Leaves out the contents, so that no log shows a hash or a key.
+impl fmt::Debug for SecurityDocument {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SecurityDocument").field("version", &self.version).finish_non_exhaustive()
+    }
 }
 
 /// The flags of an entry.

@@ -1,0 +1,68 @@
+//! Resets a lost password. Whoever can write to a node's data directory owns the cluster anyway, so a file there is the proof.
+
+use super::Refusal;
+use super::bootstrap::{ADMIN, ADMIN_LEVEL_ROLE, data_path};
+use super::edit::{Edited, Mode, edit};
+use crate::action::Services;
+use crate::authentication::config::{INTERNAL_DOMAIN, SignInConfig, default_config};
+use crate::authentication::passwords;
+use serde_json::json;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_cluster::state::security::SecurityDocument;
+use tandem_common::env::{clock, fs};
+use tandem_common::{Action, Context, blocking};
+
+/// The file, in the data directory, with the new hash of `admin`. The node removes it when the cluster has that hash.
+pub const REQUEST_FILE: &str = "security/reset-admin";
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
+
+/// Carries out the requests that appear in the data directory.
+pub(super) async fn watch(services: &Services) {
+    loop {
+        let pause = match carry_out(services).await {
+            Ok(()) => POLL_INTERVAL,
+            Err(error) => {
+                tracing::warn!(%error, file = REQUEST_FILE, "the password of admin was not reset");
+                RETRY_PAUSE
+            }
+        };
+        clock::sleep(pause).await;
+    }
+}
+
+async fn carry_out(services: &Services) -> Result<(), Refusal> {
+    let path = data_path(&services.settings).join(REQUEST_FILE);
+    let read = path.clone();
+    let Some(bytes) = blocking::run(move || Ok(fs::read_if_exists(&read)?)).await? else { return Ok(()) };
+    let hash = String::from_utf8_lossy(&bytes).trim().to_owned();
+    passwords::check_hash(&hash).map_err(Refusal::bad)?;
+    let editor = move |document: &mut SecurityDocument| -> Result<Edited, Refusal> {
+        restore_admin(document, &hash);
+        Ok(Edited::default())
+    };
+    edit(services, &Context::background(Action("internal:security/reset_admin")), Mode::Trusted, Arc::new(editor)).await?;
+    tracing::warn!("the password of admin was reset from the data directory");
+    Ok(blocking::run(move || Ok(fs::remove_file_if_exists(&path)?)).await?)
+}
+
+/// Also undoes the other ways to lock `admin` out: deleting it, taking its roles, and removing the domain of internal users.
+fn restore_admin(document: &mut SecurityDocument, hash: &str) {
+    let admin = document.users.entry(ADMIN.to_owned()).or_default();
+    hash.clone_into(&mut admin.hash);
+    admin.flags.reserved = true;
+    for role in ["all_access", ADMIN_LEVEL_ROLE] {
+        if !admin.roles.iter().any(|held| held == role) {
+            admin.roles.push(role.to_owned());
+        }
+    }
+    if !SignInConfig::parse(&document.config, Path::new("")).lets_internal_users_in() {
+        // First, and without a challenge, so that the other domains work as before.
+        let mut domain = default_config()["authc"][INTERNAL_DOMAIN].take();
+        domain["order"] = json!(i32::MIN);
+        domain["http_authenticator"]["challenge"] = json!(false);
+        document.config["authc"]["reset_admin_domain"] = domain;
+    }
+}

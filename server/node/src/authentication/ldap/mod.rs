@@ -1,0 +1,142 @@
+//! LDAP as a backend for passwords: finds the user's entry, then binds as it.
+
+mod connection;
+mod roles;
+
+pub(super) use roles::RoleSource;
+
+use super::config::Section;
+use connection::{Server, failed, search};
+use ldap3::{Ldap, Scope, SearchEntry, ldap_escape};
+use std::collections::BTreeMap;
+use std::path::Path;
+use tandem_common::security::User;
+use tandem_common::{Result, pattern};
+
+/// The attribute of a user from LDAP that holds the name of its entry.
+const DN_ATTRIBUTE: &str = "ldap.dn";
+/// The attribute that holds the name that the user typed.
+const TYPED_NAME_ATTRIBUTE: &str = "ldap.original.username";
+
+/// A directory of users.
+pub(super) struct Directory {
+    server: Server,
+    users: Vec<Query>,
+    name_attribute: Option<String>,
+    /// The attributes that become `attr.ldap.*`, and the most characters of their values.
+    kept: (Vec<String>, u64),
+}
+
+/// Where to search, and for what.
+struct Query {
+    base: String,
+    filter: String,
+}
+
+impl Directory {
+    pub(super) fn parse(config: Section<'_>, folder: &Path) -> Result<Self, String> {
+        let allowed = [config.list("custom_attr_allowlist"), config.list("custom_attr_whitelist")].concat();
+        let users = Query::parse_all(config, "user", "(sAMAccountName={0})")?;
+        if users.iter().any(|query| !query.filter.contains("{0}")) {
+            return Err("the search for users must hold {0}".into());
+        }
+        Ok(Self {
+            server: Server::parse(config, folder)?,
+            users,
+            name_attribute: config.text("username_attribute").map(str::to_owned),
+            kept: (if allowed.is_empty() { vec!["*".into()] } else { allowed }, config.count("custom_attr_maxval_len", 36)),
+        })
+    }
+
+    /// Returns the user if the directory takes the password.
+    pub(super) async fn sign_in(&self, name: &str, password: &str) -> Option<User> {
+        // An empty password would make it an anonymous bind, which succeeds.
+        if password.is_empty() {
+            return None;
+        }
+        let outcome = self.server.session(|ldap| Box::pin(self.bind(ldap, name, password))).await;
+        outcome.inspect_err(|error| tracing::warn!(%error, "a password could not be checked with LDAP")).ok().flatten()
+    }
+
+    async fn bind(&self, mut ldap: Ldap, name: &str, password: &str) -> Result<Option<User>> {
+        let entry = self.find(&mut ldap, name, &[]).await?;
+        // An unknown user binds too, so that the answer takes as long.
+        let dn = entry.as_ref().map_or("cn=no such user", |entry| entry.dn.as_str());
+        let is_bound = ldap.simple_bind(dn, password).await.map_err(failed)?.rc == 0;
+        Ok(entry.filter(|_| is_bound).map(|entry| self.user(name, &entry)))
+    }
+
+    /// Finds the entry of a user, with its usual attributes and these. A name that fits several entries finds none.
+    async fn find(&self, ldap: &mut Ldap, name: &str, further: &[String]) -> Result<Option<SearchEntry>> {
+        let attributes: Vec<String> = ["*".to_owned()].into_iter().chain(further.iter().cloned()).collect();
+        for query in &self.users {
+            let mut entries = search(ldap, &query.base, Scope::Subtree, &query.filter(&[name]), &attributes).await?;
+            if let Some(entry) = entries.pop() {
+                return Ok((entries.is_empty() && !entry.dn.is_empty()).then_some(entry));
+            }
+        }
+        Ok(None)
+    }
+
+    fn user(&self, typed: &str, entry: &SearchEntry) -> User {
+        let name = self.name_attribute.as_ref().and_then(|attribute| values(entry, attribute).first()).unwrap_or(&entry.dn);
+        let (allowed, chars_max) = &self.kept;
+        let mut attributes =
+            BTreeMap::from([(DN_ATTRIBUTE.to_owned(), entry.dn.clone()), (TYPED_NAME_ATTRIBUTE.to_owned(), typed.to_owned())]);
+        for (key, values) in &entry.attrs {
+            let is_kept = !key.to_ascii_lowercase().contains("password") && allowed.iter().any(|allowed| pattern::matches(allowed, key));
+            if let Some(value) = values.first().filter(|value| is_kept && value.chars().count() as u64 <= *chars_max) {
+                attributes.insert(format!("attr.ldap.{key}"), value.clone());
+            }
+        }
+        User { name: name.clone(), attributes, ..User::default() }
+    }
+}
+
+impl Query {
+    /// Reads `<kind>base` and `<kind>search`, or the named pairs of `base` and `search` under `<kind>s`.
+    fn parse_all(config: Section<'_>, kind: &str, default_filter: &str) -> Result<Vec<Self>, String> {
+        let query = |base: Option<&str>, filter: Option<&str>| Self {
+            base: base.unwrap_or_default().to_owned(),
+            filter: filter.unwrap_or(default_filter).to_owned(),
+        };
+        let named = config.get(&format!("{kind}s")).entries();
+        let mut queries: Vec<Self> = named.map(|(_, one)| query(one.text("base"), one.text("search"))).collect();
+        if queries.is_empty() {
+            queries.push(query(config.text(&format!("{kind}base")), config.text(&format!("{kind}search"))));
+        }
+        match queries.iter().find(|query| ldap3::parse_filter(query.filter(&["a", "b", "c"])).is_err()) {
+            Some(broken) => Err(format!("[{}] is not an LDAP filter", broken.filter)),
+            None => Ok(queries),
+        }
+    }
+
+    /// Fills in `{0}`, `{1}` and so on, escaped and in one pass, so that no value is read as a filter or as a placeholder.
+    fn filter(&self, values: &[&str]) -> String {
+        let mut parts = self.filter.split('{');
+        let mut filter = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            match part.split_once('}').and_then(|(number, rest)| Some((*values.get(number.parse::<usize>().ok()?)?, rest))) {
+                Some((value, rest)) => filter.extend([&*ldap_escape(value), rest]),
+                None => filter.extend(["{", part]),
+            }
+        }
+        filter
+    }
+}
+
+/// Returns the values of an attribute, whose name has no case.
+fn values<'a>(entry: &'a SearchEntry, attribute: &str) -> &'a [String] {
+    entry.attrs.iter().find(|(name, _)| name.eq_ignore_ascii_case(attribute)).map(|(_, values)| values.as_slice()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_stays_a_name_in_a_filter() {
+        let query = Query { base: String::new(), filter: "(|(a={0})(b={1})(c={x}))".into() };
+        assert_eq!(query.filter(&["*)(uid={1}", "\\"]), r"(|(a=\2a\29\28uid={1})(b=\5c)(c={x}))");
+    }
+}

@@ -1,0 +1,90 @@
+//! `tandem security hash` and `reset-password`.
+
+use crate::cli::{complain, say};
+use std::io::IsTerminal as _;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+use tandem_common::env::user::{set_mode, write_secret};
+use tandem_common::env::{clock, fs};
+use tandem_common::tls::PASSWORD_FILE;
+use tandem_common::{Config, Error, Result};
+use tandem_node::action::security::reset::REQUEST_FILE;
+use tandem_node::authentication::passwords;
+
+/// How long the node has to take the new password.
+const RESET_WAIT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Hash {
+    /// The password, which other users of this machine can then see; default: the first line of standard input
+    #[arg(long, short)]
+    password: Option<String>,
+    /// The environment variable that holds the password
+    #[arg(long, value_name = "NAME", conflicts_with = "password")]
+    env: Option<String>,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Reset {
+    /// The data directory of the node; default: path.data
+    #[arg(long, value_name = "FOLDER")]
+    data: Option<PathBuf>,
+}
+
+impl Hash {
+    pub(super) fn run(&self) -> Result<ExitCode> {
+        let password = match (&self.password, &self.env) {
+            (Some(password), _) => password.clone(),
+            (None, Some(name)) => std::env::var(name).map_err(|_| Error::illegal_argument(format!("the variable {name} is not set")))?,
+            (None, None) => {
+                if std::io::stdin().is_terminal() {
+                    complain("type the password; it is visible");
+                }
+                let mut line = String::new();
+                std::io::stdin().read_line(&mut line)?;
+                line.trim_end_matches(['\r', '\n']).to_owned()
+            }
+        };
+        if password.is_empty() {
+            return Err(Error::illegal_argument("the password is empty"));
+        }
+        say(format!("{}\n", passwords::hash(&password)?).as_bytes());
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+impl Reset {
+    pub(super) async fn run(&self, config: &(dyn Fn() -> Result<Config> + Sync)) -> Result<ExitCode> {
+        let data = match &self.data {
+            Some(data) => data.clone(),
+            None => config()?.data_path(),
+        };
+        let request = data.join(REQUEST_FILE);
+        if !request.parent().is_some_and(fs::exists) {
+            let reason = format!("[{}] is not the data directory of a node with security, or is closed to you; see --data", data.display());
+            return Err(Error::illegal_argument(reason));
+        }
+        let password = passwords::generate();
+        write_secret(&request, passwords::hash(&password)?.as_bytes())?;
+        // The node may run as another user than this command. Its data directory is closed to everybody else.
+        if let Err(error) = set_mode(&request, 0o644)
+            && fs::exists(&request)
+        {
+            return Err(error.into());
+        }
+        write_secret(&data.join(PASSWORD_FILE), format!("{password}\n").as_bytes())?;
+        say(format!("{password}\n").as_bytes());
+        let taken = async {
+            while fs::exists(&request) {
+                clock::sleep(POLL_INTERVAL).await;
+            }
+        };
+        if clock::timeout(RESET_WAIT, taken).await.is_none() {
+            return Err(Error::Timeout { reason: "this password applies only once the node runs and has a cluster manager".into() });
+        }
+        complain("this is now the password of admin");
+        Ok(ExitCode::SUCCESS)
+    }
+}

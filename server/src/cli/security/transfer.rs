@@ -1,0 +1,131 @@
+//! `tandem security import` and `export`.
+
+use crate::cli::target::{Target, succeeded};
+use crate::cli::{complain, say};
+use serde_json::Value;
+use std::io::IsTerminal as _;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use tandem_common::env::user::write_secret;
+use tandem_common::{Error, Result};
+use tandem_node::action::security::files::{self, FILES};
+
+const IMPORT: &str = "/_plugins/_security/api/import";
+const EXPORT: &str = "/_plugins/_security/api/export";
+
+/// The files: a folder, or one of them.
+#[derive(Debug, clap::Args)]
+struct Place {
+    /// The folder of the files, such as config/opensearch-security
+    #[arg(value_name = "FOLDER", required_unless_present_any = ["file", "dir"], conflicts_with_all = ["file", "dir"])]
+    folder: Option<PathBuf>,
+    /// The same as FOLDER; also written -cd
+    #[arg(short = 'd', long, value_name = "FOLDER", conflicts_with = "file")]
+    dir: Option<PathBuf>,
+    /// The first half of -cd.
+    #[arg(short = 'c', hide = true)]
+    _half_of_cd: bool,
+    /// One file instead of a folder
+    #[arg(short, long)]
+    file: Option<PathBuf>,
+    /// Its type: config, internalusers, roles, rolesmapping, actiongroups, tenants, nodesdn or audit
+    #[arg(short = 't', long = "type", value_name = "TYPE", requires = "file")]
+    kind: Option<String>,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Import {
+    #[command(flatten)]
+    place: Place,
+    /// Only show the changes
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask on a terminal
+    #[arg(long, short)]
+    yes: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Export {
+    #[command(flatten)]
+    place: Place,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Place {
+    fn folder(&self) -> PathBuf {
+        self.folder.clone().or_else(|| self.dir.clone()).unwrap_or_default()
+    }
+}
+
+impl Import {
+    pub(super) async fn run(&self) -> Result<ExitCode> {
+        let contents = match &self.place.file {
+            Some(file) => files::read_file(file, self.place.kind.as_deref())?,
+            None => files::read_folder(&self.place.folder())?,
+        };
+        if contents.is_empty() {
+            return Err(Error::illegal_argument(format!("[{}] has no security file, such as roles.yml", self.place.folder().display())));
+        }
+        let contents = Value::Object(contents);
+        let plan = succeeded(self.target.json("POST", &format!("{IMPORT}?dry_run=true"), Some(&contents)).await?)?;
+        list(&plan["notes"]).iter().for_each(|note| complain(text(note)));
+        for change in list(&plan["changes"]) {
+            say(format!("{} {} {}\n", text(&change["operation"]).to_lowercase(), text(&change["type"]), text(&change["name"])).as_bytes());
+        }
+        if list(&plan["changes"]).is_empty() {
+            say(b"nothing to change\n");
+        } else if !self.dry_run {
+            if !self.yes && !is_confirmed()? {
+                return Err(Error::illegal_argument("nothing was changed"));
+            }
+            let done = succeeded(self.target.json("POST", IMPORT, Some(&contents)).await?)?;
+            say(format!("changes applied: {}\n", list(&done["changes"]).len()).as_bytes());
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+impl Export {
+    pub(super) async fn run(&self) -> Result<ExitCode> {
+        let contents = succeeded(self.target.json("POST", EXPORT, None).await?)?;
+        let exported = FILES.into_iter().filter(|(kind, _)| contents.get(*kind).is_some());
+        let chosen: Vec<(&str, PathBuf)> = match &self.place.file {
+            Some(file) => {
+                let is_meant = |kind: &str, name: &str| self.place.kind.as_deref().map_or(file.ends_with(name), |given| given == kind);
+                exported.filter(|(kind, name)| is_meant(kind, name)).map(|(kind, _)| (kind, file.clone())).collect()
+            }
+            None => exported.map(|(kind, name)| (kind, self.place.folder().join(name))).collect(),
+        };
+        if chosen.is_empty() {
+            return Err(Error::illegal_argument("--type must name what to export, such as internalusers or roles"));
+        }
+        for (kind, path) in chosen {
+            write_secret(&path, files::to_yaml(kind, &contents[kind])?.as_bytes())?;
+            say(format!("{}\n", path.display()).as_bytes());
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+/// Asks a person; a job has nobody to ask.
+fn is_confirmed() -> Result<bool> {
+    if !std::io::stdin().is_terminal() {
+        return Ok(true);
+    }
+    complain("apply these changes? [y/N]");
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer)?;
+    Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().map(Vec::as_slice).unwrap_or_default()
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}

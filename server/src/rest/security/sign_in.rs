@@ -1,0 +1,125 @@
+//! Signs in the sender of a REST request, before the request is routed and before its body is read.
+
+use super::Answer;
+use crate::rest::params::Params;
+use http::Method;
+use http::header::{RETRY_AFTER, WWW_AUTHENTICATE};
+use http::request::Parts;
+use std::net::{IpAddr, SocketAddr};
+use tandem_common::tls::PeerCertificate;
+use tandem_node::action::Services;
+use tandem_node::audit::RequestLine;
+use tandem_node::authentication::{Rejection, Request, SignedIn};
+
+tokio::task_local! {
+    /// Set while a route of the security API is served. No other handler needs to know the connection.
+    static CONNECTION: Connection;
+}
+
+/// What `authinfo` and `whoami` tell about a request besides its user.
+#[derive(Clone, Debug, Default)]
+pub(in crate::rest) struct Connection {
+    pub(super) port: u16,
+    pub(super) certificate: Option<String>,
+    pub(super) tenant: Option<String>,
+}
+
+impl Connection {
+    pub(super) fn current() -> Self {
+        CONNECTION.try_with(Clone::clone).unwrap_or_default()
+    }
+
+    /// Makes this the current connection while `handler` runs.
+    pub(in crate::rest) fn around<F: Future>(self, handler: F) -> impl Future<Output = F::Output> {
+        CONNECTION.scope(self, handler)
+    }
+}
+
+/// The head of a request at the door of a node with security.
+pub(in crate::rest) struct Door<'a> {
+    pub(in crate::rest) head: &'a Parts,
+    pub(in crate::rest) params: &'a Params,
+    /// The path as the router will see it.
+    pub(in crate::rest) path: &'a str,
+}
+
+impl Door<'_> {
+    /// Returns the connection if the request is for the security API.
+    pub(in crate::rest) fn connection(&self) -> Option<Connection> {
+        below_security(self.path).map(|_| Connection {
+            port: self.head.extensions.get::<SocketAddr>().map_or(0, SocketAddr::port),
+            certificate: self.certificate().map(str::to_owned),
+            tenant: self.header("securitytenant").or_else(|| self.header("security_tenant")).map(str::to_owned),
+        })
+    }
+
+    /// Whether the request needs no user. No route has the method OPTIONS, and a literal path wins over every pattern.
+    fn is_open(&self) -> bool {
+        self.head.method == Method::OPTIONS
+            || matches!(self.path, "/_health/live" | "/_health/ready")
+            || matches!(below_security(self.path), Some("health" | "whoami"))
+    }
+}
+
+fn below_security(path: &str) -> Option<&str> {
+    path.strip_prefix("/_plugins/_security/").or_else(|| path.strip_prefix("/_opendistro/_security/"))
+}
+
+/// Returns the user, or `None` for a request that needs none.
+///
+/// # Errors
+/// The response to a request that is not let in.
+pub(in crate::rest) async fn sign_in(services: &Services, door: &Door<'_>) -> Result<Option<SignedIn>, Answer> {
+    if door.path == "/_health/ready" && services.cluster.state().security.is_none() {
+        return Err(refusal(services, Rejection::NotInitialized));
+    }
+    if door.is_open() {
+        return Ok(None);
+    }
+    let signed_in = services.authenticator.sign_in(&services.cluster, &services.tasks, door).await;
+    signed_in.map(Some).map_err(|rejection| refusal(services, rejection))
+}
+
+fn refusal(services: &Services, rejection: Rejection) -> Answer {
+    match rejection {
+        Rejection::NotInitialized => {
+            let why = if services.cluster.manager_known() { "" } else { " Cluster manager not present" };
+            Answer::plain(503, format!("OpenSearch Security not initialized.{why}")).with_header(RETRY_AFTER, "1")
+        }
+        Rejection::Basic => Answer::plain(401, "Unauthorized").with_header(WWW_AUTHENTICATE, "Basic realm=\"OpenSearch Security\""),
+        Rejection::Bearer => Answer::plain(401, "").with_header(WWW_AUTHENTICATE, "Bearer realm=\"OpenSearch Security\""),
+        Rejection::Failed => Answer::plain(401, "Authentication finally failed"),
+        Rejection::Busy => Answer::plain(429, "Too many passwords wait to be checked").with_header(RETRY_AFTER, "1"),
+        Rejection::Forbidden(reason) => Answer::failure(403, "security_exception", &reason),
+    }
+}
+
+impl Request for Door<'_> {
+    fn line(&self) -> RequestLine<'_> {
+        RequestLine { method: self.head.method.as_str(), path: self.path }
+    }
+
+    fn headers(&self, name: &str) -> Vec<&str> {
+        self.head.headers.get_all(name).iter().map(text).collect()
+    }
+
+    fn headers_below(&self, prefix: &str) -> Vec<(&str, &str)> {
+        self.head.headers.iter().filter_map(|(name, value)| Some((name.as_str().strip_prefix(prefix)?, text(value)))).collect()
+    }
+
+    fn parameter(&self, name: &str) -> Option<&str> {
+        self.params.get(name)
+    }
+
+    fn peer(&self) -> Option<IpAddr> {
+        self.head.extensions.get::<SocketAddr>().map(SocketAddr::ip)
+    }
+
+    fn certificate(&self) -> Option<&str> {
+        self.head.extensions.get::<PeerCertificate>().map(|certificate| certificate.subject_dn.as_str())
+    }
+}
+
+fn text(value: &http::HeaderValue) -> &str {
+    std::str::from_utf8(value.as_bytes()).unwrap_or_default()
+}
