@@ -1,0 +1,57 @@
+#!/usr/bin/env bash
+# Measures the processor time that a password and TLS add to a request.
+#
+#   scripts/bench-sign-in.sh BINARY [REQUESTS [ROUNDS]]
+#
+# Three nodes get the same document over 8 open connections: one without security, one with passwords over HTTP, one with passwords over
+# HTTPS. Each round sends each at least REQUESTS (200000) and divides the node's user and system time by their number. The result is the
+# median of ROUNDS (5). The user has a role on an index pattern, so the figure includes the check of its permission. Needs wrk.
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+source "$root/scripts/lib.sh"
+[[ $# -ge 1 && $# -le 3 ]] || usage "${BASH_SOURCE[0]}"
+binary=$1 requests=${2:-200000} rounds=${3:-5}
+command -v wrk >/dev/null || die "wrk is not installed"
+source "$root/scripts/secured-lib.sh"
+
+declare -A urls nodes
+put() { "$binary" req PUT "$2" --url "${urls[$1]}" --data "$scratch/$1" --body "$3" --quiet; }
+prepare() {
+  start_node "$@"
+  urls[$1]=$url nodes[$1]=$pid
+  put "$1" '/logs-1/_doc/1?refresh' '{"message": "one small document"}'
+  [[ $1 != open ]] || return 0
+  put "$1" /_plugins/_security/api/roles/logs '{"index_permissions": [{"index_patterns": ["logs-*"], "allowed_actions": ["read"]}]}'
+  put "$1" /_plugins/_security/api/internalusers/reader '{"password": "blue-Tulip-47-river", "opendistro_security_roles": ["logs"]}'
+}
+prepare open
+prepare password plugins.security.disabled=false plugins.security.ssl.http.enabled=false
+prepare tls plugins.security.disabled=false
+
+ticks() { awk '{ print $14 + $15 }' "/proc/${nodes[$1]}/stat"; }
+# load NAME: sends requests for a second, and prints how many.
+load() {
+  local report
+  report=$(wrk -t1 -c8 -d1s -H "Authorization: Basic $(printf reader:blue-Tulip-47-river | base64)" "${urls[$1]}/logs-1/_doc/1")
+  [[ $report != *Non-2xx* ]] || die "requests to the node $1 failed"
+  awk '/requests in/ { print $1 }' <<<"$report"
+}
+
+for name in open password tls; do load "$name" >/dev/null; done
+for ((round = 0; round < rounds; round++)); do
+  for name in open password tls; do
+    sent=0 before=$(ticks "$name")
+    while ((sent < requests)); do
+      count=$(load "$name")
+      sent=$((sent + count))
+    done
+    echo $((($(ticks "$name") - before) * 1000000000 / $(getconf CLK_TCK) / sent)) >>"$scratch/$name.nanos"
+  done
+done
+
+median() { sort -n "$scratch/$1.nanos" | sed -n "$(((rounds + 1) / 2))p"; }
+for name in open password tls; do
+  sort -n "$scratch/$name.nanos" | awk -v name="$name" -v median="$(median "$name")" -v open="$(median open)" '
+    NR == 1 { least = $1 }
+    END { printf "%-9s %5.1f µs a request (%.1f to %.1f), %+.1f µs\n", name, median / 1e3, least / 1e3, $1 / 1e3, (median - open) / 1e3 }'
+done
