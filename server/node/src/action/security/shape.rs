@@ -5,6 +5,8 @@ use serde_json::{Value, json};
 
 /// The largest entry, as JSON. Every node keeps all of them in memory.
 const ENTRY_BYTES_MAX: usize = 1 << 20;
+/// The deepest entry. The Raft log cannot read back a value that is nested more than about a hundred times.
+const DEPTH_MAX: usize = 16;
 
 /// The type of a value. `null` counts as absent.
 #[derive(Clone, Copy)]
@@ -25,6 +27,9 @@ pub(super) type Fields = &'static [(&'static str, Shape)];
 
 /// Checks that `body` is an object with no other keys than `fields`, and with all of `mandatory`.
 pub(super) fn check(body: &Value, fields: &[(&str, Shape)], mandatory: &[&str]) -> Result<(), Refusal> {
+    if is_deeper(body, DEPTH_MAX) {
+        return Err(Refusal::body(format!("An entry may be nested at most {DEPTH_MAX} times.")));
+    }
     if body.to_string().len() > ENTRY_BYTES_MAX {
         return Err(Refusal::body(format!("An entry may have at most {ENTRY_BYTES_MAX} bytes.")));
     }
@@ -52,6 +57,11 @@ pub(super) fn check(body: &Value, fields: &[(&str, Shape)], mandatory: &[&str]) 
         }
     }
     Ok(())
+}
+
+fn is_deeper(value: &Value, depth: usize) -> bool {
+    let mut inner = items(value).chain(value.as_object().into_iter().flat_map(|fields| fields.values()));
+    inner.any(|inner| depth == 0 || is_deeper(inner, depth - 1))
 }
 
 /// Returns `Invalid configuration` with the lists of keys that are not empty.
@@ -102,6 +112,7 @@ mod tests {
             (json!({"names": "a"}), r#"Wrong datatype, names: "Array expected""#),
             (json!({"names": [" "]}), "`null` or blank values are not allowed as json array elements"),
             (json!({"names": [], "rules": [{"dsl": "{}"}]}), r#"Invalid configuration, invalid_keys: "dsl""#),
+            ((0..17).fold(json!(1), |inner, _| json!([inner])), "An entry may be nested at most 16 times."),
             (json!([]), "Could not parse content of request."),
         ] {
             assert_eq!(check(&body, FIELDS, &["names"]).err().map(|refusal| refusal.to_string()).unwrap_or_default(), expected);
