@@ -115,6 +115,8 @@ fn certificates_proxies_anonymous_access_and_impersonation_work_only_once_config
     configure(&node, 200, "authc/certificates", domain("clientcert", json!({"username_attribute": "cn", "roles_attribute": "ou"})));
     let spock = holder("spock").must(200, "GET", AUTHINFO, None);
     assert_eq!((&spock["user_name"], &spock["backend_roles"]), (&json!("spock"), &json!(["client"])));
+    configure(&node, 200, "authc/certificates/http_authenticator/config/skip_users", json!(["CN=spock,*"]));
+    assert_eq!([who(&holder("spock")), who(&holder("uhura"))], ["401", "uhura"]);
 
     configure(&node, 200, "http/xff", json!({"enabled": true, "internalProxies": r"10\.0\.0\.1"}));
     configure(&node, 200, "authc/proxy", domain("proxy", json!({})));

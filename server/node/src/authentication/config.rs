@@ -3,10 +3,12 @@
 //! A part that cannot be used is left out and named, so that one broken domain does not close the others.
 
 use super::Rejection;
+use super::certificate::CertificateUsers;
 use super::jwt::Issuer;
 use super::ldap::{Directory, RoleSource};
 use super::listeners::Listeners;
 use super::proxy::{Proxies, ProxyHeaders};
+use regex::Regex;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -40,11 +42,7 @@ pub(super) struct Domain {
 pub(super) enum Method {
     Basic(Backend),
     Token(Box<Issuer>),
-    /// With the attributes of the subject that hold the user name and the backend roles.
-    Certificate {
-        name: Option<String>,
-        roles: Option<String>,
-    },
+    Certificate(CertificateUsers),
     Proxy(ProxyHeaders),
 }
 
@@ -165,10 +163,7 @@ impl SignInConfig {
                 Ok(Method::Basic(Backend::Ldap(Box::new(Directory::parse(domain.get("authentication_backend.config"), folder)?))))
             }
             ("jwt" | "openid", "noop") => Ok(Method::Token(Box::new(Issuer::parse(config, folder)?))),
-            ("clientcert", "noop") => {
-                let attribute = |key: &str| config.text(key).map(str::to_owned);
-                Ok(Method::Certificate { name: attribute("username_attribute"), roles: attribute("roles_attribute") })
-            }
+            ("clientcert", "noop") => Ok(Method::Certificate(CertificateUsers::parse(config)?)),
             ("proxy" | "extended-proxy", "noop") if self.proxies.is_none() => Err("a proxy domain needs [http.xff.enabled]".into()),
             ("proxy" | "extended-proxy", "noop") => Ok(Method::Proxy(ProxyHeaders::parse(config)?)),
             ("basic" | "jwt" | "openid" | "clientcert" | "proxy" | "extended-proxy", backend) => {
@@ -240,6 +235,16 @@ impl<'a> Section<'a> {
         self.list(path).iter().flat_map(|text| text.split(',')).map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
     }
 
+    /// Compiles a list of patterns with `*` and `?`, or of the form `/regex/`.
+    pub(super) fn patterns(self, path: &str) -> Result<Vec<Regex>, String> {
+        let compile = |pattern: &String| {
+            let written = pattern.strip_prefix('/').and_then(|rest| rest.strip_suffix('/')).map(str::to_owned);
+            let regex = written.unwrap_or_else(|| regex::escape(pattern).replace(r"\*", ".*").replace(r"\?", "."));
+            Regex::new(&format!("^(?:{regex})$")).map_err(|_| format!("[{pattern}] in [{path}] is not a regular expression"))
+        };
+        self.list(path).iter().map(compile).collect()
+    }
+
     pub(super) fn flag(self, path: &str, default: bool) -> bool {
         self.get(path).0.as_bool().or_else(|| self.text(path).map(|text| text.eq_ignore_ascii_case("true"))).unwrap_or(default)
     }
@@ -255,6 +260,10 @@ impl<'a> Section<'a> {
     fn is_enabled(self) -> bool {
         self.flag("http_enabled", true) && self.flag("enabled", true)
     }
+}
+
+pub(super) fn matches_any(patterns: &[Regex], text: &str) -> bool {
+    patterns.iter().any(|pattern| pattern.is_match(text))
 }
 
 /// The certificate authorities that an identity provider is checked against.

@@ -9,6 +9,7 @@
 //! - *How it is tested*: unit tests of the parts; process tests in `cluster-tests/tests/it/sign_in`; LDAP by `scripts/ldap-check.sh`.
 
 mod basic;
+mod certificate;
 pub(crate) mod config;
 mod dn;
 mod jwks;

@@ -2,7 +2,7 @@
 
 use super::basic::{Basic, internal_user};
 use super::config::{Backend, Domain, Method};
-use super::{Authenticator, Compiled, Rejection, Request, SignedIn, credentials, dn, token_hash};
+use super::{Authenticator, Compiled, Rejection, Request, SignedIn, credentials, token_hash};
 use crate::audit::{self, IMPERSONATED_BY};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -137,9 +137,9 @@ impl Authenticator {
                         continue;
                     }
                 }
-                (Method::Certificate { name, roles }, _) => {
-                    if let Some(subject) = request.certificate().filter(|subject| !subject.is_empty()) {
-                        return found(certificate_user(subject, name.as_deref(), roles.as_deref()));
+                (Method::Certificate(users), _) => {
+                    if let Some(user) = request.certificate().and_then(|subject| users.user(subject)) {
+                        return found(user);
                     }
                 }
                 (Method::Proxy(headers), _) => {
@@ -214,10 +214,4 @@ fn token_user(compiled: &Compiled, token: &str) -> Result<User, &'static str> {
         return Err("the API token has expired");
     }
     Ok(User { name: format!("token:{}", token.name), kind: UserKind::Token(id.clone()), ..User::default() })
-}
-
-fn certificate_user(subject: &str, name: Option<&str>, roles: Option<&str>) -> User {
-    let name = name.and_then(|kind| dn::values(subject, kind).into_iter().find(|name| !name.is_empty()));
-    let backend_roles = roles.into_iter().flat_map(|kind| dn::values(subject, kind)).collect();
-    User { name: name.unwrap_or_else(|| subject.to_owned()), backend_roles, ..User::default() }
 }

@@ -2,7 +2,7 @@
 
 use super::connection::search;
 use super::{DN_ATTRIBUTE, Directory, Query, TYPED_NAME_ATTRIBUTE, values};
-use crate::authentication::config::Section;
+use crate::authentication::config::{Section, matches_any};
 use crate::authentication::{ENTRIES_MAX, dn};
 use ldap3::{Ldap, Scope, SearchEntry};
 use lru::LruCache;
@@ -53,9 +53,9 @@ impl RoleSource {
             member_of: member_of.into_iter().filter(|attribute| attribute != "disabled").collect(),
             search_attribute: config.text("userroleattribute").map(str::to_owned),
             depth: if config.flag("resolve_nested_roles", false) { config.count("max_nested_depth", 30) } else { 0 },
-            skipped_users: patterns(config, "skip_users")?,
-            not_nested: patterns(config, "nested_role_filter")?,
-            excluded_roles: patterns(config, "exclude_roles")?,
+            skipped_users: config.patterns("skip_users")?,
+            not_nested: config.patterns("nested_role_filter")?,
+            excluded_roles: config.patterns("exclude_roles")?,
             cache: Mutex::new(LruCache::sparse(ENTRIES_MAX)),
         })
     }
@@ -155,18 +155,4 @@ impl RoleSource {
         }
         values(group, &self.name_attribute).first().cloned().or_else(|| dn::values(&group.dn, &self.name_attribute).into_iter().next())
     }
-}
-
-/// Compiles a list of patterns with `*` and `?`, or of the form `/regex/`.
-fn patterns(config: Section<'_>, key: &str) -> Result<Vec<Regex>, String> {
-    let compile = |pattern: &String| {
-        let written = pattern.strip_prefix('/').and_then(|rest| rest.strip_suffix('/')).map(str::to_owned);
-        let regex = written.unwrap_or_else(|| regex::escape(pattern).replace(r"\*", ".*").replace(r"\?", "."));
-        Regex::new(&format!("^(?:{regex})$")).map_err(|_| format!("[{pattern}] in [{key}] is not a regular expression"))
-    };
-    config.list(key).iter().map(compile).collect()
-}
-
-fn matches_any(patterns: &[Regex], text: &str) -> bool {
-    patterns.iter().any(|pattern| pattern.is_match(text))
 }
