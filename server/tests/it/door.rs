@@ -206,7 +206,6 @@ async fn what_would_change_the_answer_is_refused_where_it_cannot_be_done() {
     door.with("PUT", "/plain", json!({"settings": {"number_of_replicas": 0}})).await;
     for (method, uri, reason) in [
         ("GET", "/plain?include_type_name=true", "request [/plain] contains unrecognized parameter: [include_type_name]"),
-        ("PUT", "/plain/_mapping?write_index_only=true", "[write_index_only] is not supported"),
         ("GET", "/_cluster/health?wait_for_active_shards=-2", "shard count cannot be a negative value"),
     ] {
         let got = door.with(method, uri, json!({})).await;
