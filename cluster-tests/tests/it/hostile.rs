@@ -26,7 +26,7 @@ macro_rules! ask {
 async fn ask_everything(address: &str, uuid: &str) {
     let leader = tonic::transport::Endpoint::from_shared(format!("http://{address}")).unwrap();
     let mut client = HistoryClient::new(leader.connect().await.unwrap());
-    let named = |uuid: &str, shard: u32| Some(ShardRef { index: "h".into(), index_uuid: uuid.into(), shard });
+    let named = |uuid: &str, shard: u32| Some(ShardRef { index: "h".into(), index_uuid: uuid.into(), shard, role: String::new() });
     let shard = named(uuid, 0);
     let begin = BeginRequest { shard: shard.clone(), lease_id: "stranger".into(), lease_source: "x".repeat(100_000), whole_log: true };
     let begun = ask!(client, begin, begin.clone()).unwrap();

@@ -1,6 +1,7 @@
 //! The request type that handlers receive, and the parsing that they share.
 
 use super::body::{self, Read};
+use super::guard::{self, Asked, Scope, Verdict};
 use super::params::{Params, decode, split_list};
 use super::respond::Outcome;
 use super::routes::At;
@@ -57,6 +58,8 @@ pub(crate) struct Call {
     pub(crate) accept: Option<String>,
     /// The memory reserved for the request while it is handled.
     pub(crate) permit: Permit,
+    /// What the user may do with the indices of the path; `None` if the guard has nothing more to check.
+    pub(crate) scope: Option<Scope>,
 }
 
 impl FromRequest<At> for Call {
@@ -71,7 +74,7 @@ impl Call {
     /// Parses and validates a request to a route.
     ///
     /// # Errors
-    /// The request is invalid. The inner `Err` is a ready response for a rejection that has no `Error` variant.
+    /// The request is invalid or not permitted. The inner `Err` is a ready response for a rejection that has no `Error` variant.
     async fn read(request: Request, at: &At) -> Result<Result<Self, Outcome>> {
         let (mut head, body) = request.into_parts();
         if head.headers.get_all(CONTENT_TYPE).iter().count() > 1 {
@@ -79,11 +82,12 @@ impl Call {
         }
         let extensions = &mut head.extensions;
         let (Some(params), Some(OriginalUri(uri)), Some(subject)) =
-            (extensions.remove::<Params>(), extensions.remove(), extensions.remove())
+            (extensions.remove::<Params>(), extensions.remove(), extensions.remove::<Subject>())
         else {
             return Err(Error::internal("a request came past the door"));
         };
-        params.check(uri.path(), at.params)?;
+        // Any route of a secured node also takes the guard's parameters.
+        params.check(uri.path(), at.params).or_else(|_| params.check(uri.path(), &[at.params, &[guard::params(at, &subject)]].concat()))?;
         if params.get("master_timeout").is_some() && params.get("cluster_manager_timeout").is_some() {
             return Err(Error::parse("Please only use one of the request parameters [master_timeout, cluster_manager_timeout]."));
         }
@@ -91,6 +95,16 @@ impl Call {
         if !at.app.services.cluster.has_joined() {
             wait_for_join(at, &subject, &params, given).await?;
         }
+        let text = |name: &str| head.headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned);
+        let usual = if at.params.contains(&CLUSTER_MANAGER) { ACKNOWLEDGE_TIMEOUT } else { DEFAULT_TIMEOUT };
+        let timeout = params.time("timeout")?.unwrap_or(usual).min(TIMEOUT_MAX);
+        let mut context = Context { opaque_id: text("x-opaque-id"), ..Context::with_timeout(subject, at.action, timeout) };
+        let (values, accept) = (values(at.path, uri.path())?, text("accept"));
+        let index = values.get("index").map_or("", String::as_str);
+        let scope = match guard::check(Asked { at, context: &context, params: &params, index, accept: accept.as_deref() })? {
+            Verdict::Pass(scope) => scope,
+            Verdict::Answered(answer) => return Ok(Err(Outcome(Ok(answer)))),
+        };
         let takes = |name| at.params.iter().any(|names| names.contains(&name));
         let reads = takes("local") && !params.bool("local", false)?;
         if reads || (given.is_some() && takes("cluster_manager_timeout") && !takes("local")) {
@@ -104,15 +118,10 @@ impl Call {
             Read::Refused(refusal) => return Ok(Err(Outcome(Ok(refusal)))),
         };
         let body = body::uncommented(body, at.action)?;
-        let text = |name| head.headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned);
-        let usual = if at.params.contains(&CLUSTER_MANAGER) { ACKNOWLEDGE_TIMEOUT } else { DEFAULT_TIMEOUT };
-        let timeout = params.time("timeout")?.unwrap_or(usual).min(TIMEOUT_MAX);
-        let mut context = Context::with_timeout(subject, at.action, timeout);
-        if at.action.0.starts_with("indices:data/write/") {
-            context.deadline = context.deadline.max(clock::now() + WRITE_TIME_MIN);
-        }
-        context.opaque_id = text("x-opaque-id");
-        Ok(Ok(Self { values: values(at.path, uri.path())?, params, body, context, accept: text("accept"), permit }))
+        // The time that the body took to arrive does not count.
+        context.deadline =
+            clock::now() + if at.action.0.starts_with("indices:data/write/") { timeout.max(WRITE_TIME_MIN) } else { timeout };
+        Ok(Ok(Self { values, params, body, context, accept, permit, scope }))
     }
 
     /// A named segment of the path; empty when the path has none.
@@ -120,15 +129,14 @@ impl Call {
         self.values.get(name).map_or("", String::as_str)
     }
 
-    /// Returns the index expression of the path and its options. Request parameters override `defaults`.
+    /// Returns the index expression of the path and its options. Request parameters override `defaults`. The wildcards of a read are
+    /// cut to what the user may read.
     pub(crate) fn indices(&self, defaults: IndicesOptions) -> Result<IndexNames> {
-        let expression = self.value("index");
-        let mut names = split_list(expression);
-        // An expression of only commas and spaces must not become the empty list, which means all indices.
-        if names.is_empty() && !expression.is_empty() {
-            names.push(expression.to_owned());
+        let names = IndexNames { names: index_parts(self.value("index")), options: self.indices_options(defaults)? };
+        match &self.scope {
+            Some(scope) => scope.apply(&self.context, names),
+            None => Ok(names),
         }
-        Ok(IndexNames { names, options: self.indices_options(defaults)? })
     }
 
     fn indices_options(&self, defaults: IndicesOptions) -> Result<IndicesOptions> {
@@ -230,19 +238,16 @@ impl Call {
     pub(crate) fn source_filter(&self) -> Result<Option<SourceFilter>> {
         self.source_parameters().map(|value| SourceFilter::parse(&value)).transpose()
     }
+}
 
-    /// Rejects `name=true`, for an unsupported option that would change the result.
-    pub(crate) fn refuse_true(&self, name: &str) -> Result<()> {
-        if self.params.bool(name, false)? { Err(Error::illegal_argument(format!("[{name}] is not supported"))) } else { Ok(()) }
+/// Splits the `{index}` of a path.
+pub(super) fn index_parts(expression: &str) -> Vec<String> {
+    let mut names = split_list(expression);
+    // An expression of only commas and spaces must not become the empty list, which means all indices.
+    if names.is_empty() && !expression.is_empty() {
+        names.push(expression.to_owned());
     }
-
-    /// Rejects any `pipeline` other than `_none`, because there are no ingest pipelines.
-    pub(crate) fn refuse_pipeline(&self) -> Result<()> {
-        match self.params.text("pipeline") {
-            None | Some("_none") => Ok(()),
-            Some(name) => Err(Error::illegal_argument(format!("pipeline with id [{name}] does not exist"))),
-        }
-    }
+    names
 }
 
 /// Waits until this process has joined the cluster. Until then its cluster state may be stale, so only requests about the node itself skip
@@ -273,19 +278,25 @@ impl Call {
             context: Context::with_timeout(Subject::Everyone, action, Duration::from_secs(1)),
             accept: None,
             permit: memory.enter(action, None),
+            scope: None,
         }
     }
 }
 
-/// Returns the segments of `path` that match the `{name}` placeholders of `pattern`. They are percent-decoded after splitting.
+/// Returns the segments of `path` that match the `{name}` placeholders of `pattern`. They are percent-decoded after splitting. Date
+/// math in `{index}` is resolved, and kept as it was written under `provided_index`.
 fn values(pattern: &'static str, path: &str) -> Result<HashMap<&'static str, String>> {
-    let named = pattern.split('/').zip(path.split('/')).filter_map(|(name, segment)| {
-        let name = name.strip_prefix('{')?.strip_suffix('}')?;
-        let value =
-            decode(segment, false).and_then(|value| if name == "index" { dated_names(value, clock::wall_millis) } else { Ok(value) });
-        Some(value.map(|value| (name, value)))
-    });
-    named.collect()
+    let mut values = HashMap::new();
+    for (name, segment) in pattern.split('/').zip(path.split('/')) {
+        let Some(name) = name.strip_prefix('{').and_then(|name| name.strip_suffix('}')) else { continue };
+        let mut value = decode(segment, false)?;
+        if name == "index" && value.contains('<') {
+            values.insert("provided_index", value.clone());
+            value = dated_names(value, clock::wall_millis)?;
+        }
+        values.insert(name, value);
+    }
+    Ok(values)
 }
 
 #[cfg(test)]

@@ -100,7 +100,8 @@ impl Default for Scribe {
 
 /// Reads once, and moves the lease to where that ended.
 async fn read_on(remote: &tandem_cluster::transport::RemoteCluster, shard: &Shard, known: &mut Vec<Operation>) -> Result<(), Error> {
-    let place = || Some(wire::ShardRef { index: shard.index.clone(), index_uuid: shard.uuid.clone(), shard: shard.number });
+    let place =
+        || Some(wire::ShardRef { index: shard.index.clone(), index_uuid: shard.uuid.clone(), shard: shard.number, role: String::new() });
     let request = wire::ReadOperationsRequest {
         shard: place(),
         from_seq_no: known.len() as i64,

@@ -3,7 +3,7 @@
 use super::delete_index::DeleteIndex;
 use super::shards::term_apart;
 use super::{CreateIndex, Facts, WantedDeltas};
-use crate::state::{ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState};
+use crate::state::{ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState, UseRoles};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::LEADER_INDEX;
@@ -36,6 +36,12 @@ pub struct StartReplication {
     /// The key of the auto-follow rule behind this command. The command fails if the rule has been deleted.
     #[serde(default)]
     pub rule: Option<String>,
+    /// The roles that the replication runs under.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub roles: Option<UseRoles>,
+    /// The lifecycle policy of the leader index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leader_policy: Option<String>,
 }
 
 /// Pauses a follower index, or marks its start as failed.
@@ -59,6 +65,9 @@ pub struct ResumeReplication {
     /// The shards that cannot catch up by replaying operations and need a delta resync.
     #[serde(default)]
     pub deltas: WantedDeltas,
+    /// The UUID of a leader index that was restored from a snapshot in place of the followed one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored_leader: Option<IndexUuid>,
 }
 
 /// Promotes a follower to a regular index: removes the replication entry and gives each shard a new history.
@@ -129,6 +138,8 @@ impl StartReplication {
             overrides: self.overrides.clone(),
             taken_over: self.taken_over,
             deltas: Default::default(),
+            roles: self.roles.clone(),
+            leader_policy: self.leader_policy.clone(),
         }
     }
 }
@@ -178,6 +189,14 @@ impl ResumeReplication {
         entry.reason = "User initiated".into();
         entry.still_since_millis = None;
         entry.epoch += 1;
+        if let Some(uuid) = &self.restored_leader {
+            // The versions of another index's settings and aliases say nothing about this one's.
+            (entry.leader_uuid, entry.taken_over) = (uuid.clone(), LeaderVersions::default());
+            let origin = IndexOrigin::Leader { alias: entry.leader_alias.clone(), index: entry.leader_index.clone(), uuid: uuid.clone() };
+            if let Some(index) = state.indices.get_mut(&self.follower_index) {
+                Arc::make_mut(index).origin = origin;
+            }
+        }
         self.deltas.note(state, &self.follower_index)
     }
 }

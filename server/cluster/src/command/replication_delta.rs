@@ -6,7 +6,7 @@ use super::{Facts, PrimaryClaim, SyncFollower};
 use crate::allocation::{Scope, allocate};
 use crate::state::{
     ClusterState, DeltaOutcome, IndexOrigin, IndexState, ReplicationEntry, ReplicationState, ShardDelta, ShardRouting, Unassigned,
-    UnassignedReason,
+    UnassignedReason, UseRoles,
 };
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -38,6 +38,12 @@ pub struct FollowAgain {
     pub metadata: SyncFollower,
     /// The id of the shards' delta resyncs.
     pub delta_id: u64,
+    /// The roles that the replication runs under.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub roles: Option<UseRoles>,
+    /// The lifecycle policy of the leader index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leader_policy: Option<String>,
 }
 
 /// Records that a follower shard has finished its delta resync. Only the primary holds the new state, so the other copies leave the in-sync
@@ -89,6 +95,8 @@ impl FollowAgain {
             overrides: self.overrides.clone(),
             taken_over: Default::default(),
             deltas: (0..shards).map(|shard| (shard, ShardDelta::Wanted { id: self.delta_id })).collect(),
+            roles: self.roles.clone(),
+            leader_policy: self.leader_policy.clone(),
         };
         changed.replications.insert(self.follower_index.clone(), Arc::new(entry));
         self.metadata.apply(&mut changed, facts)?;
@@ -184,6 +192,8 @@ mod tests {
         let mut mapping = Mapping::default();
         mapping.version = 3;
         Command::FollowAgain(Box::new(FollowAgain {
+            roles: None,
+            leader_policy: None,
             follower_index: name.into(),
             follower_uuid: IndexUuid(format!("u-{name}")),
             leader_alias: "west".into(),
@@ -299,7 +309,9 @@ mod tests {
         let pause = PauseReplication { follower_index: "f".into(), state: ReplicationState::Paused, reason: "r".into(), epoch: Some(1) };
         Command::PauseReplication(pause).apply(&mut state, &mut facts()).unwrap();
         let deltas = WantedDeltas { id: 9, shards: vec![1], mapping: None };
-        Command::ResumeReplication(ResumeReplication { follower_index: "f".into(), deltas }).apply(&mut state, &mut facts()).unwrap();
+        Command::ResumeReplication(ResumeReplication { follower_index: "f".into(), deltas, restored_leader: None })
+            .apply(&mut state, &mut facts())
+            .unwrap();
         let wanted: Vec<_> = state.replications["f"].deltas.values().map(ShardDelta::wanted).collect();
         assert_eq!(wanted, [Some(77), Some(9)]);
         let stop = StopReplication {

@@ -117,6 +117,8 @@ fn start_replication(name: &str) -> Command {
         index,
         replaces: None,
         rule: None,
+        roles: None,
+        leader_policy: None,
     }))
 }
 
@@ -224,16 +226,7 @@ fn a_paused_follower_can_be_made_anew_in_one_step() {
 }
 
 fn follow_rule() -> crate::state::FollowRule {
-    crate::state::FollowRule {
-        name: "r".into(),
-        leader_alias: "east".into(),
-        pattern: "l*".into(),
-        excludes: Vec::new(),
-        follower_pattern: None,
-        settings: Settings::new(),
-        templates: Vec::new(),
-        paused: false,
-    }
+    crate::state::FollowRule { name: "r".into(), leader_alias: "east".into(), pattern: "l*".into(), ..Default::default() }
 }
 
 #[test]
@@ -305,7 +298,7 @@ fn a_pause_of_an_old_epoch_changes_nothing() {
     assert!(pause(Some(9)).apply(&mut state, &mut facts()).is_err());
     pause(None).apply(&mut state, &mut facts()).unwrap();
     assert!(matches!(pause(None).apply(&mut state, &mut facts()), Err(Error::AlreadyExists { .. })));
-    Command::ResumeReplication(ResumeReplication { follower_index: "f".into(), deltas: WantedDeltas::default() })
+    Command::ResumeReplication(ResumeReplication { follower_index: "f".into(), deltas: WantedDeltas::default(), restored_leader: None })
         .apply(&mut state, &mut facts())
         .unwrap();
     assert_eq!(state.replications["f"].epoch, 3);

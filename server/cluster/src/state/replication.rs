@@ -1,8 +1,10 @@
 //! The persistent state of cross-cluster replication.
 
 use super::IndexMetadata;
+use super::streams::{backing_index_name, split_backing_name};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use tandem_common::security::User;
 use tandem_common::{IndexUuid, Settings};
 
 /// The replication of one follower index.
@@ -36,6 +38,21 @@ pub struct ReplicationEntry {
     /// The shards that need a delta resync, or completed one when they last started following.
     #[serde(default)]
     pub deltas: BTreeMap<u32, ShardDelta>,
+    /// The roles that it runs under; `None` if it began without security.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub roles: Option<UseRoles>,
+    /// The lifecycle policy that the leader index had when the replication began.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leader_policy: Option<String>,
+}
+
+/// The `use_roles` of a replication.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UseRoles {
+    /// The role that reads in the leader cluster.
+    pub leader: String,
+    /// The role that writes in this cluster.
+    pub follower: String,
 }
 
 /// The delta resync state of a follower shard that shares history with its leader.
@@ -139,7 +156,7 @@ impl ReplicationEntry {
 }
 
 /// An auto-follow rule: matching indices of a remote cluster are followed as soon as they exist.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct FollowRule {
     /// The rule name.
     pub name: String,
@@ -159,6 +176,34 @@ pub struct FollowRule {
     /// Whether the rule is paused.
     #[serde(default)]
     pub paused: bool,
+    /// What else of the leader to mirror.
+    #[serde(default, skip_serializing_if = "Kept::is_empty")]
+    pub kept: Kept,
+    /// The roles of the rule and of the replications that it starts; `None` if it was made without security.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub roles: Option<UseRoles>,
+    /// Who made the rule, if it keeps policies. They act with this user's permissions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<User>,
+}
+
+/// Names or patterns of the leader's definitions that a rule mirrors.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Kept {
+    /// Ingest pipelines.
+    pub pipelines: Vec<String>,
+    /// Stored scripts.
+    pub scripts: Vec<String>,
+    /// Lifecycle policies.
+    pub policies: Vec<String>,
+}
+
+impl Kept {
+    /// Whether nothing is named.
+    pub fn is_empty(&self) -> bool {
+        self.pipelines.is_empty() && self.scripts.is_empty() && self.policies.is_empty()
+    }
 }
 
 impl FollowRule {
@@ -175,16 +220,22 @@ impl FollowRule {
         Self::key_of(&self.leader_alias, &self.name)
     }
 
-    /// Returns the follower name for a leader index, or `None` if the rule does not match.
+    /// Returns the follower name for a leader index, or `None` if the rule does not match. A backing index is matched and renamed by
+    /// the name of its data stream.
     pub fn follower_of(&self, leader_index: &str) -> Option<String> {
-        let matches = |text: &String| tandem_common::pattern::matches(text, leader_index);
-        if !matches(&self.pattern) || self.excludes.iter().any(matches) {
+        let backing = split_backing_name(leader_index);
+        let name = backing.map_or(leader_index, |(stream, _)| stream);
+        let matches = tandem_common::pattern::matches;
+        if !matches(&self.pattern, name) || self.excludes.iter().any(|text| matches(text, name) || matches(text, leader_index)) {
             return None;
         }
-        Some(match &self.follower_pattern {
-            Some(pattern) => pattern.replace(Self::PLACEHOLDER, leader_index),
-            None => leader_index.to_owned(),
-        })
+        let renamed = self.renamed(name);
+        Some(backing.map_or_else(|| renamed.clone(), |(_, generation)| backing_index_name(&renamed, generation)))
+    }
+
+    /// Applies `follower_pattern` to a name or pattern of the leader.
+    pub fn renamed(&self, name: &str) -> String {
+        self.follower_pattern.as_ref().map_or_else(|| name.to_owned(), |pattern| pattern.replace(Self::PLACEHOLDER, name))
     }
 }
 
@@ -199,15 +250,14 @@ mod tests {
             leader_alias: "east".into(),
             pattern: "logs-*".into(),
             excludes: vec!["logs-test*".into()],
-            follower_pattern: None,
-            settings: Settings::new(),
-            templates: Vec::new(),
-            paused: false,
+            ..FollowRule::default()
         };
         assert_eq!(rule.follower_of("logs-1").as_deref(), Some("logs-1"));
         assert_eq!(rule.follower_of("metrics-1"), None);
         assert_eq!(rule.follower_of("logs-test-1"), None);
         rule.follower_pattern = Some("east-{{leader_index}}-{{leader_index}}".into());
         assert_eq!(rule.follower_of("logs-$1").as_deref(), Some("east-logs-$1-logs-$1"));
+        assert_eq!(rule.follower_of(".ds-logs-a-000002").as_deref(), Some(".ds-east-logs-a-logs-a-000002"));
+        assert_eq!(rule.follower_of(".ds-logs-test-000002"), None);
     }
 }

@@ -6,18 +6,17 @@ use super::leader;
 use super::names;
 use super::overrides;
 use super::resync;
+use super::roles;
 pub use super::status::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails, status};
-use super::status::{lease_of, shard_ref};
+use super::status::{describe_request, lease_of, shard_ref};
 use crate::action::admin::create_index;
 use crate::action::ask::ask;
 use crate::action::questions::{NodeQuestion, figures};
 use crate::action::resolve;
 use std::time::Duration;
-use tandem_cluster::command::{
-    ChangeOverrides, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication, WantedDeltas,
-};
+use tandem_cluster::command::{ChangeOverrides, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication};
 use tandem_cluster::settings as index_settings;
-use tandem_cluster::state::{IndexOrigin, IndexState, ReplicationEntry, ReplicationState};
+use tandem_cluster::state::{IndexOrigin, IndexState, ReplicationEntry, ReplicationState, UseRoles};
 use tandem_cluster::{ClusterState, Command, IndexMetadata, index_names};
 use tandem_common::env::{clock, rng};
 use tandem_common::planted::{self, Bug};
@@ -52,6 +51,8 @@ pub struct StartRequest {
     pub leader_index: Option<String>,
     /// Whether `use_roles` has only one of its two roles.
     pub half_roles: bool,
+    /// The roles of `use_roles`, if it has both.
+    pub roles: Option<UseRoles>,
     /// Settings that override the leader's.
     pub settings: Settings,
     /// Whether to respond only after the bootstrap or delta resync completes.
@@ -67,9 +68,11 @@ pub struct StartRequest {
 /// In the order of the checks: missing parameters, names, roles, the alias, the leader index, blocks, the follower index,
 /// overrides.
 #[tandem_common::boxed]
-pub async fn start(services: &CcrServices, context: &Context, request: StartRequest) -> Result<()> {
+pub async fn start(services: &CcrServices, context: &Context, mut request: StartRequest) -> Result<()> {
     let (alias, leader) = checked_names(&request)?;
-    let (answer, described) = ask_leader(services, &request, &alias, &leader).await?;
+    request.roles = roles::to_store(services, context, request.roles.take())?;
+    roles::require_start(services, context, request.roles.as_ref(), &request.follower_index)?;
+    let (answer, described) = ask_leader(services, context, &request, &alias, &leader).await?;
     overrides::refuse_files(&request.settings)?;
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
@@ -80,7 +83,7 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     context.warnings.extend(warnings(&request.settings));
     let starting = Context::with_timeout(context.subject.clone(), context.action, START_LIMIT);
     let restored = if state.indices.contains_key(&request.follower_index) {
-        let leader = resync::Leader { alias: &alias, cluster: &answer.cluster_uuid, index: &described };
+        let leader = resync::Leader { alias: &alias, answer: &answer, index: &described, roles: request.roles.as_ref() };
         resync::start(services, context, &request, &leader).await?;
         !request.wait_for_restore || resync::wait_for_deltas(services, &starting, &request.follower_index).await
     } else {
@@ -94,16 +97,18 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     if restored { Ok(()) } else { Err(Error::IllegalState { reason: "Timed out when waiting for persistent task after 30s".into() }) }
 }
 
-/// Fetches the metadata of the leader index and checks that it can be followed.
+/// Fetches the metadata of the leader index and checks that it can be followed. The leader checks the user of `context` too.
 pub(super) async fn ask_leader(
     services: &CcrServices,
+    context: &Context,
     request: &StartRequest,
     alias: &str,
     leader: &str,
 ) -> Result<(wire::DescribeIndexResponse, IndexMetadata)> {
     let state = services.cluster.state();
     let remote = services.remotes.get(&state, alias)?;
-    let answer = remote.describe_index(wire::DescribeIndexRequest { index: leader.to_owned() }, ASK_LIMIT).await?;
+    let (role, user) = (roles::leader_role(request.roles.as_ref()), roles::user_of(context)?);
+    let answer = remote.describe_index(wire::DescribeIndexRequest { index: leader.to_owned(), role, user }, ASK_LIMIT).await?;
     let described = leader::metadata_of(&answer)?;
     check_leader(&state, alias, leader, &answer, &described, request)?;
     Ok((answer, described))
@@ -122,6 +127,8 @@ fn new_follower(
     // Drop aliases that collide with a local index name, as later metadata syncs do.
     index.aliases.retain(|alias, _| !state.indices.contains_key(alias));
     StartReplication {
+        roles: request.roles.clone(),
+        leader_policy: leader_policy(state, &answer),
         follower_index: request.follower_index.clone(),
         leader_alias: alias,
         leader_index: leader,
@@ -133,6 +140,11 @@ fn new_follower(
         replaces: None,
         rule: request.rule.clone(),
     }
+}
+
+/// Returns the policy of the leader index, if every node can store it.
+pub(super) fn leader_policy(state: &ClusterState, answer: &wire::DescribeIndexResponse) -> Option<String> {
+    (state.feature_level >= 4 && !answer.policy.is_empty()).then(|| answer.policy.clone())
 }
 
 fn checked_names(request: &StartRequest) -> Result<(String, String)> {
@@ -345,15 +357,12 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str, reaso
 pub async fn resume(services: &CcrServices, context: &Context, index: &str, force: bool) -> Result<()> {
     let state = services.cluster.state();
     match way_on(services, context, &state, index, force).await? {
-        Some(deltas) => {
-            let command = ResumeReplication { follower_index: index.to_owned(), deltas };
-            services.cluster.submit(context, Command::ResumeReplication(command)).await.map(|_| ())
-        }
+        Some(command) => services.cluster.submit(context, Command::ResumeReplication(command)).await.map(|_| ()),
         None => start_anew(services, context, entry_of(&state, index)?, index).await,
     }
 }
 
-/// Plans the resume of a paused follower. Returns the delta resyncs it needs, or `None` if it needs a new bootstrap.
+/// Plans the resume of a paused follower. Returns the command with the delta resyncs it needs, or `None` if it needs a new bootstrap.
 ///
 /// # Errors
 /// Replication is not in progress or is already running; the alias, the leader index or its history is gone.
@@ -363,23 +372,34 @@ pub(super) async fn way_on(
     state: &ClusterState,
     index: &str,
     force: bool,
-) -> Result<Option<WantedDeltas>> {
+) -> Result<Option<ResumeReplication>> {
     resolve::refuse_read_only(state)?;
     let entry = entry_of(state, index)?;
     if entry.state != ReplicationState::Paused {
         return Err(Error::AlreadyExists { reason: format!("Replication on Index {index} is already running") });
     }
+    roles::require_changes(services, entry.roles.as_ref(), index)?;
     let remote = services.remotes.get(state, &entry.leader_alias)?;
-    let answer = remote.describe_index(wire::DescribeIndexRequest { index: entry.leader_index.clone() }, ASK_LIMIT).await?;
+    let answer = remote.describe_index(describe_request(entry), ASK_LIMIT).await?;
     let described = leader::metadata_of(&answer)?;
     if described.state == IndexState::Close {
         return Err(Error::IndexClosed { index: entry.leader_index.clone(), uuid: described.uuid });
     }
+    let command = |deltas, restored_leader| ResumeReplication { follower_index: index.to_owned(), deltas, restored_leader };
     if described.uuid != entry.leader_uuid {
-        return if force { Ok(None) } else { Err(history_gone(index)) };
+        let leader = resync::Leader { alias: &entry.leader_alias, answer: &answer, index: &described, roles: entry.roles.as_ref() };
+        return match (resync::is_restored(services, context, state, entry, &leader).await?, force) {
+            (true, true) => {
+                let deltas = resync::wanted((0..described.number_of_shards()).collect(), &described);
+                Ok(Some(command(deltas, Some(described.uuid))))
+            }
+            (true, false) => Err(resync::restored(index)),
+            (false, true) => Ok(None),
+            (false, false) => Err(history_gone(index)),
+        };
     }
     let gone = take_leases(services, context, state, entry, index).await?;
-    resync::plan(services, context, (state, entry, &described), &gone, force).await
+    Ok(resync::plan(services, context, (state, entry, &described), &gone, force).await?.map(|deltas| command(deltas, None)))
 }
 
 /// Renews each shard's retention lease just above its global checkpoint. Returns the shards whose missing operations the leader no longer
@@ -424,9 +444,11 @@ async fn start_anew(services: &CcrServices, context: &Context, entry: &Replicati
         leader_alias: Some(entry.leader_alias.clone()),
         leader_index: Some(entry.leader_index.clone()),
         settings: entry.overrides.clone(),
+        roles: entry.roles.clone(),
         ..StartRequest::default()
     };
-    let (answer, described) = ask_leader(services, &request, &entry.leader_alias, &entry.leader_index).await?;
+    let (answer, described) =
+        ask_leader(services, &Context::background(context.action), &request, &entry.leader_alias, &entry.leader_index).await?;
     let state = services.cluster.state();
     let mut command = new_follower(&state, &request, entry.leader_alias.clone(), entry.leader_index.clone(), answer, &described);
     command.replaces = Some(entry.follower_uuid.clone());

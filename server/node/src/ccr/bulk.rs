@@ -8,17 +8,18 @@ use super::api::{self, StartRequest};
 use super::bulk_tasks::{self, BulkTask};
 use super::questions::{CcrAnswer, CcrQuestion};
 use super::resync::{self, Obstacle};
-use super::{names, stats, status};
+use super::{names, roles, stats, status};
 use crate::action::ask::{FIGURES_LIMIT, ask};
 use crate::action::monitor::tasks::TaskId;
+use crate::action::{IndexNames, access};
 pub use crate::ccr::bulk_tasks::BulkStatus;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use tandem_cluster::state::{IndexState, ReplicationState};
-use tandem_cluster::{ClusterState, index_names};
+use tandem_cluster::state::{IndexState, ReplicationState, UseRoles};
+use tandem_cluster::{ClusterState, IndexMetadata, index_names};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{BULK_BATCH_SIZE, BULK_POLL_MINUTES};
-use tandem_common::{Action, Context, Error, Result, Subject, pattern};
+use tandem_common::{Action, Context, Error, Result, Subject};
 use tandem_proto::history as wire;
 
 /// The timeout for listing the leader's indices.
@@ -57,6 +58,16 @@ impl Verb {
         }
     }
 
+    /// The permission that the operation needs on each index.
+    fn index_action(self) -> &'static str {
+        match self {
+            Verb::Start => roles::START,
+            Verb::Stop => "indices:admin/plugins/replication/index/stop",
+            Verb::Pause => "indices:admin/plugins/replication/index/pause",
+            Verb::Resume => "indices:admin/plugins/replication/index/resume",
+        }
+    }
+
     fn action(self) -> Action {
         Action(match self {
             Verb::Start => "cluster:admin/plugins/replication/bulk/start",
@@ -78,27 +89,46 @@ pub struct BulkRequest {
     pub excludes: Vec<String>,
     /// Whether `use_roles` has only one of its two roles.
     pub half_roles: bool,
+    /// The roles of `use_roles`, if it has both (start only).
+    pub roles: Option<UseRoles>,
+}
+
+/// What a bulk task does to each index, and for whom.
+struct Order {
+    verb: Verb,
+    /// The alias of the leader cluster (start only).
+    alias: Option<String>,
+    roles: Option<UseRoles>,
+    subject: Subject,
 }
 
 /// Starts a bulk operation and returns its task id.
 ///
 /// # Errors
-/// The request is invalid; the leader is unknown or unreachable; no index matches or is eligible; another bulk task is running.
+/// The request is invalid or allowed only in part; the leader is unknown or unreachable; no index matches or is eligible; another bulk task is running.
 #[tandem_common::boxed]
 pub async fn begin(services: &CcrServices, context: &Context, verb: Verb, request: BulkRequest) -> Result<TaskId> {
     let (asked, alias) = checked(verb, &request)?;
     let state = services.cluster.state();
+    let roles = if verb == Verb::Start { roles::to_store(services, context, request.roles.clone())? } else { None };
     let names = match &alias {
-        Some(alias) => leader_names(services, &state, alias, &asked).await?,
-        None => local_names(&state, &asked),
+        Some(alias) => leader_names(services, context, (alias, roles.as_ref()), &asked).await?,
+        None => {
+            let excluded = request.excludes.iter().filter(|_| asked.contains('*')).map(|one| format!("-{one}"));
+            let written = IndexNames { names: [asked.clone()].into_iter().chain(excluded).collect(), ..IndexNames::default() };
+            access::require_all(services, context, &[verb.index_action()], &written)?;
+            local_names(&state, &asked)
+        }
     };
-    let names: Vec<String> = names.into_iter().filter(|name| !request.excludes.iter().any(|one| pattern::matches(one, name))).collect();
+    let names: Vec<String> = names.into_iter().filter(|name| !request.excludes.iter().any(|one| names::matches(one, name))).collect();
+    roles::require_each(services, context, verb.index_action(), &names)?;
+    let order = Order { verb, alias, roles, subject: context.subject.clone() };
     if names.is_empty() {
         let place = if verb == Verb::Start { " on leader cluster" } else { "" };
         return Err(Error::ResourceNotFound { reason: format!("No indices found matching pattern: [{asked}]{place}") });
     }
     let (mut todo, mut failed) = (Vec::new(), Vec::new());
-    for (name, why) in refusals(services, &state, verb, alias.as_deref(), names).await {
+    for (name, why) in refusals(services, &state, &order, names).await {
         match why {
             Some(why) => failed.push((name, why)),
             None => todo.push(name),
@@ -133,7 +163,7 @@ pub async fn begin(services: &CcrServices, context: &Context, verb: Verb, reques
         };
         tokio::select! {
             // After a cancellation, in-flight operations still finish, so that their real outcome is counted.
-            () = run(&services, verb, alias, &todo, &task) => {}
+            () = run(&services, &order, &todo, &task) => {}
             () = cancelled => {}
             () = stopping.cancelled() => {}
         }
@@ -159,32 +189,35 @@ fn checked(verb: Verb, request: &BulkRequest) -> Result<(String, Option<String>)
     }
 }
 
-async fn leader_names(services: &CcrServices, state: &ClusterState, alias: &str, asked: &str) -> Result<Vec<String>> {
-    let remote = services.remotes.get(state, alias)?;
-    let there = remote.watch_indices(wire::WatchIndicesRequest::default(), ASK_LIMIT).await?;
-    let open = there.indices.into_iter().filter(|index| index.is_open && !index.is_hidden && !index.name.starts_with('.'));
-    Ok(open.map(|index| index.name).filter(|name| pattern::matches(asked, name)).collect())
+async fn leader_names(
+    services: &CcrServices,
+    context: &Context,
+    (alias, used): (&str, Option<&UseRoles>),
+    asked: &str,
+) -> Result<Vec<String>> {
+    let remote = services.remotes.get(&services.cluster.state(), alias)?;
+    let request = wire::WatchIndicesRequest { role: roles::leader_role(used), user: roles::user_of(context)?, ..Default::default() };
+    let open = remote.watch_indices(request, ASK_LIMIT).await?.indices.into_iter().filter(names::is_visible);
+    Ok(open.map(|index| index.name).filter(|name| names::matches(asked, name)).collect())
 }
 
 fn local_names(state: &ClusterState, asked: &str) -> Vec<String> {
-    let open = state.indices.values().filter(|index| index.state == IndexState::Open && !index.is_hidden());
-    open.map(|index| index.name.clone()).filter(|name| pattern::matches(asked, name)).collect()
+    let is_visible = |index: &IndexMetadata| !index.is_hidden() || state.data_stream_of(&index.name).is_some();
+    let open = state.indices.values().filter(|index| index.state == IndexState::Open && is_visible(index));
+    open.map(|index| index.name.clone()).filter(|name| names::matches(asked, name)).collect()
 }
 
 /// Prechecks the indices. Returns each name with the reason to reject it, if any.
-async fn refusals(
-    services: &CcrServices,
-    state: &ClusterState,
-    verb: Verb,
-    alias: Option<&str>,
-    names: Vec<String>,
-) -> Vec<(String, Option<String>)> {
+async fn refusals(services: &CcrServices, state: &ClusterState, order: &Order, names: Vec<String>) -> Vec<(String, Option<String>)> {
+    let (verb, alias, used) = (order.verb, order.alias.as_deref(), order.roles.as_ref());
     let until = clock::now() + CHECK_LIMIT;
     let mut found = Vec::new();
     for names in names.chunks(CHECKS) {
         let each = names.iter().map(async |name| match (refusal(state, verb, name), alias) {
             (None, _) if verb == Verb::Resume => (name.clone(), no_way_on(services, state, name, until).await),
-            (None, Some(alias)) if state.indices.contains_key(name) => (name.clone(), no_resync(services, alias, name, until).await),
+            (None, Some(alias)) if state.indices.contains_key(name) => {
+                (name.clone(), no_resync(services, (alias, used), name, until).await)
+            }
             (known, _) => (name.clone(), known),
         });
         found.extend(futures::future::join_all(each).await);
@@ -205,10 +238,10 @@ async fn no_way_on(services: &CcrServices, state: &ClusterState, index: &str, un
 }
 
 /// Returns why an existing index cannot be delta-resynced. If that is not known by `until`, returns `None` and leaves it to the task.
-async fn no_resync(services: &CcrServices, alias: &str, index: &str, until: Instant) -> Option<String> {
+async fn no_resync(services: &CcrServices, leader: (&str, Option<&UseRoles>), index: &str, until: Instant) -> Option<String> {
     let left = until.saturating_duration_since(clock::now());
     let context = Context::with_timeout(Subject::Node, Verb::Start.action(), left);
-    match clock::timeout(left, Box::pin(resync::examine(services, &context, alias, index, index))).await? {
+    match clock::timeout(left, Box::pin(resync::examine(services, &context, leader, index, index))).await? {
         Ok(Some(Obstacle::NameTaken)) => Some(name_taken(index)),
         Ok(obstacle) => Some(obstacle?.error(index).to_string()),
         Err(error) => (!error.is_retryable()).then(|| error.to_string()),
@@ -235,7 +268,7 @@ fn refusal(state: &ClusterState, verb: Verb, index: &str) -> Option<String> {
     }
 }
 
-async fn run(services: &CcrServices, verb: Verb, alias: Option<String>, todo: &[String], task: &BulkTask) {
+async fn run(services: &CcrServices, order: &Order, todo: &[String], task: &BulkTask) {
     let state = services.cluster.state();
     let batch = BULK_BATCH_SIZE.get(&state).max(1);
     let minutes = u64::from(BULK_POLL_MINUTES.get(&state));
@@ -248,7 +281,7 @@ async fn run(services: &CcrServices, verb: Verb, alias: Option<String>, todo: &[
             if clock::now() >= deadline {
                 return task.failed(name, format!("Timed out waiting for [{name}] after {minutes} minutes"));
             }
-            match one(services, verb, alias.as_ref(), name, task).await {
+            match one(services, order, name, task).await {
                 Ok(()) => task.succeeded(),
                 // The cancellation prevented a retry, so the index counts as cancelled.
                 Err(error) if error.is_retryable() && task.is_cancelled() => {}
@@ -259,15 +292,17 @@ async fn run(services: &CcrServices, verb: Verb, alias: Option<String>, todo: &[
     }
 }
 
-async fn one(services: &CcrServices, verb: Verb, alias: Option<&String>, index: &str, task: &BulkTask) -> Result<()> {
+async fn one(services: &CcrServices, order: &Order, index: &str, task: &BulkTask) -> Result<()> {
     let mut tries = 0;
     loop {
-        let context = Context::with_timeout(Subject::Node, verb.action(), ONE_LIMIT);
-        let outcome = match verb {
+        let context = Context::with_timeout(order.subject.clone(), order.verb.action(), ONE_LIMIT);
+        access::require_index(services, &context, &[order.verb.index_action()], index)?;
+        let outcome = match order.verb {
             Verb::Start => {
                 let request = StartRequest {
                     follower_index: index.to_owned(),
-                    leader_alias: alias.cloned(),
+                    leader_alias: order.alias.clone(),
+                    roles: order.roles.clone(),
                     leader_index: Some(index.to_owned()),
                     ..StartRequest::default()
                 };
@@ -295,7 +330,11 @@ async fn one(services: &CcrServices, verb: Verb, alias: Option<&String>, index: 
 #[tandem_common::boxed]
 pub async fn task_status(services: &CcrServices, context: &Context, id: &str) -> Result<BulkStatus> {
     match ask_node(services, context, id, CcrQuestion::BulkStatus).await? {
-        CcrAnswer::BulkStatus(Some(status)) => Ok(status),
+        CcrAnswer::BulkStatus(Some(mut status)) => {
+            let is_shown = roles::shown(services, context);
+            status.failed.retain(|(index, _)| is_shown(index));
+            Ok(status)
+        }
         _ => Err(unknown(id)),
     }
 }

@@ -1,5 +1,6 @@
 //! Lists the followers of this cluster's indices and the history retained for them, and removes the leases of abandoned followers.
 
+use super::roles;
 use crate::action::questions::{CopyFigures, figures};
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
@@ -75,10 +76,11 @@ pub async fn list(services: &Services, context: &Context, indices: &IndexNames) 
     Ok(of(services, context, &indices).await)
 }
 
-/// The followers of every index.
+/// The followers of every index that the caller may know of.
 #[tandem_common::boxed]
 pub async fn all(services: &Services, context: &Context) -> BTreeMap<String, Vec<Follower>> {
-    let indices: Vec<_> = services.cluster.state().indices.values().cloned().collect();
+    let is_shown = roles::shown(services, context);
+    let indices: Vec<_> = services.cluster.state().indices.values().filter(|index| is_shown(&index.name)).cloned().collect();
     of(services, context, &indices).await
 }
 
@@ -146,7 +148,7 @@ pub async fn forget(services: &Services, context: &Context, index: &str, cluster
         return Err(Error::ResourceNotFound { reason });
     }
     for one in &kept {
-        let shard = wire::ShardRef { index: index.name.clone(), index_uuid: index.uuid.to_string(), shard: one.shard };
+        let shard = wire::ShardRef { index: index.name.clone(), index_uuid: index.uuid.to_string(), shard: one.shard, role: String::new() };
         let request = wire::RemoveLeaseRequest { shard: Some(shard), lease_id: one.lease_id.clone() };
         leases::remove(services, context, request).await?;
     }

@@ -1,9 +1,12 @@
 //! Serves the metadata requests of follower clusters: the cluster's nodes, its indices, and the upstream leaders of an index.
 
+use super::definitions::Definitions;
+use super::status::describe_request;
 use crate::action::Services;
-use crate::indices::history::check_caller;
+use crate::indices::history::guard::{Follower, VALIDATE};
 use bytes::Bytes;
 use std::hash::{Hash as _, Hasher as _};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::state::IndexState;
 use tandem_cluster::{ClusterState, IndexMetadata};
@@ -32,7 +35,7 @@ pub fn describe_cluster(services: &Services, _context: &Context) -> wire::Descri
 /// `index_not_found_exception`.
 #[tandem_common::boxed]
 pub async fn describe(services: &Services, context: &Context, request: wire::DescribeIndexRequest) -> Result<wire::DescribeIndexResponse> {
-    check_caller(services, context)?;
+    Follower::of(services, context, &request.role, &request.user)?.require(VALIDATE, &request.index)?;
     let state = services.cluster.state();
     if !state.indices.contains_key(&request.index)
         && let Some(aliased) = state.alias(&request.index).first()
@@ -44,45 +47,62 @@ pub async fn describe(services: &Services, context: &Context, request: wire::Des
     describe_index(services, index).await
 }
 
-/// Serves a long poll for the indices and, if requested, the templates. Responds once their fingerprint differs from `request.known`, or
+/// Serves a long poll for the indices that the caller may follow and, if requested, the templates and other definitions.
+/// Responds once their fingerprint differs from `request.known`, or
 /// when the wait expires.
 ///
 /// # Errors
 /// The caller is not authorized to follow, or `request.current` is set and no cluster manager confirms the state.
 #[tandem_common::boxed]
 pub async fn watch(services: &Services, context: &Context, request: wire::WatchIndicesRequest) -> Result<wire::WatchIndicesResponse> {
-    check_caller(services, context)?;
+    let follower = watcher(services, context, &request)?;
     if request.current {
         services.cluster.read_index(context).await?;
     }
     let wait = Duration::from_millis(u64::from(request.wait_millis)).min(WATCH_MAX);
     let waiting = Context::with_timeout(context.subject.clone(), context.action, wait);
+    let roles = services.cluster.state().security.clone();
     let news = |state: &ClusterState| {
-        let (known, indices) = watched(state, request.with_templates);
-        (known != request.known).then_some((known, indices))
+        let roles_changed = state.security.as_ref().map(Arc::as_ptr) != roles.as_ref().map(Arc::as_ptr);
+        (roles_changed || watched(state, &follower, &request).0 != request.known).then_some(())
     };
-    let found = services.cluster.wait_for(&waiting, news).await;
+    services.cluster.wait_for(&waiting, news).await;
     let state = services.cluster.state();
-    let (known, indices) = found.unwrap_or_else(|| watched(&state, request.with_templates));
+    let (known, indices) = watched(&state, &watcher(services, context, &request)?, &request);
     Ok(wire::WatchIndicesResponse {
         known,
         cluster_uuid: state.cluster_uuid.clone(),
         cluster_name: state.cluster_name.clone(),
         indices,
         templates: if request.with_templates { to_bytes(&*state.templates)? } else { Bytes::new() },
+        definitions: if request.with_definitions { to_bytes(&Definitions::of(&state))? } else { Bytes::new() },
     })
 }
 
-/// Returns a fingerprint and the list of indices for a follower cluster. With `with_templates`, the fingerprint also covers the templates.
-fn watched(state: &ClusterState, with_templates: bool) -> (String, Vec<wire::WatchedIndex>) {
+/// Checks the caller of a watch.
+fn watcher<'a>(services: &Services, context: &'a Context, request: &wire::WatchIndicesRequest) -> Result<Follower<'a>> {
+    let follower = Follower::of(services, context, &request.role, &request.user)?;
+    follower.require_listing()?;
+    if request.with_templates || request.with_definitions {
+        follower.require_definitions()?;
+    }
+    Ok(follower)
+}
+
+/// Returns a fingerprint and the list of indices for a follower cluster. The fingerprint covers all that the request asks for.
+fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchIndicesRequest) -> (String, Vec<wire::WatchedIndex>) {
     let mut hasher = std::hash::DefaultHasher::new();
-    if with_templates {
+    if request.with_definitions {
+        to_bytes(&Definitions::of(state)).unwrap_or_default().hash(&mut hasher);
+    }
+    if request.with_templates {
         // Ignore serialization errors here: such templates could not be sent either.
         to_bytes(&*state.templates).unwrap_or_default().hash(&mut hasher);
     }
     let indices: Vec<wire::WatchedIndex> = state
         .indices
         .values()
+        .filter(|index| follower.lists(state, &index.name))
         .map(|index| {
             let is_open = index.state == IndexState::Open;
             let seen = wire::WatchedIndex {
@@ -117,6 +137,7 @@ async fn describe_index(services: &Services, index: &IndexMetadata) -> Result<wi
         cluster_uuid: state.cluster_uuid.clone(),
         cluster_name: state.cluster_name.clone(),
         follows: chain(services, index).await,
+        policy: state.lifecycle.managed.get(&index.uuid).map(|managed| managed.policy.id.clone()).unwrap_or_default(),
     })
 }
 
@@ -125,8 +146,7 @@ async fn chain(services: &Services, index: &IndexMetadata) -> Vec<String> {
     let state = services.cluster.state();
     let Some(entry) = state.replications.get(&index.name).filter(|entry| entry.follows(index)) else { return Vec::new() };
     let Ok(remote) = services.remotes.get(&state, &entry.leader_alias) else { return Vec::new() };
-    let request = wire::DescribeIndexRequest { index: entry.leader_index.clone() };
-    match remote.describe_index(request, CHAIN_LIMIT).await {
+    match remote.describe_index(describe_request(entry), CHAIN_LIMIT).await {
         Ok(answer) => {
             let mut chain = vec![format!("{}/{}", answer.cluster_uuid, entry.leader_uuid)];
             chain.extend(answer.follows);

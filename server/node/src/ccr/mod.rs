@@ -10,6 +10,7 @@
 pub mod api;
 pub mod bulk;
 mod bulk_tasks;
+pub mod definitions;
 mod follow_progress;
 pub mod follower;
 pub mod followers;
@@ -19,6 +20,7 @@ mod overrides;
 pub mod promote;
 pub mod questions;
 mod resync;
+mod roles;
 pub mod rule_progress;
 pub mod rules;
 mod services;

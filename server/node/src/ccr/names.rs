@@ -1,5 +1,20 @@
 //! The rules for names of leader and follower indices; every violation is reported.
 
+use tandem_cluster::state::streams::split_backing_name;
+use tandem_common::pattern;
+
+/// Whether a pattern matches an index by its name or by that of its data stream.
+pub(super) fn matches(asked: &str, index: &str) -> bool {
+    pattern::matches(asked, index) || split_backing_name(index).is_some_and(|(stream, _)| pattern::matches(asked, stream))
+}
+
+/// Whether patterns take in an index of the leader. A backing index is hidden, and stands for a data stream that is not.
+pub(super) fn is_visible(index: &tandem_proto::history::WatchedIndex) -> bool {
+    let is_visible =
+        split_backing_name(&index.name).map_or(!index.is_hidden && !index.name.starts_with('.'), |(stream, _)| !stream.starts_with('.'));
+    index.is_open && is_visible
+}
+
 /// What is wrong with `name`, in the plugin's words.
 pub(super) fn violations(name: &str) -> Vec<String> {
     let mut found = Vec::new();
@@ -14,7 +29,7 @@ pub(super) fn violations(name: &str) -> Vec<String> {
     say(name == "." || name == "..", "must not be '.' or '..'");
     say(name.starts_with(['_', '-', '+']), "must not start with '_' or '-' or '+'");
     say(name.len() > 255, "must not be longer than 255 bytes");
-    say(name.starts_with('.'), "must not start with '.'");
+    say(name.starts_with('.') && split_backing_name(name).is_none(), "must not start with '.'");
     found
 }
 

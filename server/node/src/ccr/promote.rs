@@ -1,19 +1,20 @@
 //! Promotes follower indices to writable indices.
 //!
 //! Each follower first gets time to catch up, if its leader is reachable. Replication is then stopped, which makes the index writable with
-//! its own history. The response reports the missing operations per shard.
+//! its own history. The response reports the missing operations per shard, and what the index needs and this cluster lacks.
 
 use super::CcrServices;
-use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, status};
-use super::{api, names};
+use super::definitions::Lacks;
+use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, describe_request, status};
+use super::{api, names, roles};
 use crate::action::questions::{ForkFigures, figures};
-use crate::action::resolve;
+use crate::action::{access, resolve};
 use std::time::Duration;
-use tandem_cluster::state::ReplicationState;
+use tandem_cluster::state::{ReplicationEntry, ReplicationState};
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock;
 use tandem_common::planted::{self, Bug};
-use tandem_common::{Context, Error, Result, pattern};
+use tandem_common::{Context, Error, Result};
 
 /// The polling interval while waiting for catch-up or for the promoted primaries.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
@@ -23,6 +24,11 @@ const AT_ONCE: usize = 8;
 const FORK_LIMIT: Duration = Duration::from_secs(10);
 /// How long an index may take to become writable.
 const OPEN_LIMIT: Duration = Duration::from_secs(30);
+
+/// How long a reachable leader may take to name the policy of an index.
+const POLICY_LIMIT: Duration = Duration::from_secs(1);
+/// The permission to promote an index.
+const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
 
 /// A promote request.
 #[derive(Clone, Debug, Default)]
@@ -46,6 +52,8 @@ pub struct Promoted {
     pub leader_answered: bool,
     /// The shards whose checkpoints are known.
     pub shards: Vec<PromotedShard>,
+    /// What the index needs and this cluster does not have.
+    pub lacks: Lacks,
 }
 
 /// The checkpoints of one promoted shard.
@@ -69,12 +77,19 @@ impl PromotedShard {
 /// Promotes the selected indices. The failure of an index is reported in its own entry.
 ///
 /// # Errors
-/// The request has both or neither of `pattern` and `indices`, or no follower matches the pattern.
+/// The request has both or neither of `pattern` and `indices`, is allowed only in part, or no follower matches the pattern.
 #[tandem_common::boxed]
 pub async fn promote(services: &CcrServices, context: &Context, request: PromoteRequest) -> Result<Vec<Promoted>> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
-    let chosen = chosen(&state, &request)?;
+    let chosen = chosen(&state, &request);
+    // A pattern beyond the user's own is refused alike whether or not it matches followers.
+    let is_own = |asked: &String| access::allows_index(services, context, &[PROMOTE], asked);
+    if let Some(asked) = request.pattern.iter().find(|asked| matches!(chosen, Err(Error::ResourceNotFound { .. })) && !is_own(asked)) {
+        return Err(access::refusal(services, context, &[PROMOTE], std::slice::from_ref(asked)));
+    }
+    let chosen = chosen?;
+    roles::require_each(services, context, PROMOTE, &chosen)?;
     let mut answers = Vec::with_capacity(chosen.len());
     for some in chosen.chunks(AT_ONCE) {
         let each = some.iter().map(|index| promote_one(services, context, index, request.drain_timeout));
@@ -87,12 +102,20 @@ fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>>
     match (&request.pattern, request.indices.as_slice()) {
         (Some(_), [_, ..]) => Err(Error::invalid_request("either a pattern or indices can be given, not both")),
         (None, []) => Err(Error::invalid_request("pattern or indices is required")),
-        (None, names) => Ok(names.to_vec()),
+        (None, names) => {
+            let meant = |name: &String| match state.data_streams.get(name) {
+                Some(stream) if stream.indices.iter().any(|index| state.replications.contains_key(index)) => {
+                    stream.indices.iter().filter(|index| state.replications.contains_key(*index)).cloned().collect()
+                }
+                _ => vec![name.clone()],
+            };
+            Ok(names.iter().flat_map(meant).collect())
+        }
         (Some(asked), []) => {
             if let Some(reason) = names::bulk_pattern_violation(asked) {
                 return Err(Error::invalid_request(reason));
             }
-            let found: Vec<String> = state.replications.keys().filter(|name| pattern::matches(asked, name)).cloned().collect();
+            let found: Vec<String> = state.replications.keys().filter(|name| names::matches(asked, name)).cloned().collect();
             if found.is_empty() {
                 return Err(Error::ResourceNotFound { reason: format!("No indices found matching pattern: [{asked}]") });
             }
@@ -126,7 +149,18 @@ async fn promote_one(services: &CcrServices, context: &Context, index: &str, dra
     if promoted.failure.is_none() && !planted::is(Bug::LossUnderstated) {
         look_back(services, context, &before, &mut promoted).await;
     }
+    if let Some(entry) = before.replications.get(index) {
+        let now = if promoted.leader_answered { leader_policy(services, &before, entry).await } else { None };
+        let (policy, state) = (now.or_else(|| entry.leader_policy.clone()).unwrap_or_default(), services.cluster.state());
+        promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
+    }
     promoted
+}
+
+/// Asks the leader for the policy of its index, which is empty if there is none.
+async fn leader_policy(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> Option<String> {
+    let remote = services.remotes.get(state, &entry.leader_alias).ok()?;
+    Some(clock::timeout(POLICY_LIMIT, remote.describe_index(describe_request(entry), POLICY_LIMIT)).await?.ok()?.policy)
 }
 
 /// Updates the reported checkpoints after the stop. Both sides may have advanced since the last poll, so only the fork shows exactly what

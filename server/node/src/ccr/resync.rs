@@ -2,15 +2,17 @@
 //! retains the operations that it needs.
 
 use super::CcrServices;
-use super::api::{StartRequest, ask_leader, history_gone};
+use super::api::{StartRequest, ask_leader, history_gone, leader_policy};
 use super::follower::metadata;
 use super::overrides;
 use super::questions::{CcrAnswer, CcrQuestion};
+use super::roles;
 use crate::action::ask::ask;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::command::{FollowAgain, WantedDeltas};
-use tandem_cluster::state::{IndexState, ReplicationEntry};
+use tandem_cluster::state::{IndexState, ReplicationEntry, UseRoles};
 use tandem_cluster::{ClusterState, Command, IndexMetadata};
 use tandem_common::env::rng;
 use tandem_common::json::to_bytes;
@@ -34,6 +36,9 @@ pub struct ShardPair {
     pub leader_index: String,
     /// The UUID of the leader index.
     pub leader_uuid: IndexUuid,
+    /// The `leader_cluster_role`; empty if there is none.
+    #[serde(default)]
+    pub role: String,
 }
 
 /// The result of comparing the histories of two shards.
@@ -56,15 +61,17 @@ impl ShardPair {
             leader_alias: entry.leader_alias.clone(),
             leader_index: entry.leader_index.clone(),
             leader_uuid: entry.leader_uuid.clone(),
+            role: roles::leader_role(entry.roles.as_ref()),
         }
     }
 }
 
-/// The remote alias, cluster UUID and metadata of a leader index.
+/// A leader index as its cluster described it, and the roles to follow it under.
 pub(super) struct Leader<'a> {
     pub(super) alias: &'a str,
-    pub(super) cluster: &'a str,
+    pub(super) answer: &'a wire::DescribeIndexResponse,
     pub(super) index: &'a IndexMetadata,
+    pub(super) roles: Option<&'a UseRoles>,
 }
 
 /// Why an existing index cannot follow by a delta resync.
@@ -108,7 +115,7 @@ pub(super) fn left_to_operator(leader_index: &str, index: &str) -> Error {
 pub(super) async fn examine(
     services: &CcrServices,
     context: &Context,
-    alias: &str,
+    (alias, roles): (&str, Option<&UseRoles>),
     leader_index: &str,
     name: &str,
 ) -> Result<Option<Obstacle>> {
@@ -116,9 +123,9 @@ pub(super) async fn examine(
     if state.replications.contains_key(name) {
         return Ok(Some(Obstacle::NameTaken));
     }
-    let request = StartRequest { follower_index: name.to_owned(), ..StartRequest::default() };
-    let (answer, index) = ask_leader(services, &request, alias, leader_index).await?;
-    obstacle(services, context, &state, state.index(name)?, &Leader { alias, cluster: &answer.cluster_uuid, index: &index }).await
+    let request = StartRequest { follower_index: name.to_owned(), roles: roles.cloned(), ..StartRequest::default() };
+    let (answer, index) = ask_leader(services, context, &request, alias, leader_index).await?;
+    obstacle(services, context, &state, state.index(name)?, &Leader { alias, answer: &answer, index: &index, roles }).await
 }
 
 async fn obstacle(
@@ -134,6 +141,49 @@ async fn obstacle(
     if here.state == IndexState::Close {
         return Ok(Some(Obstacle::Closed));
     }
+    Ok((!shares_history(services, context, state, here, leader).await?).then_some(Obstacle::NameTaken))
+}
+
+/// Whether the index that now has the name of a follower's leader was restored from a snapshot of it.
+///
+/// # Errors
+/// A shard or its leader does not answer.
+pub(super) async fn is_restored(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    entry: &ReplicationEntry,
+    leader: &Leader<'_>,
+) -> Result<bool> {
+    let is_comparable = |here: &&Arc<IndexMetadata>| {
+        here.state == IndexState::Open
+            && here.number_of_shards() == leader.index.number_of_shards()
+            && leader.index.name == entry.leader_index
+    };
+    match state.index_by_uuid(&entry.follower_uuid).filter(is_comparable) {
+        Some(here) if state.feature_level >= 4 && leader.answer.cluster_uuid == entry.leader_cluster => {
+            shares_history(services, context, state, here, leader).await
+        }
+        _ => Ok(false),
+    }
+}
+
+/// Returns the error for resuming, without force, the follower of a restored leader.
+pub(super) fn restored(index: &str) -> Error {
+    Error::illegal_argument(format!(
+        "The leader of {index} was restored from a snapshot. Use force_resume=true to take over its state by a delta; what is dropped here \
+         is saved."
+    ))
+}
+
+/// Whether every shard shares history with the leader's shard of its number.
+async fn shares_history(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    here: &IndexMetadata,
+    leader: &Leader<'_>,
+) -> Result<bool> {
     for shard in 0..here.number_of_shards() {
         let pair = ShardPair {
             uuid: here.uuid.clone(),
@@ -141,12 +191,13 @@ async fn obstacle(
             leader_alias: leader.alias.to_owned(),
             leader_index: leader.index.name.clone(),
             leader_uuid: leader.index.uuid.clone(),
+            role: roles::leader_role(leader.roles),
         };
         if !compare(services, context, state, &pair).await?.shares {
-            return Ok(Some(Obstacle::NameTaken));
+            return Ok(false);
         }
     }
-    Ok(None)
+    Ok(true)
 }
 
 /// Makes an existing index the follower of a leader with which it shares history. The index keeps serving searches but rejects writes from
@@ -173,11 +224,13 @@ pub(super) async fn start(services: &CcrServices, context: &Context, request: &S
         leader_alias: leader.alias.to_owned(),
         leader_index: leader.index.name.clone(),
         leader_uuid: leader.index.uuid.clone(),
-        leader_cluster: leader.cluster.to_owned(),
+        leader_cluster: leader.answer.cluster_uuid.clone(),
         overrides: request.settings.clone(),
         mapping: Mapping::clone(&leader.index.mapping),
         metadata: metadata::sync(name, 1, leader.index, &request.settings, &here.settings),
         delta_id: rng::next_u64(),
+        roles: request.roles.clone(),
+        leader_policy: leader_policy(&state, leader.answer),
     };
     services.cluster.submit(context, Command::FollowAgain(Box::new(command))).await.map(|_| ())
 }
@@ -257,7 +310,12 @@ pub(super) async fn compare_here(services: &CcrServices, pair: &ShardPair) -> Re
     let shard = super::primary_here(services, &state, &pair.uuid, pair.shard).await?;
     let history = shard.history();
     let request = wire::CompareHistoryRequest {
-        shard: Some(wire::ShardRef { index: pair.leader_index.clone(), index_uuid: pair.leader_uuid.to_string(), shard: pair.shard }),
+        shard: Some(wire::ShardRef {
+            index: pair.leader_index.clone(),
+            index_uuid: pair.leader_uuid.to_string(),
+            shard: pair.shard,
+            role: pair.role.clone(),
+        }),
         lineage: to_bytes(&history.lineage)?,
         max_seq_no: history.max_seq_no.0,
     };

@@ -1,17 +1,21 @@
 //! Creates, pauses, deletes and lists auto-follow rules.
 
-use super::{names, overrides};
-use crate::action::{Services, resolve};
+use super::follower::kept;
+use super::{names, overrides, roles};
+use crate::action::{Services, access, resolve};
 use std::time::Duration;
 use tandem_cluster::Command;
 use tandem_cluster::command::{DeleteFollowRule, PauseFollowRule, PutFollowRule};
-use tandem_cluster::state::FollowRule;
+use tandem_cluster::state::{FollowRule, Kept, UseRoles};
 use tandem_common::settings::catalogue::warnings;
-use tandem_common::{Context, Error, Result, Settings};
+use tandem_common::{Context, Error, Result, Settings, Subject};
 use tandem_proto::history as wire;
 
 /// The timeout for contacting the leader when a rule is created.
 const ASK_LIMIT: Duration = Duration::from_secs(10);
+
+/// The permission that the maker of a rule needs to keep policies, since they act in its name.
+const WRITE_POLICY: &str = "cluster:admin/opendistro/ism/policy/write";
 
 /// The parsed body of an `_autofollow` request.
 #[derive(Clone, Debug, Default)]
@@ -32,24 +36,56 @@ pub struct RuleRequest {
     pub templates: Vec<String>,
     /// Whether `use_roles` has only one of its two roles.
     pub half_roles: bool,
+    /// The roles of `use_roles`, if it has both.
+    pub roles: Option<UseRoles>,
+    /// The leader's pipelines, scripts and policies to replicate.
+    pub kept: Kept,
 }
 
 /// Creates a rule.
 ///
 /// # Errors
-/// The request is invalid, the alias is unknown, the leader is unreachable, or a rule of this name exists.
+/// The request is invalid, the alias is unknown, a permission is missing, the leader is unreachable, or a rule of this name exists.
 #[tandem_common::boxed]
 pub async fn put(services: &Services, context: &Context, request: RuleRequest) -> Result<()> {
-    let rule = checked(request)?;
+    let mut rule = checked(request)?;
     let state = services.cluster.state();
+    rule.roles = roles::to_store(services, context, rule.roles.take())?;
+    roles::require_start(services, context, rule.roles.as_ref(), &rule.renamed(&rule.pattern))?;
+    if !rule.kept.is_empty() {
+        state.require_feature_level(4, "rules that keep pipelines, scripts or policies")?;
+    }
+    if !rule.templates.is_empty() || !rule.kept.is_empty() {
+        roles::require_definitions(services, context, rule.roles.as_ref())?;
+    }
+    if let Subject::User(user) = &context.subject
+        && !rule.kept.policies.is_empty()
+    {
+        access::require_cluster(services, context, &[WRITE_POLICY])?;
+        rule.user = Some((**user).clone());
+    }
     let remote = services.remotes.get(&state, &rule.leader_alias)?;
-    remote.watch_indices(wire::WatchIndicesRequest::default(), ASK_LIMIT).await?;
+    let there =
+        remote.watch_indices(wire::WatchIndicesRequest { user: roles::user_of(context)?, ..watch_request(&rule) }, ASK_LIMIT).await?;
+    if !rule.kept.is_empty() {
+        kept::read(&there.definitions)?;
+    }
     resolve::refuse_read_only(&state)?;
     overrides::check(&rule.settings)?;
     context.warnings.extend(warnings(&rule.settings));
     match services.cluster.submit(context, Command::PutFollowRule(PutFollowRule { rule })).await {
         Err(cause @ Error::AlreadyExists { .. }) => Err(Error::FollowRuleExists { cause: Box::new(cause) }),
         other => other.map(|_| ()),
+    }
+}
+
+/// Returns the request for all that a rule wants to know of its leader, to be answered at once.
+pub(super) fn watch_request(rule: &FollowRule) -> wire::WatchIndicesRequest {
+    wire::WatchIndicesRequest {
+        with_templates: !rule.templates.is_empty(),
+        with_definitions: !rule.kept.is_empty(),
+        role: roles::leader_role(rule.roles.as_ref()),
+        ..wire::WatchIndicesRequest::default()
     }
 }
 
@@ -129,6 +165,9 @@ fn checked(request: RuleRequest) -> Result<FollowRule> {
             settings: request.settings,
             templates: request.templates,
             paused: false,
+            kept: request.kept,
+            roles: request.roles,
+            user: None,
         }),
         _ => Err(Error::ActionRequestValidation { reasons }),
     }

@@ -2,6 +2,7 @@
 
 use super::CcrServices;
 use super::questions::{CcrAnswer, CcrQuestion};
+use super::roles;
 use super::rule_progress::{Attempt, RuleFigures};
 use crate::action::ask::{FIGURES_LIMIT, ask};
 use crate::indices::Role;
@@ -237,7 +238,8 @@ pub(super) async fn bulk_is_running(services: &CcrServices, context: &Context) -
 /// Returns the statistics of reads by follower clusters, by index name.
 #[tandem_common::boxed]
 pub async fn leader_stats(services: &CcrServices, context: &Context) -> BTreeMap<String, LeaderFigures> {
-    by_index(everywhere(services, context).await.into_iter().flat_map(|node| node.leaders))
+    let is_shown = roles::shown(services, context);
+    by_index(everywhere(services, context).await.into_iter().flat_map(|node| node.leaders).filter(|(index, _)| is_shown(index)))
 }
 
 /// The replication state of a follower index.
@@ -289,7 +291,14 @@ pub async fn follower_stats(services: &CcrServices, context: &Context) -> Follow
     let state = services.cluster.state();
     let aliases = state.replications.iter().map(|(index, entry)| (index.clone(), entry.leader_alias.clone())).collect();
     let (copies, connects) = (by_index(copies.into_iter()), by_index(connects.into_iter()));
-    FollowerStats { copies, connects, aliases, ..tell_states(&state, by_index(followers.into_iter())) }
+    let mut stats = FollowerStats { copies, connects, aliases, ..tell_states(&state, by_index(followers.into_iter())) };
+    let is_shown = roles::shown(services, context);
+    stats.states.retain(|index, _| is_shown(index));
+    stats.indices.retain(|index, _| is_shown(index));
+    stats.still.retain(|index, _| is_shown(index));
+    stats.copies.retain(|index, _| is_shown(index));
+    stats.aliases.retain(|index, _| is_shown(index));
+    stats
 }
 
 /// Derives the state of each follower index, and separates the statistics of syncing indices from the rest. Pure.
@@ -316,9 +325,11 @@ pub async fn rule_stats(services: &CcrServices, context: &Context) -> Vec<(Follo
         known.extend(node.rules);
     }
     let state = services.cluster.state();
+    let is_shown = roles::shown(services, context);
     let of = |(key, rule): (&String, &Arc<FollowRule>)| {
         let mut figures = known.remove(key).unwrap_or_default();
         figures.attempts.retain(|leader, attempt| attempt.failure.is_none() || !is_followed(&state, rule, leader, attempt));
+        figures.attempts.retain(|_, attempt| is_shown(&attempt.follower_index));
         (FollowRule::clone(rule), figures)
     };
     state.follow_rules.iter().map(of).collect()

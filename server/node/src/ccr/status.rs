@@ -2,6 +2,7 @@
 
 use super::CcrServices;
 use super::questions::{CcrAnswer, CcrQuestion};
+use super::roles;
 use crate::action::ask::ask;
 use crate::indices::recovery::bootstrap;
 use serde::{Deserialize, Serialize};
@@ -179,8 +180,10 @@ pub async fn of_all_followers(services: &CcrServices, context: &Context) -> Resu
     of_each(services, context, names).await
 }
 
-/// Returns the status of each index, in the order of `names`.
-pub(super) async fn of_each(services: &CcrServices, context: &Context, names: Vec<String>) -> Result<Vec<(String, ReplicationStatus)>> {
+/// Returns the status of each index that the caller may ask about, in the order of `names`.
+pub(super) async fn of_each(services: &CcrServices, context: &Context, mut names: Vec<String>) -> Result<Vec<(String, ReplicationStatus)>> {
+    let is_shown = roles::shown(services, context);
+    names.retain(|name| is_shown(name));
     let mut statuses = Vec::with_capacity(names.len());
     for batch in names.chunks(INDICES_AT_ONCE) {
         statuses.extend(futures::future::try_join_all(batch.iter().map(|name| status(services, context, name))).await?);
@@ -326,7 +329,13 @@ pub(super) async fn ask_leader(
 
 /// Returns a reference to the leader shard of follower shard `number`.
 pub(super) fn shard_ref(entry: &ReplicationEntry, number: u32) -> wire::ShardRef {
-    wire::ShardRef { index: entry.leader_index.clone(), index_uuid: entry.leader_uuid.to_string(), shard: number }
+    let role = roles::leader_role(entry.roles.as_ref());
+    wire::ShardRef { index: entry.leader_index.clone(), index_uuid: entry.leader_uuid.to_string(), shard: number, role }
+}
+
+/// Returns the request for the metadata of the leader index.
+pub(super) fn describe_request(entry: &ReplicationEntry) -> wire::DescribeIndexRequest {
+    wire::DescribeIndexRequest { index: entry.leader_index.clone(), role: roles::leader_role(entry.roles.as_ref()), ..Default::default() }
 }
 
 /// Returns the id and the source of a follower shard's retention lease.

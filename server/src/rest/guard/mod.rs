@@ -1,1 +1,126 @@
-//! The permission check that every route passes.
+//! The permission check that every request passes before its body is read.
+//!
+//! A route needs the action that it declares: as a cluster permission, or on the `{index}` of its path, where none means all. [`needs`]
+//! lists the exceptions. Indices that a body names are checked by the action that reads it.
+
+mod needs;
+
+use super::call::index_parts;
+use super::params::Params;
+use super::replication::metrics;
+use super::respond::Answer;
+use super::routes::At;
+use needs::{Needs, Reach};
+use serde_json::json;
+use std::fmt;
+use tandem_common::{Context, Result, Subject};
+use tandem_node::action::access::{self, Caller, lacking};
+use tandem_node::action::{IndexNames, IndicesOptions};
+use tandem_node::ccr::CcrServices;
+
+/// The parameter that asks whether a request would be allowed, without running it.
+const DRY_RUN: &str = "perform_permission_check";
+
+/// What the guard looks at.
+pub(super) struct Asked<'a> {
+    pub(super) at: &'a At,
+    pub(super) context: &'a Context,
+    pub(super) params: &'a Params,
+    /// The `{index}` of the path; empty if it has none.
+    pub(super) index: &'a str,
+    /// The `Accept` header.
+    pub(super) accept: Option<&'a str>,
+}
+
+/// How a request that was not refused goes on.
+pub(super) enum Verdict {
+    /// To its handler.
+    Pass(Option<Scope>),
+    /// It only asked whether it would be allowed.
+    Answered(Answer),
+}
+
+/// Holds the `{index}` of a request to what its user may do, once the handler has said which indices its wildcards mean.
+pub(crate) struct Scope {
+    services: CcrServices,
+    actions: Vec<&'static str>,
+    reach: Reach,
+}
+
+impl fmt::Debug for Scope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Scope").field("actions", &self.actions).finish_non_exhaustive()
+    }
+}
+
+impl Scope {
+    /// Cuts the expression of a read, and checks that of a change.
+    pub(super) fn apply(&self, context: &Context, names: IndexNames) -> Result<IndexNames> {
+        match self.reach {
+            Reach::Cut => access::cut(&self.services, context, &self.actions, &names),
+            Reach::All | Reach::Follower => access::require_all(&self.services, context, &self.actions, &names).map(|()| names),
+            Reach::Searched | Reach::Some => Ok(names),
+        }
+    }
+}
+
+/// Returns the parameters that the guard adds to those of a route.
+pub(super) fn params(at: &At, subject: &Subject) -> &'static [&'static str] {
+    if matches!(subject, Subject::User(_)) && !needs::checks_itself(at.path, at.action.0) { &[DRY_RUN] } else { &[] }
+}
+
+/// Checks a request.
+///
+/// # Errors
+/// `security_exception`.
+pub(super) fn check(asked: Asked<'_>) -> Result<Verdict> {
+    let Asked { at, context, params, .. } = asked;
+    if !matches!(context.subject, Subject::User(_)) || needs::checks_itself(at.path, at.action.0) {
+        return Ok(Verdict::Pass(None));
+    }
+    let is_dry_run = params.bool(DRY_RUN, false)?;
+    let Some(caller) = Caller::of(&at.app.services, context) else {
+        return if is_dry_run { answer(&[]) } else { Ok(Verdict::Pass(None)) };
+    };
+    let takes_wildcards = at.params.iter().any(|names| names.contains(&"expand_wildcards"));
+    let mut needs = Needs::of(at.path, at.action.0, takes_wildcards);
+    let mut names = IndexNames { names: index_parts(asked.index), options: options(params, takes_wildcards)? };
+    let is_get_index = at.path == "/{index}" && at.action.0 == "indices:admin/get";
+    let are_metrics =
+        is_get_index && matches!(names.names.as_slice(), [name] if metrics::are_asked_for(&at.app, context, name, asked.accept));
+    if are_metrics {
+        needs.cluster.push(metrics::ACTION.0);
+    }
+    if at.path == "/_analyze" {
+        names.names.extend(params.owned("index"));
+    }
+    let mut missing = lacking(&needs.cluster, &|action| caller.grants.allows_cluster(action));
+    if !are_metrics && (missing.is_empty() || needs.index != [access::ANY_ACTION]) {
+        missing.extend(match needs.reach {
+            Reach::Cut | Reach::Searched => caller.missing_for_read(&needs.index, &names),
+            Reach::Some if names.names.is_empty() => lacking(&needs.index, &|action| caller.grants.allows_somewhere(action)),
+            Reach::All | Reach::Follower | Reach::Some => caller.missing_for_all(&needs.index, &names),
+        });
+    }
+    if is_dry_run {
+        return answer(&missing);
+    }
+    caller.require(&missing, &names.names)?;
+    if needs.reach == Reach::Follower {
+        names.names.iter().try_for_each(|name| caller.require_whole(&needs.index, name))?;
+    }
+    let scope = (!needs.index.is_empty()).then(|| Scope { services: at.app.services.clone(), actions: needs.index, reach: needs.reach });
+    Ok(Verdict::Pass(scope))
+}
+
+/// The options to judge `{index}` with. The handler's defaults are not known yet, so wildcards mean as much as they could.
+fn options(params: &Params, takes_wildcards: bool) -> Result<IndicesOptions> {
+    // A route with `expand_wildcards` gets its indices through its `Scope`, which checks again with the true options.
+    let expand_hidden = !takes_wildcards || params.list("expand_wildcards").iter().any(|kind| kind == "hidden" || kind == "all");
+    let ignore_unavailable = params.bool("ignore_unavailable", false)?;
+    Ok(IndicesOptions { ignore_unavailable, allow_no_indices: true, expand_open: true, expand_closed: true, expand_hidden })
+}
+
+fn answer(missing: &[&str]) -> Result<Verdict> {
+    Answer::ok(&json!({"accessAllowed": missing.is_empty(), "missingPrivileges": missing})).map(Verdict::Answered)
+}

@@ -1,6 +1,6 @@
 //! Auto-follow rules: `/_plugins/_replication/_autofollow`.
 
-use super::lifecycle::{half_roles, required_fields_for, unread};
+use super::lifecycle::{required_fields_for, unread, use_roles};
 use crate::rest::respond::Answer;
 use crate::rest::routes::Route;
 use crate::rest::{App, Call};
@@ -75,9 +75,12 @@ fn read(call: &Call) -> Result<RuleRequest> {
             ("pattern", _) => request.pattern = Some(field.text(PARSER)?),
             ("follower_index_pattern", _) => request.follower_pattern = Some(field.text(PARSER)?),
             ("settings", Value::Object(_)) => request.settings = Settings::from_json(&field.value)?,
-            ("use_roles", Value::Object(_)) => request.half_roles = half_roles(call, &field, PARSER)?,
+            ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(call, &field, PARSER)?,
             ("filters", Value::Object(filters)) => request.excludes = excludes(filters)?,
             ("templates", names) => request.templates = texts("templates", Some(names))?,
+            ("pipelines", names) => request.kept.pipelines = texts("pipelines", Some(names))?,
+            ("scripts", names) => request.kept.scripts = texts("scripts", Some(names))?,
+            ("policies", names) => request.kept.policies = texts("policies", Some(names))?,
             ("settings" | "use_roles" | "filters", _) => return Err(field.wrong_kind(PARSER)),
             _ => return Err(field.unknown(PARSER)),
         }
@@ -112,8 +115,16 @@ fn rule_json(rule: &FollowRule) -> Value {
         body["filters"] = json!({"exclude_index": rule.excludes});
     }
     body["settings"] = rule.settings.to_flat_json();
-    if !rule.templates.is_empty() {
-        body["templates"] = json!(rule.templates);
+    let kept = &rule.kept;
+    for (key, names) in
+        [("templates", &rule.templates), ("pipelines", &kept.pipelines), ("scripts", &kept.scripts), ("policies", &kept.policies)]
+    {
+        if !names.is_empty() {
+            body[key] = json!(names);
+        }
+    }
+    if let Some(roles) = &rule.roles {
+        body["use_roles"] = json!({"leader_cluster_role": roles.leader, "follower_cluster_role": roles.follower});
     }
     if rule.paused {
         body["paused"] = true.into();

@@ -1,7 +1,7 @@
 //! Bulk replication APIs: start, stop, pause, resume and status for many indices, and the tasks that run them.
 
 use super::autofollow::excludes;
-use super::lifecycle::{half_roles, required_fields_for, status_json, unread};
+use super::lifecycle::{required_fields_for, status_json, unread, use_roles};
 use crate::rest::respond::Answer;
 use crate::rest::routes::Route;
 use crate::rest::{App, Call};
@@ -86,7 +86,7 @@ fn read(call: &Call) -> Result<BulkRequest> {
         match (field.name.as_str(), &field.value) {
             ("pattern", _) => request.pattern = Some(field.text(PARSER)?),
             ("leader_alias", _) => request.leader_alias = Some(field.text(PARSER)?),
-            ("use_roles", Value::Object(_)) => request.half_roles = half_roles(call, &field, PARSER)?,
+            ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(call, &field, PARSER)?,
             ("filters", Value::Object(filters)) => request.excludes = excludes(filters)?,
             ("use_roles" | "filters", _) => return Err(field.wrong_kind(PARSER)),
             _ => return Err(field.unknown(PARSER)),

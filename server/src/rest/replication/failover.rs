@@ -8,6 +8,7 @@ use http::Method;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::{Action, Result};
+use tandem_node::ccr::definitions::Lacks;
 use tandem_node::ccr::promote::{self, PromoteRequest, Promoted};
 use tandem_node::ccr::verify::{self, VerifiedShard};
 
@@ -89,6 +90,9 @@ fn one_json(one: &Promoted) -> Value {
         "leader": if one.leader_answered { "reachable" } else { "unreachable" },
         "shards": shards,
     });
+    if one.lacks != Lacks::default() {
+        body["lacks"] = json!(one.lacks);
+    }
     if let Some(failure) = &one.failure {
         body["error"] = errors::item(failure);
     }
@@ -135,7 +139,7 @@ mod tests {
     #[test]
     fn what_is_missing_is_named_with_its_first_operation() {
         let shard = PromotedShard { shard_id: "[a][0]".into(), leader_checkpoint: 9, follower_checkpoint: 7 };
-        let one = Promoted { index: "a".into(), leader_answered: true, shards: vec![shard], failure: None };
+        let one = Promoted { index: "a".into(), leader_answered: true, shards: vec![shard], ..Promoted::default() };
         let body = promoted_json(&[one]);
         assert_eq!((&body["acknowledged"], &body["promoted"]), (&json!(true), &json!(1)));
         let shard = &body["indices"]["a"]["shards"][0];

@@ -8,7 +8,7 @@ use crate::rest::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
-use tandem_cluster::state::ShardDelta;
+use tandem_cluster::state::{ShardDelta, UseRoles};
 use tandem_common::{Action, Error, Result, Settings, json as text};
 use tandem_node::ccr::api::{
     self, BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StartRequest, StatusDetails, SyncingDetails,
@@ -213,7 +213,7 @@ fn start_request(call: &Call) -> Result<StartRequest> {
             ("leader_alias", _) => request.leader_alias = Some(field.text(PARSER)?),
             ("leader_index", _) => request.leader_index = Some(field.text(PARSER)?),
             ("settings", Value::Object(_)) => request.settings = Settings::from_json(&field.value)?,
-            ("use_roles", Value::Object(_)) => request.half_roles = half_roles(call, &field, PARSER)?,
+            ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(call, &field, PARSER)?,
             ("settings" | "use_roles", _) => return Err(field.wrong_kind(PARSER)),
             _ => return Err(field.unknown(PARSER)),
         }
@@ -221,8 +221,8 @@ fn start_request(call: &Call) -> Result<StartRequest> {
     Ok(request)
 }
 
-/// Whether `use_roles` lacks one of the two roles. An empty one is the same as none.
-pub(super) fn half_roles(call: &Call, field: &Field, parser: &str) -> Result<bool> {
+/// Returns the roles of `use_roles`, and whether it lacks one of the two. An empty object is the same as none.
+pub(super) fn use_roles(call: &Call, field: &Field, parser: &str) -> Result<(Option<UseRoles>, bool)> {
     const PARSER: &str = "UseRolesParser";
     const ROLES: [&str; 2] = ["leader_cluster_role", "follower_cluster_role"];
     let given = field.inside(&call.body)?;
@@ -234,8 +234,10 @@ pub(super) fn half_roles(call: &Call, field: &Field, parser: &str) -> Result<boo
         };
         return Err(field.failed(parser, role.value_at, cause));
     }
-    let has = |name: &&str| given.iter().any(|role| role.name == **name && role.value.is_string());
-    Ok(!given.is_empty() && !ROLES.iter().all(has))
+    let [leader, follower] = ROLES.map(|name| given.iter().filter(|role| role.name == name).find_map(|role| role.value.as_str()));
+    let roles = leader.zip(follower).map(|(leader, follower)| UseRoles { leader: leader.to_owned(), follower: follower.to_owned() });
+    let is_half = !given.is_empty() && roles.is_none();
+    Ok((roles, is_half))
 }
 
 pub(super) fn status_json(status: &ReplicationStatus, verbose: bool) -> Value {

@@ -8,7 +8,8 @@ use http::Method;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use tandem_cluster::state::FollowRule;
-use tandem_common::{Action, Result};
+use tandem_common::{Action, Context, Result};
+use tandem_node::action::access::{self, Caller};
 use tandem_node::action::monitor::remote_info::{self, RemoteInfo};
 use tandem_node::ccr::followers::{self, Follower};
 use tandem_node::ccr::rule_progress::RuleFigures;
@@ -25,25 +26,35 @@ const STATES: [(&str, FollowerState); 4] = [
 /// The path that Prometheus scrapes by default.
 const NAME: &str = "metrics";
 
+/// The permission to read the metrics, at either path.
+pub(in crate::rest) const ACTION: Action = Action("cluster:monitor/prometheus/metrics");
+
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
-    vec![Route::new(&[Method::GET], "/_prometheus/metrics", Action("cluster:monitor/prometheus/metrics"), &[], metrics)]
+    vec![Route::new(&[Method::GET], "/_prometheus/metrics", ACTION, &[], metrics)]
 }
 
 /// Returns whether `GET /{index}` asks for metrics: the name is `metrics`, and either the client is a scraper or no such index or alias
 /// exists.
 pub(in crate::rest) fn are_meant(app: &App, call: &Call) -> bool {
-    let scrapes = call.accept.as_ref().is_some_and(|accept| accept.contains("openmetrics") || accept.contains("version=0.0.4"));
+    are_asked_for(app, &call.context, call.value("index"), call.accept.as_deref())
+}
+
+/// As [`are_meant`]. For a user who may not read the metrics the name is an index's, so that a refusal does not tell whether it is free.
+pub(in crate::rest) fn are_asked_for(app: &App, context: &Context, index: &str, accept: Option<&str>) -> bool {
+    let may_read = || Caller::of(&app.services, context).is_none_or(|caller| caller.grants.allows_cluster(ACTION.0));
+    let scrapes = accept.is_some_and(|accept| accept.contains("openmetrics") || accept.contains("version=0.0.4"));
     let is_free = || {
         let state = app.services.cluster.state();
         !state.indices.contains_key(NAME) && state.alias(NAME).is_empty()
     };
-    call.value("index") == NAME && (scrapes || is_free())
+    index == NAME && (scrapes || (may_read() && is_free()))
 }
 
 /// Renders all metrics.
 pub(in crate::rest) async fn metrics(app: App, call: Call) -> Result<Answer> {
     let (services, context) = (&app.services, &call.context);
+    access::require_cluster(services, context, &[ACTION.0])?;
     let (leaders, followers, rules, kept, remotes) = tokio::join!(
         stats::leader_stats(services, context),
         stats::follower_stats(services, context),
@@ -57,6 +68,7 @@ pub(in crate::rest) async fn metrics(app: App, call: Call) -> Result<Answer> {
     text.leaders(&leaders);
     text.kept(&kept);
     text.rules(&rules);
+    text.0.push_str(&crate::rest::certificates::metrics(&app, &call).await);
     Ok(Answer::text(text.0))
 }
 
@@ -195,7 +207,7 @@ fn labels(pairs: &[(&str, &str)]) -> String {
 mod tests {
     use super::*;
     use tandem_cluster::transport::{Contact, RemoteSettings};
-    use tandem_common::{Error, Settings};
+    use tandem_common::Error;
     use tandem_node::ccr::rule_progress::Attempt;
 
     /// Two indices of one leader: `a` follows, `b` is paused.
@@ -261,16 +273,7 @@ mod tests {
             ("late", attempt(Some(Error::Timeout { reason: "x".into() }), 9)),
         ];
         let attempts = attempts.map(|(leader, attempt)| (leader.to_owned(), attempt)).into();
-        let rule = FollowRule {
-            name: "r".into(),
-            leader_alias: "e".into(),
-            pattern: "*".into(),
-            excludes: Vec::new(),
-            follower_pattern: None,
-            settings: Settings::new(),
-            templates: Vec::new(),
-            paused: false,
-        };
+        let rule = FollowRule { name: "r".into(), leader_alias: "e".into(), pattern: "*".into(), ..FollowRule::default() };
         let mut text = Text::default();
         text.rules(&[(rule, RuleFigures { attempts, ..RuleFigures::default() })]);
         let line = |leader: &str, reason: &str| {

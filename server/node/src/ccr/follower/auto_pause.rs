@@ -1,7 +1,7 @@
 //! Pauses a follower that cannot continue, with a reason. If so configured, deletes a follower whose leader index was deleted.
 
 use super::shard_task::{ACTION, CALL_LIMIT, backoff};
-use crate::ccr::CcrServices;
+use crate::ccr::{CcrServices, roles};
 use tandem_cluster::Command;
 use tandem_cluster::command::{AbandonReplication, PauseReplication};
 use tandem_cluster::state::{ReplicationEntry, ReplicationState};
@@ -63,7 +63,8 @@ async fn goes_with_leader(services: &CcrServices, entry: &ReplicationEntry) -> R
     }
     let remote = services.remotes.get(&state, &entry.leader_alias)?;
     // Request the current state: the responding node may lag behind the one that reported the deletion.
-    let request = wire::WatchIndicesRequest { current: true, ..wire::WatchIndicesRequest::default() };
+    let request =
+        wire::WatchIndicesRequest { current: true, role: roles::leader_role(entry.roles.as_ref()), ..wire::WatchIndicesRequest::default() };
     let there = remote.watch_indices(request, CALL_LIMIT).await?;
     let same_cluster = there.cluster_uuid == entry.leader_cluster;
     Ok(same_cluster && !there.indices.iter().any(|index| index.uuid == entry.leader_uuid.as_str()))
@@ -75,7 +76,7 @@ fn class_name(error: &Error) -> String {
     let prefix = match name.trim_end_matches("Exception") {
         "IllegalArgument" | "IllegalState" | "NumberFormat" | "UnsupportedOperation" => "java.lang.",
         "ResourceNotFound" | "ResourceAlreadyExists" => "org.opensearch.",
-        "Status" | "Parse" | "" => "org.opensearch.OpenSearch",
+        "Status" | "Parse" | "Security" | "" => "org.opensearch.OpenSearch",
         "ActionRequestValidation" => "org.opensearch.action.",
         "ClusterBlock" => "org.opensearch.cluster.block.",
         "Validation" => "org.opensearch.common.",

@@ -4,8 +4,8 @@
 //! derives the indices to start from the states of both clusters, so a task can restart on another node without a handover.
 
 use super::super::api::{self, StartRequest};
-use super::super::resync;
-use super::templates;
+use super::super::{names, resync, roles};
+use super::{kept, templates};
 use crate::ccr::CcrServices;
 use crate::ccr::rule_progress::Attempt;
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use tandem_cluster::{ClusterState, Command};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{AUTOFOLLOW_RETRY, AUTOFOLLOW_STARTS};
 use tandem_common::tasks::CancellationToken;
-use tandem_common::{Action, Backoff, Context, Error, Result, Subject, Tasks};
+use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, Subject, Tasks};
 use tandem_proto::history as wire;
 
 const ACTION: Action = Action("cluster:admin/plugins/replication/autofollow");
@@ -139,7 +139,7 @@ impl RuleTask {
                     progress.looked(&self.key, None);
                     progress.keep(&self.key, |leader, _| answer.indices.iter().any(|index| index.name == leader));
                     backoff.reset();
-                    self.take_templates(&answer).await;
+                    self.take_definitions(&answer).await;
                     tokio::join!(self.report_taken(&answer), self.follow_new(&answer));
                     known = answer.known;
                 }
@@ -160,8 +160,7 @@ impl RuleTask {
         let request = wire::WatchIndicesRequest {
             known: known.to_owned(),
             wait_millis: u32::try_from(wait.as_millis()).unwrap_or(u32::MAX),
-            with_templates: !self.rule.templates.is_empty(),
-            current: false,
+            ..crate::ccr::rules::watch_request(&self.rule)
         };
         remote.watch_indices(request, wait + POLL_GRACE).await
     }
@@ -175,14 +174,27 @@ impl RuleTask {
         next.map_or(POLL_WAIT, |next| next.min(POLL_WAIT)).max(Duration::from_millis(1))
     }
 
-    /// Syncs the rule's templates from the leader, so that indices created here later match those created there.
-    async fn take_templates(&self, there: &wire::WatchIndicesResponse) {
-        if self.rule.templates.is_empty() {
+    /// Syncs the rule's templates, pipelines, scripts and policies from the leader, so that indices go on here as they do there.
+    async fn take_definitions(&self, there: &wire::WatchIndicesResponse) {
+        let (services, rule) = (&self.services, &*self.rule);
+        if rule.templates.is_empty() && rule.kept.is_empty() {
             return;
         }
-        let taken = templates::take_over(&self.services, &self.rule.templates, &there.templates).await;
+        let taken = match roles::require_definitions(services, &Context::background(ACTION), rule.roles.as_ref()) {
+            Ok(()) => {
+                // Pipelines come first, so that no index is made of a template whose pipeline is missing.
+                let kept = if rule.kept.is_empty() { Ok(()) } else { kept::take_over(services, rule, &there.definitions).await };
+                let templates = if rule.templates.is_empty() {
+                    Ok(())
+                } else {
+                    templates::take_over(services, &rule.templates, &there.templates).await
+                };
+                kept.and(templates)
+            }
+            refused => refused,
+        };
         if let Err(error) = &taken {
-            tracing::warn!(rule = self.key, %error, "the leader's templates are not all taken over");
+            tracing::warn!(rule = self.key, %error, "the leader's definitions are not all taken over");
         }
         self.services.rules.took_templates(&self.key, taken.err());
     }
@@ -219,6 +231,7 @@ impl RuleTask {
             leader_index: Some(leader_index.to_owned()),
             settings: self.rule.settings.clone(),
             rule: Some(self.key.clone()),
+            roles: self.rule.roles.clone(),
             ..StartRequest::default()
         };
         let context = Context::with_timeout(Subject::Node, ACTION, START_LIMIT);
@@ -245,7 +258,8 @@ impl RuleTask {
     }
 
     async fn report_one(&self, context: &Context, leader_index: &str, follower_index: &str) {
-        let examined = Box::pin(resync::examine(&self.services, context, &self.rule.leader_alias, leader_index, follower_index));
+        let leader = (self.rule.leader_alias.as_str(), self.rule.roles.as_ref());
+        let examined = Box::pin(resync::examine(&self.services, context, leader, leader_index, follower_index));
         let error = match clock::timeout(context.remaining(), examined).await {
             Some(Ok(Some(obstacle))) => obstacle.error(follower_index),
             // Also used if the histories could not be compared: following this advice loses no data.
@@ -291,10 +305,10 @@ fn candidates(
 ) -> (Vec<Pair>, Vec<Pair>) {
     let (mut start, mut taken) = (Vec::new(), Vec::new());
     let came_from_here = |index: &wire::WatchedIndex| !index.leader_cluster.is_empty() && index.leader_cluster == state.cluster_uuid;
-    let visible = |index: &&wire::WatchedIndex| index.is_open && !index.is_hidden && !index.name.starts_with('.');
-    for index in there.indices.iter().filter(visible).filter(|index| !came_from_here(index)) {
+    for index in there.indices.iter().filter(|index| names::is_visible(index) && !came_from_here(index)) {
         let Some(follower) = rule.follower_of(&index.name) else { continue };
-        if is_followed(state, rule, &index.name, &follower) {
+        // The leader may keep an index longer than the follower's policy does.
+        if is_followed(state, rule, &index.name, &follower) || state.lifecycle.was_deleted(&IndexUuid(index.uuid.clone())) {
             continue;
         }
         let pair = (index.name.clone(), follower);
@@ -313,19 +327,10 @@ mod tests {
     use super::*;
     use tandem_cluster::command::{CreateIndex, Facts};
     use tandem_cluster::state::IndexOrigin;
-    use tandem_common::{IndexUuid, Settings};
+    use tandem_common::Settings;
 
     fn rule() -> FollowRule {
-        FollowRule {
-            name: "r".into(),
-            leader_alias: "east".into(),
-            pattern: "l*".into(),
-            excludes: Vec::new(),
-            follower_pattern: None,
-            settings: Settings::new(),
-            templates: Vec::new(),
-            paused: false,
-        }
+        FollowRule { name: "r".into(), leader_alias: "east".into(), pattern: "l*".into(), ..FollowRule::default() }
     }
 
     fn watched(name: &str) -> wire::WatchedIndex {
@@ -362,6 +367,16 @@ mod tests {
         let there = wire::WatchIndicesResponse { indices, ..Default::default() };
         let (start, taken) = candidates(&rule(), &there, &state_with("l2"), &BTreeMap::new(), 5);
         assert_eq!((leaders(&start), leaders(&taken)), (vec!["l1"], vec!["l2"]));
+    }
+
+    #[test]
+    fn a_backing_index_is_followed_for_its_data_stream_until_a_policy_deletes_its_follower() {
+        let backing = |name| wire::WatchedIndex { is_hidden: true, ..watched(name) };
+        let indices = vec![backing(".ds-logs-000001"), backing(".ds-logs-000002"), backing(".ds-metrics-000001")];
+        let there = wire::WatchIndicesResponse { indices, ..Default::default() };
+        let mut state = ClusterState::default();
+        Arc::make_mut(&mut state.lifecycle).deleted_leaders.push_back(IndexUuid("u-.ds-logs-000001".into()));
+        assert_eq!(leaders(&candidates(&rule(), &there, &state, &BTreeMap::new(), 5).0), [".ds-logs-000002"]);
     }
 
     #[test]

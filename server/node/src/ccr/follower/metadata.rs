@@ -149,6 +149,7 @@ mod tests {
             aliases_version: 1,
             origin: IndexOrigin::Empty,
             shards: Vec::new(),
+            rollover_info: Default::default(),
         }
     }
 

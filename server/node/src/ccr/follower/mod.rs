@@ -7,6 +7,7 @@ mod auto_pause;
 pub mod autofollow;
 mod delta;
 mod index_task;
+pub(super) mod kept;
 pub(super) mod metadata;
 mod shard_task;
 mod templates;

@@ -4,8 +4,8 @@
 //! every state of the follower shard is a state that the leader shard was in. Transient errors are retried with backoff. Other errors pause
 //! the index with a reason.
 
-use super::super::leader;
-use super::super::status::{lease_of, shard_ref};
+use super::super::status::{describe_request, lease_of, shard_ref};
+use super::super::{leader, roles};
 use super::auto_pause::{self, Cause};
 use super::{delta, metadata};
 use crate::action::resolve;
@@ -158,6 +158,7 @@ impl ShardTask {
         let Some((entry, uuid)) = self.entry() else { return Ok(()) };
         let key = (uuid.clone(), self.number);
         let Some((shard, ..)) = self.services.indices.active(&key) else { return Ok(()) };
+        roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
         if let Some(id) = entry.deltas.get(&self.number).and_then(ShardDelta::wanted) {
             delta::come(self, &entry, shard, id).await?;
         }
@@ -173,6 +174,7 @@ impl ShardTask {
             if self.entry().is_none() {
                 return Ok(());
             }
+            roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
             self.catch_up_metadata(&uuid, &shard, &pulled).await?;
             if let Some(last) = pulled.operations.last() {
                 place = PullPosition { from: last.seq_no.next(), previous: Some(last.op_term) };
@@ -290,7 +292,7 @@ impl ShardTask {
     pub(super) async fn describe_leader(&self, entry: &ReplicationEntry) -> Result<IndexMetadata> {
         let state = self.services.cluster.state();
         let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
-        let answer = remote.describe_index(wire::DescribeIndexRequest { index: entry.leader_index.clone() }, CALL_LIMIT).await?;
+        let answer = remote.describe_index(describe_request(entry), CALL_LIMIT).await?;
         let leader = leader::metadata_of(&answer)?;
         if leader.uuid != entry.leader_uuid {
             return Err(Error::IndexNotFound { index: entry.leader_index.clone() });

@@ -1,8 +1,10 @@
 //! The source side of a delta resync: serves a pinned state of a primary to a follower or replica that has most of its documents.
 
+use super::guard::{self, FILE_CHUNK, Need, VALIDATE};
 use super::pins::{PinLimits, Pins};
-use super::{elsewhere, shard_of};
+use super::{elsewhere, pinned_for, shard_key, shard_of};
 use crate::action::Services;
+use crate::indices::ShardKey;
 use bytes::Bytes;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +23,7 @@ const IDLE_LIMIT: Duration = Duration::from_secs(300);
 const PINNED_MAX: usize = 16;
 
 /// The delta sources pinned on this node.
-pub type PinnedDeltas = Pins<Arc<DeltaSource>>;
+pub type PinnedDeltas = Pins<(ShardKey, Arc<DeltaSource>)>;
 
 /// Creates an empty registry of delta sources.
 pub(in crate::indices) fn pinned_deltas() -> PinnedDeltas {
@@ -40,7 +42,7 @@ fn read_lineage(bytes: &[u8]) -> Result<Lineage> {
 /// The primary is not active.
 #[tandem_common::boxed]
 pub async fn compare(services: &Services, context: &Context, request: wire::CompareHistoryRequest) -> Result<wire::CompareHistoryResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(VALIDATE))? {
         return calls.compare_history(request, context.remaining()).await;
     }
     let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
@@ -66,7 +68,16 @@ fn compared(here: &HistoryState, theirs: &Lineage, end: SeqNo) -> wire::CompareH
 /// The copies share too little history or none; too many states are pinned; the primary is not active.
 #[tandem_common::boxed]
 pub async fn begin(services: &Services, context: &Context, request: wire::BeginDeltaRequest) -> Result<wire::BeginDeltaResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    guard::check_lease(services, context, &request.lease_id)?;
+    let mut answer = pin(services, context, request).await?;
+    if guard::hides_leases(services, context) {
+        answer.leases = Bytes::from_static(b"[]");
+    }
+    Ok(answer)
+}
+
+async fn pin(services: &Services, context: &Context, request: wire::BeginDeltaRequest) -> Result<wire::BeginDeltaResponse> {
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))? {
         return calls.begin_delta(request, context.remaining()).await;
     }
     let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
@@ -101,7 +112,7 @@ pub async fn begin(services: &Services, context: &Context, request: wire::BeginD
         lowest_retained: shard.history().lowest_retained.0,
         leases: to_bytes(&shard.leases())?,
     };
-    Ok(wire::BeginDeltaResponse { pin_id: pinned.add(source)?, ..answer })
+    Ok(wire::BeginDeltaResponse { pin_id: pinned.add((shard_key(request.shard.as_ref()), source))?, ..answer })
 }
 
 /// Returns one chunk of a pinned state: live sequence numbers, documents or tombstones.
@@ -110,10 +121,10 @@ pub async fn begin(services: &Services, context: &Context, request: wire::BeginD
 /// The state is no longer pinned; a requested document is not live.
 #[tandem_common::boxed]
 pub async fn read(services: &Services, context: &Context, request: wire::ReadDeltaRequest) -> Result<wire::DeltaPart> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))? {
         return calls.read_delta(request, context.remaining()).await;
     }
-    let source = services.indices.pinned_deltas().get(request.pin_id)?;
+    let source = pinned_for(services.indices.pinned_deltas().get(request.pin_id)?, request.shard.as_ref())?;
     let part = request.part.ok_or_else(|| Error::illegal_argument("the part is missing"))?;
     blocking::run(move || {
         let shared = source.begin().shared;
@@ -133,7 +144,7 @@ pub async fn read(services: &Services, context: &Context, request: wire::ReadDel
 /// The caller is not an allowed follower.
 #[tandem_common::boxed]
 pub async fn end(services: &Services, context: &Context, request: wire::EndDeltaRequest) -> Result<wire::EndDeltaResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Release)? {
         return calls.end_delta(request, context.remaining()).await;
     }
     services.indices.pinned_deltas().remove(request.pin_id);

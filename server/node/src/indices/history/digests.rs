@@ -1,8 +1,10 @@
 //! Pins searchers and computes digests of their documents, to compare shard copies.
 
+use super::guard::{FILE_CHUNK, Need};
 use super::pins::{PinLimits, Pins};
-use super::{elsewhere, shard_of};
+use super::{elsewhere, pinned_for, shard_key, shard_of};
 use crate::action::Services;
+use crate::indices::ShardKey;
 use bytes::Bytes;
 use std::time::Duration;
 use tandem_common::{Context, Error, Result, SeqNo, blocking};
@@ -16,7 +18,7 @@ const IDLE_LIMIT: Duration = Duration::from_secs(300);
 const PINNED_MAX: usize = 64;
 
 /// The searchers pinned on this node for comparisons.
-pub type PinnedSearchers = Pins<ShardSearcher>;
+pub type PinnedSearchers = Pins<(ShardKey, ShardSearcher)>;
 
 /// Creates an empty registry of pinned searchers.
 pub(in crate::indices) fn pinned_searchers() -> PinnedSearchers {
@@ -30,14 +32,14 @@ pub(in crate::indices) fn pinned_searchers() -> PinnedSearchers {
 /// The primary is not active; too many searchers are pinned.
 #[tandem_common::boxed]
 pub async fn pin(services: &Services, context: &Context, request: wire::PinSearcherRequest) -> Result<wire::PinSearcherResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))? {
         return calls.pin_searcher(request, context.remaining()).await;
     }
     let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
     shard.refresh().await?;
     let searcher = shard.searcher();
     let (checkpoint, history_id) = (searcher.checkpoint.0, shard.history().history.to_string());
-    let pin_id = services.indices.searchers().add(searcher)?;
+    let pin_id = services.indices.searchers().add((shard_key(request.shard.as_ref()), searcher))?;
     Ok(wire::PinSearcherResponse { pin_id, checkpoint, history_id })
 }
 
@@ -51,7 +53,7 @@ pub async fn release(
     context: &Context,
     request: wire::ReleaseSearcherRequest,
 ) -> Result<wire::ReleaseSearcherResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Release)? {
         return calls.release_searcher(request, context.remaining()).await;
     }
     services.indices.searchers().remove(request.pin_id);
@@ -64,10 +66,10 @@ pub async fn release(
 /// The searcher is no longer pinned.
 #[tandem_common::boxed]
 pub async fn digest(services: &Services, context: &Context, request: wire::DigestRangeRequest) -> Result<wire::DigestRangeResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))? {
         return calls.digest_range(request, context.remaining()).await;
     }
-    let searcher = services.indices.searchers().get(request.pin_id)?;
+    let searcher = pinned_for(services.indices.searchers().get(request.pin_id)?, request.shard.as_ref())?;
     let digest = of_range(searcher, SeqNo(request.from_seq_no), SeqNo(request.to_seq_no)).await?;
     Ok(wire::DigestRangeResponse { documents: digest.documents, sum: Bytes::copy_from_slice(&digest.sum.to_le_bytes()) })
 }

@@ -1,9 +1,11 @@
 //! The source side of a file-based recovery: pins a commit under a retention lease, lists and serves its files, and releases it.
 
+use super::guard::{self, FILE_CHUNK, Need};
 use super::pins::{PinLimits, Pins};
-use super::{elsewhere, shard_key, shard_of};
+use super::{elsewhere, pinned_for, shard_key, shard_of};
 use crate::action::Services;
 use crate::indices::ShardKey;
+use bytes::Bytes;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,7 +65,16 @@ pub(in crate::indices) fn pinned_commits() -> PinnedCommits {
 /// to the first operation after the commit.
 #[tandem_common::boxed]
 pub async fn begin(services: &Services, context: &Context, request: wire::BeginRequest) -> Result<wire::BeginResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    guard::check_lease(services, context, &request.lease_id)?;
+    let mut answer = pin(services, context, request).await?;
+    if guard::hides_leases(services, context) {
+        answer.leases = Bytes::from_static(b"[]");
+    }
+    Ok(answer)
+}
+
+async fn pin(services: &Services, context: &Context, request: wire::BeginRequest) -> Result<wire::BeginResponse> {
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))? {
         return calls.begin(request, context.remaining()).await;
     }
     let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
@@ -94,10 +105,11 @@ pub async fn begin(services: &Services, context: &Context, request: wire::BeginR
 /// Returns a chunk of a file in a pinned commit.
 #[tandem_common::boxed]
 pub async fn read(services: &Services, context: &Context, request: wire::ReadFileRequest) -> Result<wire::ReadFileResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))? {
         return calls.read_file(request, context.remaining()).await;
     }
     let commit = services.indices.pinned().get(request.commit_id)?;
+    let commit = pinned_for((commit.shard.clone(), commit), request.shard.as_ref())?;
     commit.keep_lease(services).await?;
     let length = request.length.min(PART_BYTES_MAX) as usize;
     let data = blocking::run(move || commit.files.read(&request.name, request.offset, length)).await?;
@@ -107,7 +119,7 @@ pub async fn read(services: &Services, context: &Context, request: wire::ReadFil
 /// Releases a pinned commit.
 #[tandem_common::boxed]
 pub async fn finish(services: &Services, context: &Context, request: wire::FinishRequest) -> Result<wire::FinishResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Release)? {
         return calls.finish(request, context.remaining()).await;
     }
     services.indices.pinned().remove(request.commit_id);

@@ -1,5 +1,6 @@
 //! Renews and removes retention leases, and re-creates them while the history is still retained.
 
+use super::guard::{self, CHANGES, Need};
 use super::{elsewhere, shard_of};
 use crate::action::Services;
 use tandem_common::{Context, Error, Result, SeqNo};
@@ -11,7 +12,8 @@ use tandem_proto::history as wire;
 /// `retention_lease_not_found_exception` when it is gone and its history too.
 #[tandem_common::boxed]
 pub async fn renew(services: &Services, context: &Context, request: wire::RenewLeaseRequest) -> Result<wire::RenewLeaseResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    guard::check_lease(services, context, &request.lease_id)?;
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(CHANGES))? {
         return calls.renew_lease(request, context.remaining()).await;
     }
     let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
@@ -32,7 +34,8 @@ pub async fn renew(services: &Services, context: &Context, request: wire::RenewL
 /// Removes a retention lease. A missing one is not an error.
 #[tandem_common::boxed]
 pub async fn remove(services: &Services, context: &Context, request: wire::RemoveLeaseRequest) -> Result<wire::RemoveLeaseResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    guard::check_lease(services, context, &request.lease_id)?;
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Release)? {
         return calls.remove_lease(request, context.remaining()).await;
     }
     let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;

@@ -10,6 +10,7 @@
 pub mod deltas;
 pub mod digests;
 pub mod files;
+pub(crate) mod guard;
 pub mod leases;
 pub mod operations;
 mod pins;
@@ -17,20 +18,20 @@ pub mod reads;
 pub mod remote_delta;
 
 use crate::action::Services;
+use guard::Need;
 use std::sync::Arc;
 use tandem_cluster::ClusterState;
 use tandem_cluster::state::IndexState;
 use tandem_cluster::transport::HistoryCalls;
-use tandem_common::settings::catalogue::ALLOWED_FOLLOWERS;
-use tandem_common::{Context, Error, Result, Subject, ids, pattern};
+use tandem_common::{Context, Error, Result, Subject, ids};
 use tandem_engine::shard::IndexShard;
 use tandem_proto::history as wire;
 
-/// Returns a client for forwarding a request, if the shard's primary is on another node. Requests from nodes of this cluster are never
-/// forwarded, because those nodes do their own routing.
-fn elsewhere(services: &Services, context: &Context, shard: Option<&wire::ShardRef>) -> Result<Option<HistoryCalls>> {
+/// Checks the caller's permission. Then returns a client for forwarding the request, if the shard's primary is on another node.
+/// Requests from nodes of this cluster are never forwarded, because those nodes do their own routing.
+fn elsewhere(services: &Services, context: &Context, shard: Option<&wire::ShardRef>, need: Need) -> Result<Option<HistoryCalls>> {
+    guard::check(services, context, shard, need)?;
     let Some(shard) = shard.filter(|_| context.subject != Subject::Node) else { return Ok(None) };
-    check_caller(services, context)?;
     let state = services.cluster.state();
     let uuid = ids::IndexUuid(shard.index_uuid.clone());
     if let Some(index) = state.index_by_uuid(&uuid).filter(|index| index.state == IndexState::Close) {
@@ -44,22 +45,17 @@ fn elsewhere(services: &Services, context: &Context, shard: Option<&wire::ShardR
     }
 }
 
-/// Rejects a remote cluster that is not among the allowed followers. An empty list allows all.
-///
-/// # Errors
-/// `status_exception`.
-pub(crate) fn check_caller(services: &Services, context: &Context) -> Result<()> {
-    let Subject::RemoteCluster { uuid, name } = &context.subject else { return Ok(()) };
-    let allowed = ALLOWED_FOLLOWERS.get(&services.cluster.state());
-    if allowed.is_empty() || allowed.iter().any(|allowed| pattern::matches(allowed, name) || pattern::matches(allowed, uuid)) {
-        return Ok(());
-    }
-    Err(Error::Forbidden { reason: format!("[FORBIDDEN] cluster [{name}/{uuid}] is not among [{ALLOWED_FOLLOWERS}]") })
-}
-
 /// Returns the key of the shard in a request, using the index UUID.
 fn shard_key(shard: Option<&wire::ShardRef>) -> super::ShardKey {
     shard.map_or_else(|| (ids::IndexUuid(String::new()), 0), |shard| (ids::IndexUuid(shard.index_uuid.clone()), shard.shard))
+}
+
+/// Returns a pinned value, unless the request names another shard than the one it was pinned for: that shard is what was checked.
+fn pinned_for<T>((key, value): (super::ShardKey, T), shard: Option<&wire::ShardRef>) -> Result<T> {
+    if shard.is_some() && shard_key(shard) != key {
+        return Err(Error::illegal_argument("the pin belongs to another shard"));
+    }
+    Ok(value)
 }
 
 /// Returns the active local primary of the shard in a request, looked up by index UUID.

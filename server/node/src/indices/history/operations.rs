@@ -1,5 +1,6 @@
 //! Serves operations from a sequence number on, but only if both translogs agree on the operation before it.
 
+use super::guard::{self, CHANGES, Need};
 use super::{elsewhere, shard_key, shard_of};
 use crate::action::Services;
 use std::time::Duration;
@@ -19,7 +20,15 @@ const BYTES_MAX: u32 = 32 << 20;
 /// to the global checkpoint.
 #[tandem_common::boxed]
 pub async fn read(services: &Services, context: &Context, request: wire::ReadOperationsRequest) -> Result<wire::ReadOperationsResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref())? {
+    let shard = request.shard.clone();
+    let answer = serve(services, context, request).await?;
+    // What was written after a role was withdrawn must not leave with a pull that was waiting already.
+    guard::check(services, context, shard.as_ref(), Need::Permission(CHANGES))?;
+    Ok(answer)
+}
+
+async fn serve(services: &Services, context: &Context, request: wire::ReadOperationsRequest) -> Result<wire::ReadOperationsResponse> {
+    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(CHANGES))? {
         let relayed = wire::ReadOperationsRequest { relayed: true, ..request };
         return calls.read_operations(relayed, context.remaining()).await;
     }

@@ -40,6 +40,14 @@ pub struct Source<'a> {
     pub shard: u32,
 }
 
+impl Source<'_> {
+    /// The `leader_cluster_role` of the replication; empty if it has none.
+    fn role(&self, state: &ClusterState) -> String {
+        let roles = state.replications.get(&self.follower.name).and_then(|entry| entry.roles.as_ref());
+        roles.map(|roles| roles.leader.clone()).unwrap_or_default()
+    }
+}
+
 /// Returns the id of a follower shard's retention lease on its leader. The id includes the follower's cluster and index UUIDs, so that
 /// followers with the same names do not share a lease.
 pub fn lease_id(state: &ClusterState, follower: &IndexMetadata, shard: u32) -> String {
@@ -94,7 +102,7 @@ pub async fn copy(
 /// Returns whether the leader reports the index as missing. Deleting an index removes its files, so reads can fail with any error.
 async fn leader_is_gone(state: &ClusterState, remotes: &RemoteClusters, source: &Source<'_>) -> bool {
     let Ok(remote) = remotes.get(state, source.alias) else { return false };
-    let request = wire::DescribeIndexRequest { index: source.index.to_owned() };
+    let request = wire::DescribeIndexRequest { index: source.index.to_owned(), role: source.role(state), ..Default::default() };
     matches!(remote.describe_index(request, DESCRIBE_LIMIT).await, Err(Error::IndexNotFound { .. }))
 }
 
@@ -107,7 +115,12 @@ async fn attempt(
 ) -> Result<Arc<IndexShard>> {
     let state = cluster.state();
     let remote = remotes.get(&state, source.alias)?;
-    let shard = wire::ShardRef { index: source.index.to_owned(), index_uuid: source.uuid.to_string(), shard: source.shard };
+    let shard = wire::ShardRef {
+        index: source.index.to_owned(),
+        index_uuid: source.uuid.to_string(),
+        shard: source.shard,
+        role: source.role(&state),
+    };
     let calls = remote.calls().await?;
     let copying = Copying { calls: &calls, shard, open, progress, pace };
     progress.comes_from_leader();

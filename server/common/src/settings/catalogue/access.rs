@@ -1,0 +1,22 @@
+//! Node settings of how roles are evaluated.
+
+use crate::settings::Definition;
+use crate::settings::SettingKind::{Bool, List, OneOf, Text};
+
+pub(super) const LISTS: &[&[Definition]] = &[ROLES];
+
+settings! {
+    ROLES in Node;
+    /// Whether backend roles become roles through role mappings, by having a role's name, or both.
+    ROLES_MAPPING_RESOLUTION: String = "plugins.security.roles_mapping_resolution", "MAPPING_ONLY", OneOf(&["MAPPING_ONLY", "BACKENDROLES_ONLY", "BOTH"]);
+    /// Whether a role without document or field rules for an index lifts the rules of the user's other roles.
+    DFM_EMPTY_OVERRIDES_ALL: bool = "plugins.security.dfm_empty_overrides_all", "false", Bool;
+    /// Whether the system indices are closed to all but an admin certificate.
+    SYSTEM_INDICES_ENABLED: bool = "plugins.security.system_indices.enabled", "false", Bool;
+    /// The patterns of the system indices.
+    SYSTEM_INDICES: Vec<String> = "plugins.security.system_indices.indices", "", List;
+    /// Whether the permission system:admin/system_index opens a system index to a role.
+    SYSTEM_INDICES_PERMISSION: bool = "plugins.security.system_indices.permission.enabled", "false", Bool;
+    /// The salt of masked fields, the same on every node; by default one that the cluster has generated.
+    COMPLIANCE_SALT: String = "plugins.security.compliance.salt", "", Text;
+}

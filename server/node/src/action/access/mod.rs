@@ -1,0 +1,219 @@
+//! Permission checks. They pass at once without security, for the node itself and for an admin certificate. A remote cluster has the roles
+//! that its connection is mapped to. Every refusal is audited.
+
+mod expressions;
+
+pub use crate::authorization::ANY_ACTION;
+
+use super::{IndexNames, Services};
+use crate::audit;
+use crate::authorization::Grants;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tandem_cluster::state::trust::remote_roles;
+use tandem_cluster::{ClusterState, IndexMetadata};
+use tandem_common::security::{Restrictions, User, UserKind};
+use tandem_common::{Context, Error, Result, Subject};
+
+/// The name of the user that a role of `use_roles` acts as.
+pub const REPLICATION_USER: &str = "ccr_user";
+
+/// The caller's permissions, with the cluster state that they were read from. For several checks in a row.
+pub struct Caller<'a> {
+    /// The cluster state.
+    pub state: Arc<ClusterState>,
+    /// What the caller may do.
+    pub grants: Arc<Grants>,
+    context: &'a Context,
+}
+
+impl<'a> Caller<'a> {
+    /// Looks up the caller of a request. `None` if nothing is checked for it.
+    pub fn of(services: &Services, context: &'a Context) -> Option<Self> {
+        match &context.subject {
+            Subject::Everyone | Subject::Node => None,
+            Subject::User(user) => (user.kind != UserKind::Admin).then(|| Self::acting_as(services, context, user)),
+            Subject::RemoteCluster { uuid, name } => {
+                let state = services.cluster.state();
+                state.security.is_some().then(|| Self::with_roles(services, context, name, remote_roles(&state, uuid)))
+            }
+        }
+    }
+
+    /// A caller that has exactly these roles, without mappings.
+    pub fn with_roles(services: &Services, context: &'a Context, name: &str, roles: BTreeSet<String>) -> Self {
+        Self::acting_as(services, context, &User { name: name.to_owned(), roles, kind: UserKind::Injected, ..User::default() })
+    }
+
+    /// A caller that has the permissions of `user`.
+    pub fn acting_as(services: &Services, context: &'a Context, user: &User) -> Self {
+        let state = services.cluster.state();
+        Self { grants: services.authorizer.grants(&state, &services.settings, user), state, context }
+    }
+
+    /// Passes if no action is `missing`. `written` is the expression of the request, for the audit log.
+    ///
+    /// # Errors
+    /// `security_exception`.
+    pub fn require(&self, missing: &[&str], written: &[String]) -> Result<()> {
+        if missing.is_empty() { Ok(()) } else { Err(self.refusal(missing, written)) }
+    }
+
+    fn refusal(&self, missing: &[&str], written: &[String]) -> Error {
+        audit::missing_privileges(&self.state, self.context, missing, written);
+        self.grants.refusal(missing)
+    }
+
+    /// Requires index permissions on one name.
+    ///
+    /// # Errors
+    /// `security_exception`.
+    pub fn require_index(&self, actions: &[&str], name: &str) -> Result<()> {
+        let missing = lacking(actions, &|action| self.grants.allows(&self.state, action, name));
+        if missing.is_empty() { Ok(()) } else { Err(self.refusal(&missing, &[name.to_owned()])) }
+    }
+
+    /// Requires index permissions on one name, and that no document or field rule applies to it. Replication copies whole shards.
+    ///
+    /// # Errors
+    /// `security_exception`.
+    pub fn require_whole(&self, actions: &[&str], name: &str) -> Result<()> {
+        self.require_index(actions, name)?;
+        if !self.grants.restricts(&self.state, name) {
+            return Ok(());
+        }
+        audit::missing_privileges(&self.state, self.context, actions, &[name.to_owned()]);
+        Err(Error::named(
+            "security_exception",
+            403,
+            "Cross Cluster Replication is not supported when FLS or DLS or Fieldmasking is activated",
+        ))
+    }
+
+    /// Requires cluster permissions.
+    ///
+    /// # Errors
+    /// `security_exception`.
+    pub fn require_cluster(&self, actions: &[&str]) -> Result<()> {
+        self.require(&lacking(actions, &|action| self.grants.allows_cluster(action)), &[])
+    }
+
+    /// Requires that the caller has a role, or may do everything anyway.
+    ///
+    /// # Errors
+    /// `security_exception`.
+    pub fn require_role(&self, role: &str) -> Result<()> {
+        if self.grants.roles().contains(role) || self.grants.is_unlimited() {
+            return Ok(());
+        }
+        audit::missing_privileges(&self.state, self.context, &[self.context.action.0], &[]);
+        Err(self.grants.unmapped(role))
+    }
+
+    /// Returns the actions that the caller lacks to change all that an expression matches.
+    pub fn missing_for_all<'n>(&self, actions: &[&'n str], names: &IndexNames) -> Vec<&'n str> {
+        lacking(actions, &|action| expressions::allows_all(&self.state, &self.grants, action, names))
+    }
+
+    /// Returns the actions that the caller lacks to read what is left of an expression once it is cut.
+    pub fn missing_for_read<'n>(&self, actions: &[&'n str], names: &IndexNames) -> Vec<&'n str> {
+        lacking(actions, &|action| expressions::allows_read(&self.state, &self.grants, action, names))
+    }
+}
+
+/// Returns the actions that are not allowed.
+pub fn lacking<'a>(actions: &[&'a str], is_allowed: &dyn Fn(&str) -> bool) -> Vec<&'a str> {
+    actions.iter().copied().filter(|action| !is_allowed(action)).collect()
+}
+
+/// Requires cluster permissions.
+///
+/// # Errors
+/// `security_exception`.
+pub fn require_cluster(services: &Services, context: &Context, actions: &[&str]) -> Result<()> {
+    Caller::of(services, context).map_or(Ok(()), |caller| caller.require_cluster(actions))
+}
+
+/// Requires index permissions on one index, alias or data stream, which need not exist. `name` is no pattern.
+///
+/// # Errors
+/// `security_exception`.
+pub fn require_index(services: &Services, context: &Context, actions: &[&str], name: &str) -> Result<()> {
+    Caller::of(services, context).map_or(Ok(()), |caller| caller.require_index(actions, name))
+}
+
+/// Requires index permissions on everything that an expression matches. For changes.
+///
+/// # Errors
+/// `security_exception`.
+pub fn require_all(services: &Services, context: &Context, actions: &[&str], names: &IndexNames) -> Result<()> {
+    let Some(caller) = Caller::of(services, context) else { return Ok(()) };
+    caller.require(&caller.missing_for_all(actions, names), &names.names)
+}
+
+/// Requires index permissions on a part of an expression that names another cluster, such as `west:logs-*`.
+///
+/// # Errors
+/// `security_exception` unless one of the user's patterns covers it, and no document or field rule may apply.
+pub fn require_remote(services: &Services, context: &Context, actions: &[&str], part: &str) -> Result<()> {
+    let Some(caller) = Caller::of(services, context) else { return Ok(()) };
+    caller.require(&lacking(actions, &|action| expressions::allows_remote(&caller.grants, action, part)), &[part.to_owned()])
+}
+
+/// Returns the expression with its wildcards cut to what the user may read. Names of remote indices are checked as by [`require_remote`],
+/// and left as they are.
+///
+/// # Errors
+/// `security_exception` for a name that is spelled out and not allowed, or if nothing is left and `allow_no_indices` is off.
+pub fn cut(services: &Services, context: &Context, actions: &[&str], names: &IndexNames) -> Result<IndexNames> {
+    let Some(caller) = Caller::of(services, context) else { return Ok(names.clone()) };
+    caller.require(&caller.missing_for_read(actions, names), &names.names)?;
+    expressions::cut(&caller.state, &caller.grants, actions, names).ok_or_else(|| caller.refusal(actions, &names.names))
+}
+
+/// Whether the user has these permissions on an index, alias or data stream. For filtering lists; nothing is audited.
+pub fn allows_index(services: &Services, context: &Context, actions: &[&str], name: &str) -> bool {
+    Caller::of(services, context).is_none_or(|caller| actions.iter().all(|action| caller.grants.allows(&caller.state, action, name)))
+}
+
+/// Whether the user has any permission on an index, alias or data stream. For lists that a cluster permission shows.
+pub fn sees(services: &Services, context: &Context, name: &str) -> bool {
+    allows_index(services, context, &[ANY_ACTION], name)
+}
+
+/// Whether the user has some permission on every index, and no rule hides documents or fields from it.
+pub fn sees_all(services: &Services, context: &Context) -> bool {
+    Caller::of(services, context).is_none_or(|caller| caller.grants.sees_all())
+}
+
+/// Whether the user may do everything, as `all_access` may.
+pub fn is_unlimited(services: &Services, context: &Context) -> bool {
+    Caller::of(services, context).is_none_or(|caller| caller.grants.is_unlimited())
+}
+
+/// Whether a role of the user names this cluster permission without a wildcard.
+pub fn has_spelled_out(services: &Services, context: &Context, action: &str) -> bool {
+    Caller::of(services, context).is_none_or(|caller| caller.grants.spells(action))
+}
+
+/// Audits and returns the 403 for missing actions. `written` is the expression as the user wrote it.
+pub fn refusal(services: &Services, context: &Context, actions: &[&str], written: &[String]) -> Error {
+    match Caller::of(services, context) {
+        Some(caller) => caller.refusal(actions, written),
+        None => Error::named("security_exception", 403, format!("no permissions for [{}]", actions.join(", "))),
+    }
+}
+
+/// Returns what the user's roles hide of an index; `None` if nothing.
+///
+/// # Errors
+/// A rule names an attribute that the user lacks.
+pub fn restrictions(services: &Services, context: &Context, index: &IndexMetadata) -> Result<Option<Arc<Restrictions>>> {
+    let Some(caller) = Caller::of(services, context) else { return Ok(None) };
+    Ok(caller.grants.restrictions(index)?.map(Arc::new))
+}
+
+/// Returns the user's roles: its own and the mapped ones.
+pub fn roles_of(services: &Services, user: &User) -> BTreeSet<String> {
+    services.authorizer.grants(&services.cluster.state(), &services.settings, user).roles().clone()
+}

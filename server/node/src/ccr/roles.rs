@@ -1,0 +1,89 @@
+//! The follower's side of `use_roles`: who may start a replication under which role, and whether the role still allows it.
+
+use crate::action::Services;
+use crate::action::access::{ANY_ACTION, Caller, REPLICATION_USER};
+use crate::indices::history::guard::VALIDATE;
+use bytes::Bytes;
+use std::collections::BTreeSet;
+use tandem_cluster::state::UseRoles;
+use tandem_common::json::to_bytes;
+use tandem_common::{Context, Error, Result, Subject};
+
+/// The permission to start a replication.
+pub(super) const START: &str = "indices:admin/plugins/replication/index/start";
+/// The permission to write what was pulled.
+const CHANGES: &str = "indices:data/write/plugins/replication/changes";
+/// The permission to store the leader's templates, ingest pipelines, stored scripts and policies.
+const PUT_DEFINITIONS: &str = "cluster:admin/plugins/replication/definitions/put";
+
+/// Returns the roles to store with a new replication or rule. Without security they are ignored.
+///
+/// # Errors
+/// `security_exception`: they are missing, or the user does not have the follower role.
+pub(super) fn to_store(services: &Services, context: &Context, given: Option<UseRoles>) -> Result<Option<UseRoles>> {
+    match &context.subject {
+        Subject::User(_) => {}
+        // An auto-follow rule hands on the roles that were checked when it was made.
+        Subject::Node => return Ok(given),
+        Subject::Everyone | Subject::RemoteCluster { .. } => return Ok(None),
+    }
+    let mandatory = |side: &str| Error::named("security_exception", 403, format!("{side} roles are mandatory for replication"));
+    let roles = given.filter(|roles| !roles.follower.is_empty()).ok_or_else(|| mandatory("Follower"))?;
+    if roles.leader.is_empty() {
+        return Err(mandatory("Leader"));
+    }
+    services.cluster.state().require_feature_level(4, "use_roles")?;
+    Caller::of(services, context).map_or(Ok(()), |caller| caller.require_role(&roles.follower))?;
+    Ok(Some(roles))
+}
+
+/// The follower role as a caller. `None` for a replication that began without security.
+fn follower_role<'a>(services: &Services, context: &'a Context, roles: Option<&UseRoles>) -> Option<Caller<'a>> {
+    roles.map(|roles| Caller::with_roles(services, context, REPLICATION_USER, BTreeSet::from([roles.follower.clone()])))
+}
+
+/// Requires that both the user and the follower role may start a follower of this name, or of a rule's pattern.
+pub(super) fn require_start(services: &Services, context: &Context, roles: Option<&UseRoles>, follower: &str) -> Result<()> {
+    for caller in Caller::of(services, context).into_iter().chain(follower_role(services, context, roles)) {
+        caller.require_whole(&[VALIDATE], follower)?;
+        caller.require_whole(&[START], follower)?;
+    }
+    Ok(())
+}
+
+/// Requires that the follower role may write what is pulled.
+pub(super) fn require_changes(services: &Services, roles: Option<&UseRoles>, follower: &str) -> Result<()> {
+    if roles.is_none() {
+        return Ok(());
+    }
+    let context = Context::background(tandem_common::Action(CHANGES));
+    follower_role(services, &context, roles).map_or(Ok(()), |role| role.require_whole(&[CHANGES], follower))
+}
+
+/// Requires that the follower role may store the leader's definitions.
+pub(super) fn require_definitions(services: &Services, context: &Context, roles: Option<&UseRoles>) -> Result<()> {
+    follower_role(services, context, roles).map_or(Ok(()), |role| role.require_cluster(&[PUT_DEFINITIONS]))
+}
+
+/// Requires the user's permission on each of these followers. The refusal names none of them.
+pub(super) fn require_each(services: &Services, context: &Context, action: &str, followers: &[String]) -> Result<()> {
+    let Some(caller) = Caller::of(services, context) else { return Ok(()) };
+    followers.iter().try_for_each(|follower| caller.require_whole(&[action], follower))
+}
+
+/// The role to name in a call to the leader.
+pub(super) fn leader_role(roles: Option<&UseRoles>) -> String {
+    roles.map(|roles| roles.leader.clone()).unwrap_or_default()
+}
+
+/// The user to name in a call to the leader, which maps it by its own role mappings. Empty for a background task.
+pub(super) fn user_of(context: &Context) -> Result<Bytes> {
+    if let Subject::User(user) = &context.subject { to_bytes(&**user) } else { Ok(Bytes::new()) }
+}
+
+/// Returns whether the status or statistics of an index may be shown to the caller.
+pub(super) fn shown<'a>(services: &Services, context: &'a Context) -> impl Fn(&str) -> bool + use<'a> {
+    let caller = Caller::of(services, context);
+    let action = if context.action.0.starts_with("indices:admin/plugins/replication/") { context.action.0 } else { ANY_ACTION };
+    move |index| caller.as_ref().is_none_or(|caller| caller.grants.allows(&caller.state, action, index))
+}

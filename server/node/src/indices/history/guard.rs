@@ -1,0 +1,134 @@
+//! Decides what a follower cluster may have. It has the roles that its connection is mapped to; the role and the user that a call names
+//! can only narrow them. Nodes of this cluster are not checked.
+
+use crate::action::Services;
+use crate::action::access::{Caller, REPLICATION_USER};
+use std::collections::BTreeSet;
+use tandem_cluster::ClusterState;
+use tandem_common::security::{User, UserKind};
+use tandem_common::settings::catalogue::ALLOWED_FOLLOWERS;
+use tandem_common::{Context, Error, IndexUuid, Result, Subject, pattern};
+use tandem_proto::history as wire;
+
+/// The permission to learn that an index exists, and what it is.
+pub(crate) const VALIDATE: &str = "indices:admin/plugins/replication/index/setup/validate";
+/// The permission to read operations and to have them retained.
+pub(super) const CHANGES: &str = "indices:data/read/plugins/replication/changes";
+/// The permission to read the files or documents of a shard.
+pub(super) const FILE_CHUNK: &str = "indices:data/read/plugins/replication/file_chunk";
+/// The permission to read templates, ingest pipelines, stored scripts and policies.
+const GET_DEFINITIONS: &str = "cluster:admin/plugins/replication/definitions/get";
+
+/// All whose permissions a call needs. Empty if nothing is checked.
+pub(crate) struct Follower<'a>(Vec<Caller<'a>>);
+
+impl<'a> Follower<'a> {
+    /// Looks up the caller. `role` is the `leader_cluster_role` of the call, and `user` who starts a replication; both may be empty.
+    ///
+    /// # Errors
+    /// The cluster is not among the allowed followers, or the user does not have the role here.
+    pub(crate) fn of(services: &Services, context: &'a Context, role: &str, user: &[u8]) -> Result<Self> {
+        let Subject::RemoteCluster { uuid, name } = &context.subject else { return Ok(Self(Vec::new())) };
+        let allowed = ALLOWED_FOLLOWERS.get(&services.cluster.state());
+        if !allowed.is_empty() && !allowed.iter().any(|allowed| pattern::matches(allowed, name) || pattern::matches(allowed, uuid)) {
+            return Err(Error::Forbidden { reason: format!("[FORBIDDEN] cluster [{name}/{uuid}] is not among [{ALLOWED_FOLLOWERS}]") });
+        }
+        let Some(connection) = Caller::of(services, context) else { return Ok(Self(Vec::new())) };
+        let mut callers = vec![connection];
+        if !user.is_empty() {
+            let user: User = serde_json::from_slice(user).map_err(|_| Error::illegal_argument("the user of the call cannot be read"))?;
+            if user.kind != UserKind::Admin {
+                // Tokens and addresses mean nothing in another cluster.
+                let user = Caller::acting_as(services, context, &User { address: None, kind: UserKind::Mapped, ..user });
+                user.require_role(role)?;
+                callers.push(user);
+            }
+        }
+        if !role.is_empty() {
+            callers.push(Caller::with_roles(services, context, REPLICATION_USER, BTreeSet::from([role.to_owned()])));
+        }
+        Ok(Self(callers))
+    }
+
+    /// Requires a permission on an index that no document or field rule limits.
+    pub(crate) fn require(&self, action: &str, index: &str) -> Result<()> {
+        self.0.iter().try_for_each(|caller| caller.require_whole(&[action], index))
+    }
+
+    /// Requires the permission to read definitions.
+    pub(crate) fn require_definitions(&self) -> Result<()> {
+        self.0.iter().try_for_each(|caller| caller.require_cluster(&[GET_DEFINITIONS]))
+    }
+
+    /// Requires that some index at all could be listed.
+    pub(crate) fn require_listing(&self) -> Result<()> {
+        self.0.iter().filter(|caller| !caller.grants.allows_somewhere(VALIDATE)).try_for_each(|caller| caller.require(&[VALIDATE], &[]))
+    }
+
+    /// Whether an index of `state` may be listed.
+    pub(crate) fn lists(&self, state: &ClusterState, index: &str) -> bool {
+        self.0.iter().all(|caller| caller.grants.allows(state, VALIDATE, index) && !caller.grants.restricts(state, index))
+    }
+}
+
+/// What a call about a shard needs.
+#[derive(Clone, Copy)]
+pub(super) enum Need {
+    /// This permission on the index.
+    Permission(&'static str),
+    /// Nothing but to be a follower: it lets go of what is its own, which must stay possible after a role is withdrawn.
+    Release,
+}
+
+/// Checks a call about a shard. The index is the one with the UUID, whatever name the call gives.
+pub(super) fn check(services: &Services, context: &Context, shard: Option<&wire::ShardRef>, need: Need) -> Result<()> {
+    let follower = Follower::of(services, context, shard.map_or("", |shard| shard.role.as_str()), &[])?;
+    let Some(connection) = follower.0.first() else { return Ok(()) };
+    let shard = shard.ok_or_else(|| Error::illegal_argument("the shard is missing"))?;
+    let Need::Permission(action) = need else { return Ok(()) };
+    let index = connection.state.index_by_uuid(&IndexUuid(shard.index_uuid.clone()));
+    follower.require(action, index.map_or(&shard.index, |index| &index.name))
+}
+
+/// Returns the UUID of the calling cluster, if it is held to its own retention leases.
+fn confined<'a>(services: &Services, context: &'a Context) -> Option<&'a str> {
+    let Subject::RemoteCluster { uuid, .. } = &context.subject else { return None };
+    services.cluster.state().security.is_some().then_some(uuid.as_str())
+}
+
+/// Whether the caller may see no retention leases of others.
+pub(super) fn hides_leases(services: &Services, context: &Context) -> bool {
+    confined(services, context).is_some()
+}
+
+/// Refuses a retention lease that belongs to a replica or to another follower cluster.
+pub(super) fn check_lease(services: &Services, context: &Context, lease_id: &str) -> Result<()> {
+    match confined(services, context) {
+        Some(uuid) if !is_lease_of(lease_id, uuid) => {
+            let reason = format!("cluster [{uuid}] may use only its own retention leases");
+            crate::audit::refused_peer(None, &reason);
+            Err(Error::named("security_exception", 403, reason))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// A follower's lease is `replication:<cluster>:<cluster uuid>:[<index>/<index uuid>][<shard>]`.
+fn is_lease_of(lease_id: &str, cluster_uuid: &str) -> bool {
+    let holder =
+        lease_id.strip_prefix("replication:").and_then(|rest| rest.split_once(":[")).and_then(|(holder, _)| holder.rsplit_once(':'));
+    holder.is_some_and(|(_, uuid)| uuid == cluster_uuid)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lease_is_of_the_cluster_whose_uuid_it_carries() {
+        assert!(is_lease_of("replication:west:1:w:[logs/f][3]", "w"));
+        for other in ["peer_recovery/w", "replication:w:e:[logs/f][0]", "replication:east:e:[a:w:[b/f][0]", "replication:west:w"] {
+            assert!(!is_lease_of(other, "w"), "{other}");
+        }
+    }
+}
