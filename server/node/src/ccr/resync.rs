@@ -264,6 +264,10 @@ pub(super) async fn plan(
         if compared.by_operations && !gone {
             continue;
         }
+        // A failover is followed by itself. Going back to a snapshot is for an operator to decide.
+        if compared.forked && leader.is_restored() && !force {
+            return Err(restored(&follower.name));
+        }
         match (compared.forked || force, compared.shares) {
             (true, true) => shards.push(shard),
             (true, false) => return Ok(None),

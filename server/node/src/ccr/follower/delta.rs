@@ -47,13 +47,17 @@ pub(super) async fn come(task: &ShardTask, entry: &ReplicationEntry, shard: Arc<
 /// Schedules a delta resync if the leader's history has forked from the shard's. Returns `false` if it has not, or a resync is pending.
 ///
 /// # Errors
-/// The leader does not answer; the replication was changed meanwhile.
+/// The leader does not answer, or was restored from a snapshot; the replication was changed meanwhile.
 pub(super) async fn follow_fork(task: &ShardTask, entry: &ReplicationEntry) -> Result<bool> {
     if resync::waits(entry, task.number) || !resync::compare_here(&task.services, &ShardPair::of(entry, task.number)).await?.forked {
         return Ok(false);
     }
+    let leader = task.describe_leader(entry).await?;
+    if leader.is_restored() {
+        return Err(resync::restored(&task.index));
+    }
     tracing::info!(index = task.index, shard = task.number, "the leader has gone over to another history, and is followed there");
-    let deltas = resync::wanted(vec![task.number], &task.describe_leader(entry).await?);
+    let deltas = resync::wanted(vec![task.number], &leader);
     let command = FollowFork { follower_index: task.index.clone(), epoch: entry.epoch, deltas };
     task.services.cluster.submit(&Context::background(ACTION), Command::FollowFork(Box::new(command))).await?;
     Ok(true)
