@@ -2,6 +2,7 @@
 
 mod escalation;
 mod kept;
+mod matrix;
 mod replication;
 
 use serde_json::{Value, json};

@@ -1,0 +1,121 @@
+//! Every route of the route list, called by everyone who must be kept out.
+//!
+//! `matrix.txt` has a row for each route: what a user without roles is told. A route without a row fails the test, so that whoever adds one
+//! sees what guards it. `TANDEM_WRITE_MATRIX=<file>` writes the rows.
+
+use super::{API, LIMIT, PASSWORD, put, user};
+use crate::NODE;
+use serde_json::json;
+use std::collections::BTreeSet;
+use tandem_cluster_tests::client::{Client, Request};
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+/// The index that nobody here may know of. Its alias, field and document have the same word.
+const THERE: &str = "hidden-away";
+const MISSING: &str = "never-there";
+/// A password hash and a certificate check are slow, and do not depend on the route. Unless `TANDEM_ROUNDS=full`, they try every so many routes.
+const SAMPLE: usize = 40;
+
+/// A method and a path pattern.
+struct Route(String, &'static str);
+
+impl Route {
+    fn all() -> Vec<Self> {
+        let routes = tandem_search::rest::families().into_iter().flat_map(|(_, routes)| routes);
+        routes.flat_map(|route| route.methods.iter().map(move |method| Route(method.to_string(), route.path))).collect()
+    }
+
+    /// Calls the route with `index` for `{index}`. `None` if the connection is refused.
+    fn try_call(&self, client: &Client, index: &str) -> Option<(u16, String)> {
+        let filled = |segment: &'static str| match segment {
+            "{index}" => index,
+            "{metric}" | "{index_metric}" => "_all",
+            _ if segment.starts_with('{') => "x",
+            _ => segment,
+        };
+        let target = self.1.split('/').map(filled).collect::<Vec<_>>().join("/");
+        let answer = client.send(&Request { method: self.0.clone(), target, ..Request::default() }).ok()?;
+        let text = answer.text();
+        assert!(!text.contains(THERE), "{self} names the index: {text}");
+        Some((answer.status, text))
+    }
+
+    fn call(&self, client: &Client, index: &str) -> (u16, String) {
+        self.try_call(client, index).unwrap_or_else(|| panic!("{self} got no answer"))
+    }
+}
+
+impl std::fmt::Display for Route {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} {}", self.0, self.1)
+    }
+}
+
+/// Sums up what a user without roles was told.
+fn told((status, text): &(u16, String)) -> String {
+    let missing = text.split_once("no permissions for [").and_then(|(_, rest)| rest.split_once("] and User"));
+    match (status, missing) {
+        (403, Some((actions, _))) => actions.to_owned(),
+        (403, None) if text.is_empty() => "refused".to_owned(),
+        (403, None) => "admins of the security API".to_owned(),
+        _ => "any user".to_owned(),
+    }
+}
+
+fn expired_token(node: &TestNode) -> Client {
+    let asked = json!({"name": "short", "duration_seconds": 1, "cluster_permissions": ["*"]});
+    let (_, made) = node.client().json("POST", &format!("{API}/apitokens"), Some(&asked)).unwrap();
+    let token = made["token"].as_str().unwrap_or_else(|| panic!("{made}"));
+    node.anonymous().with_header("Authorization", &format!("ApiKey {token}"))
+}
+
+#[test]
+fn no_route_lets_in_or_tells_anything_to_whom_it_is_not_for() {
+    let node = TestNode::start_secured(NODE, "matrix", &["plugins.security.sign_in.backoff_max=0ms"]);
+    let expired = expired_token(&node);
+    let created = json!({"aliases": {format!("{THERE}-alias"): {}}, "settings": {"number_of_replicas": 0}});
+    node.must(200, "PUT", &format!("/{THERE}"), Some(&created));
+    node.must(201, "PUT", &format!("/{THERE}/_doc/x?refresh=true"), Some(&json!({THERE: THERE})));
+    let own = json!([{"index_patterns": ["own*"], "allowed_actions": ["indices_all"]}]);
+    put(&node, "roles/low", &json!({"cluster_permissions": ["cluster_monitor"], "index_permissions": own}));
+    let (without_roles, low) = (user(&node, "without-roles", &[]), user(&node, "low", &["low"]));
+    let mut elsewhere = TestNode::new(NODE, "elsewhere", "elsewhere", Vec::new());
+    elsewhere.secure();
+    let foreign = node.anonymous().with_certificate(&elsewhere.client_certificate("kirk"));
+    let (nobody, guesser) = (node.anonymous(), node.client_as("admin", PASSWORD));
+    eventually(LIMIT, "the token has expired", || Route("GET".into(), "/").call(&expired, "").0 == 401);
+
+    let sample = if std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") { 1 } else { SAMPLE };
+    let mut rows = BTreeSet::new();
+    for (number, route) in Route::all().iter().enumerate() {
+        if route.call(&nobody, THERE).0 != 401 {
+            rows.insert(format!("{route}: open"));
+            continue;
+        }
+        assert_eq!(route.call(&expired, THERE).0, 401, "{route} with an expired token");
+        if number.is_multiple_of(sample) {
+            assert_eq!(route.call(&guesser, THERE).0, 401, "{route} with a wrong password");
+            assert!(route.try_call(&foreign, THERE).is_none_or(|(status, _)| status == 401), "{route} with another cluster's certificate");
+        }
+        rows.insert(format!("{route}: {}", told(&route.call(&without_roles, THERE))));
+        if route.1.contains("{index}") {
+            let there = route.call(&low, THERE);
+            assert!(there.0 == 403 && there == route.call(&low, MISSING), "{route} with a low role: {there:?}");
+        }
+        // Sampling threads takes half a second.
+        if route.0 == "GET" && !route.1.contains("hot") {
+            route.call(&low, "*");
+        }
+    }
+    assert_eq!(node.must(200, "GET", &format!("/{THERE}/_doc/x"), None)["_version"], 1);
+    compare(&rows);
+}
+
+fn compare(rows: &BTreeSet<String>) {
+    if let Ok(file) = std::env::var("TANDEM_WRITE_MATRIX") {
+        return std::fs::write(file, rows.iter().fold(String::new(), |text, row| text + row + "\n")).unwrap();
+    }
+    let known: BTreeSet<String> = include_str!("matrix.txt").lines().map(str::to_owned).collect();
+    let (new, gone): (Vec<_>, Vec<_>) = (rows.difference(&known).collect(), known.difference(rows).collect());
+    assert!(new.is_empty() && gone.is_empty(), "check these rows, then put them into matrix.txt: {new:#?}\nand remove: {gone:#?}");
+}
