@@ -9,6 +9,7 @@ use serde_json::json;
 use std::collections::BTreeSet;
 use tandem_cluster_tests::client::{Client, Request};
 use tandem_cluster_tests::process::{TestNode, eventually};
+use tandem_common::tls::Authority;
 
 /// The index that nobody here may know of. Its alias, field and document have the same word.
 const THERE: &str = "hidden-away";
@@ -79,9 +80,8 @@ fn no_route_lets_in_or_tells_anything_to_whom_it_is_not_for() {
     let own = json!([{"index_patterns": ["own*"], "allowed_actions": ["indices_all"]}]);
     put(&node, "roles/low", &json!({"cluster_permissions": ["cluster_monitor"], "index_permissions": own}));
     let (without_roles, low) = (user(&node, "without-roles", &[]), user(&node, "low", &["low"]));
-    let mut elsewhere = TestNode::new(NODE, "elsewhere", "elsewhere", Vec::new());
-    elsewhere.secure();
-    let foreign = node.anonymous().with_certificate(&elsewhere.client_certificate("kirk"));
+    let elsewhere = Authority::generate().unwrap().issue_client("kirk", LIMIT).unwrap();
+    let foreign = node.anonymous().with_certificate(&elsewhere);
     let (nobody, guesser) = (node.anonymous(), node.client_as("admin", PASSWORD));
     eventually(LIMIT, "the token has expired", || Route("GET".into(), "/").call(&expired, "").0 == 401);
 
