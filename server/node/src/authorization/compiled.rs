@@ -10,7 +10,8 @@ use tandem_cluster::state::security::{IndexPermission, Role, RoleMapping, Securi
 use tandem_common::Settings;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::{
-    COMPLIANCE_SALT, DFM_EMPTY_OVERRIDES_ALL, ROLES_MAPPING_RESOLUTION, SYSTEM_INDICES, SYSTEM_INDICES_ENABLED, SYSTEM_INDICES_PERMISSION,
+    COMPLIANCE_SALT, DFM_EMPTY_OVERRIDES_ALL, DLS_WRITE_BLOCKED, MASK_ALGORITHM, ROLES_MAPPING_RESOLUTION, SYSTEM_INDICES,
+    SYSTEM_INDICES_ENABLED, SYSTEM_INDICES_PERMISSION,
 };
 
 /// The roles and role mappings of a security document.
@@ -84,6 +85,8 @@ impl Compiled {
                 system_indices: Patterns::of(&system_indices),
                 has_system_permission: SYSTEM_INDICES_PERMISSION.get(settings),
                 empty_overrides_all: DFM_EMPTY_OVERRIDES_ALL.get(settings),
+                blocks_writes: DLS_WRITE_BLOCKED.get(settings),
+                mask_algorithm: MASK_ALGORITHM.get(settings),
                 salt: COMPLIANCE_SALT.explicit(settings).filter(|salt| !salt.is_empty()).unwrap_or_else(|| stored.salt.clone()),
             }),
         }

@@ -4,6 +4,7 @@ use super::pattern::Patterns;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use tandem_cluster::index_names::write_index;
 use tandem_cluster::state::security::IndexPermission;
 use tandem_cluster::state::streams::split_backing_name;
 use tandem_cluster::{ClusterState, IndexMetadata};
@@ -44,6 +45,8 @@ pub(super) struct Options {
     pub(super) system_indices: Patterns,
     pub(super) has_system_permission: bool,
     pub(super) empty_overrides_all: bool,
+    pub(super) blocks_writes: bool,
+    pub(super) mask_algorithm: String,
     pub(super) salt: String,
 }
 
@@ -111,7 +114,10 @@ impl Grants {
 
     /// Whether the user has a permission on an index, alias or data stream, which need not exist.
     pub fn allows(&self, state: &ClusterState, action: &str, name: &str) -> bool {
-        self.holds(state, name, &|entry| entry.permits(action))
+        let is_blocked = self.options.blocks_writes
+            && action.starts_with("indices:data/write/")
+            && self.restricts(state, write_index(state, name).map_or(name, |index| index.name.as_str()));
+        !is_blocked && self.holds(state, name, &|entry| entry.permits(action))
     }
 
     /// Whether the user has some permission on every index, and no rule hides documents or fields from it.
@@ -195,7 +201,11 @@ impl Grants {
                 dls.push(query.clone().map_err(|why| self.unevaluated(&why))?);
             }
         }
-        let (mut fls, masked_fields) = (merged(|source| &source.fls), merged(|source| &source.masked_fields));
+        let (mut fls, mut masked_fields) = (merged(|source| &source.fls), merged(|source| &source.masked_fields));
+        let algorithm = &self.options.mask_algorithm;
+        for mask in masked_fields.iter_mut().filter(|mask| !algorithm.is_empty() && !mask.contains("::")) {
+            *mask = format!("{mask}::{algorithm}");
+        }
         let drops = |rule: &String| rule.starts_with(['~', '!']);
         if fls.iter().any(drops) {
             fls.retain(drops);

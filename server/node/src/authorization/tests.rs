@@ -151,6 +151,10 @@ fn the_rules_of_all_roles_are_merged_and_a_role_without_any_lifts_none() {
     assert_eq!(of("false", &["own", "readall"], "b1").unwrap(), None);
     assert_eq!(of("true", &["own", "readall"], "a1").unwrap(), None);
     assert_eq!(of("false", &["lacking"], "a1").unwrap_err().status(), 500);
+    let settings = [("dls.write_blocked", "true"), ("masked_fields.algorithm.default", "SHA-256")];
+    let strict = grants(&state, &settings, &json!({"roles": ["open", "all_access"]}));
+    assert_eq!(["a1", "view", "b1"].map(|name| strict.allows(&state, "indices:data/write/index", name)), [false, false, true]);
+    assert_eq!(strict.restrictions(&state.indices["a1"]).unwrap().unwrap().masked_fields, ["z::SHA-256"]);
 }
 
 #[test]

@@ -19,4 +19,10 @@ settings! {
     SYSTEM_INDICES_PERMISSION: bool = "plugins.security.system_indices.permission.enabled", "false", Bool;
     /// The salt of masked fields, the same on every node; by default one that the cluster has generated.
     COMPLIANCE_SALT: String = "plugins.security.compliance.salt", "", Text;
+    /// The hash of masked fields that name none; by default BLAKE2b.
+    MASK_ALGORITHM: String = "plugins.security.masked_fields.algorithm.default", "", Text;
+    /// Whether a user may not write to an index of which its roles hide documents or fields.
+    DLS_WRITE_BLOCKED: bool = "plugins.security.dls.write_blocked", "false", Bool;
+    /// Document-level security works in one way, which also serves queries with lookups.
+    DLS_MODE: String = "plugins.security.dls.mode", "adaptive", Text, NoEffect;
 }
