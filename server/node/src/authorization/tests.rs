@@ -176,6 +176,7 @@ fn a_role_that_could_not_be_evaluated_is_refused() {
         reader(&["a"], json!({"dls": "{"})),
         reader(&["a"], json!({"dls": r#"{"range":{"at":{"gte":"now-1d"}}}"#})),
         reader(&["a"], json!({"fls": ["~"]})),
+        reader(&["a"], json!({"masked_fields": ["a::/(/::x"]})),
     ] {
         assert!(validated(role.clone()).is_err(), "{role}");
     }

@@ -4,7 +4,9 @@ use super::attributes::{Piece, fill_query, pieces};
 use super::pattern::Pattern;
 use serde_json::Value;
 use tandem_cluster::state::security::{Role, RoleMapping};
+use tandem_common::security::Restrictions;
 use tandem_common::{Error, Result};
+use tandem_engine::shard::searcher::FieldRules;
 
 /// What stands for every attribute while a rule is checked. It is valid inside and outside of a JSON string.
 const SAMPLE: &str = "1";
@@ -31,6 +33,11 @@ pub fn validate_role(role: &Role) -> Result<()> {
         if let Some(empty) = permission.fls.iter().find(|field| field.trim_start_matches(['~', '!']).is_empty()) {
             return Err(Error::illegal_argument(format!("invalid fls: [{empty}] names no field")));
         }
+        FieldRules::of(&Restrictions {
+            fls: permission.fls.clone(),
+            masked_fields: permission.masked_fields.clone(),
+            ..Restrictions::default()
+        })?;
     }
     Ok(())
 }
