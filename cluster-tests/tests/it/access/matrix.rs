@@ -3,10 +3,12 @@
 //! `matrix.txt` has a row for each route: what a user without roles is told. A route without a row fails the test, so that whoever adds one
 //! sees what guards it. `TANDEM_WRITE_MATRIX=<file>` writes the rows.
 
+use super::connection::KeptOpen;
 use super::{API, LIMIT, PASSWORD, put, user};
 use crate::NODE;
 use serde_json::json;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use tandem_cluster_tests::client::{Client, Request};
 use tandem_cluster_tests::process::{TestNode, eventually};
 use tandem_common::tls::Authority;
@@ -26,23 +28,23 @@ impl Route {
         routes.flat_map(|route| route.methods.iter().map(move |method| Route(method.to_string(), route.path))).collect()
     }
 
-    /// Calls the route with `index` for `{index}`. `None` if the connection is refused.
-    fn try_call(&self, client: &Client, index: &str) -> Option<(u16, String)> {
+    /// The request with `index` for `{index}`.
+    fn request(&self, index: &str) -> Request {
         let filled = |segment: &'static str| match segment {
             "{index}" => index,
             "{metric}" | "{index_metric}" => "_all",
             _ if segment.starts_with('{') => "x",
             _ => segment,
         };
-        let target = self.1.split('/').map(filled).collect::<Vec<_>>().join("/");
-        let answer = client.send(&Request { method: self.0.clone(), target, ..Request::default() }).ok()?;
-        let text = answer.text();
-        assert!(!text.contains(THERE), "{self} names the index: {text}");
-        Some((answer.status, text))
+        Request { method: self.0.clone(), target: self.1.split('/').map(filled).collect::<Vec<_>>().join("/"), ..Request::default() }
     }
 
+    /// Returns the status and the text of the answer, which must not name the hidden index.
     fn call(&self, client: &Client, index: &str) -> (u16, String) {
-        self.try_call(client, index).unwrap_or_else(|| panic!("{self} got no answer"))
+        let answer = client.send(&self.request(index)).unwrap_or_else(|error| panic!("{self}: {error}"));
+        let text = answer.text();
+        assert!(!text.contains(THERE), "{self} names the index: {text}");
+        (answer.status, text)
     }
 }
 
@@ -82,7 +84,9 @@ fn no_route_lets_in_or_tells_anything_to_whom_it_is_not_for() {
     let (without_roles, low) = (user(&node, "without-roles", &[]), user(&node, "low", &["low"]));
     let elsewhere = Authority::generate().unwrap().issue_client("kirk", LIMIT).unwrap();
     let foreign = node.anonymous().with_certificate(&elsewhere);
-    let (nobody, guesser) = (node.anonymous(), node.client_as("admin", PASSWORD));
+    let connection = Arc::new(KeptOpen::to(&node));
+    let [nobody, guesser, expired, without_roles, low] =
+        [node.anonymous(), node.client_as("admin", PASSWORD), expired, without_roles, low].map(|client| client.through(connection.clone()));
     eventually(LIMIT, "the token has expired", || Route("GET".into(), "/").call(&expired, "").0 == 401);
 
     let sample = if std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") { 1 } else { SAMPLE };
@@ -95,7 +99,11 @@ fn no_route_lets_in_or_tells_anything_to_whom_it_is_not_for() {
         assert_eq!(route.call(&expired, THERE).0, 401, "{route} with an expired token");
         if number.is_multiple_of(sample) {
             assert_eq!(route.call(&guesser, THERE).0, 401, "{route} with a wrong password");
-            assert!(route.try_call(&foreign, THERE).is_none_or(|(status, _)| status == 401), "{route} with another cluster's certificate");
+            // The handshake fails, or the certificate counts for nothing.
+            assert!(
+                foreign.send(&route.request(THERE)).ok().is_none_or(|answer| answer.status == 401),
+                "{route} with a foreign certificate"
+            );
         }
         rows.insert(format!("{route}: {}", told(&route.call(&without_roles, THERE))));
         if route.1.contains("{index}") {

@@ -1,6 +1,8 @@
 //! Roles: what a user with few permissions cannot reach, and replication under roles.
 
+mod connection;
 mod escalation;
+mod history;
 mod kept;
 mod matrix;
 mod replication;
