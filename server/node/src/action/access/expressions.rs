@@ -189,7 +189,7 @@ mod tests {
             ("_all", Some("a1,a2,mine")),
             ("*,-a1", Some("a2")),
             ("*1", Some("a1")),
-            ("m*", Some("a1,mine")),
+            ("m*", Some("mine")),
             ("a*", Some("a*")),
             ("a9", Some("a9")),
             ("a9,*2", Some("a2,a9")),
