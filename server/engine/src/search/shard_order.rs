@@ -17,7 +17,8 @@ pub(super) fn best_value(context: &QueryContext<'_>, specs: &[SortSpec]) -> Resu
     let Some(spec) = specs.first() else { return Ok(None) };
     let Some((_, leaf)) = context.shard.schema.mapping().field(&spec.field) else { return Ok(None) };
     // Nested sorts read their values differently, and do not order shards.
-    if !leaf.options().doc_values || spec.nested.is_some() {
+    // The bounds of a column include hidden documents.
+    if !leaf.options().doc_values || spec.nested.is_some() || context.shard.hides_documents() {
         return Ok(None);
     }
     let is_ascending = spec.order == SortOrder::Asc;

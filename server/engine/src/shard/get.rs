@@ -19,6 +19,7 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn get(&self, id: &str, realtime: bool, deadline: Instant) -> Result<Option<GetResult>> {
         let started = clock::now();
+        let _running = self.running_get();
         let inner = &self.inner;
         inner.check()?;
         if realtime {
@@ -29,6 +30,7 @@ impl IndexShard {
         let found = if realtime { inner.get_realtime(id, deadline).await? } else { inner.get_refreshed(id).await? };
         if found.is_none() {
             inner.counters.get_missing.fetch_add(1, Ordering::Relaxed);
+            inner.counters.get_missing_time.add(1, clock::now().saturating_duration_since(started));
         }
         inner.counters.get.add(1, clock::now().saturating_duration_since(started));
         Ok(found)
@@ -77,10 +79,6 @@ impl Inner {
     async fn get_refreshed(self: &Arc<Self>, id: &str) -> Result<Option<GetResult>> {
         let searcher = self.searcher.load_full();
         let id = id.to_owned();
-        blocking::run(move || match searcher.find(&id)? {
-            Some(found) => searcher.fetch(&found).map(Some),
-            None => Ok(None),
-        })
-        .await
+        blocking::run(move || searcher.get(&id)).await
     }
 }

@@ -1,11 +1,22 @@
 //! An immutable point-in-time view of a shard for readers.
 
-use super::columns::{SegmentView, SegmentViews};
+mod field_rules;
+mod mask;
+mod reopen;
+mod restricted;
+mod statistics;
+
+pub use field_rules::FieldRules;
+pub(crate) use mask::Mask;
+pub(crate) use restricted::Shown;
+pub(crate) use statistics::VisibleCounts;
+
+use super::columns::{Derived, SegmentView, SegmentViews};
 use super::field_data::FieldDataCache;
 use super::operation::GetResult;
 use super::schema::ShardSchema;
-use super::stored_document::StoredDocument;
 use crate::analysis::{AnalyzerRegistry, Similarities};
+use restricted::Restricted;
 use std::collections::{BTreeMap, HashSet};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -43,6 +54,10 @@ pub struct ShardSearcher {
     opened: Arc<[Opened]>,
     /// Indexed by segment ordinal.
     views: Arc<[Arc<SegmentView>]>,
+    /// Set if it shows only what a user's roles allow.
+    restricted: Option<Arc<Restricted>>,
+    /// The restricted searchers that were made of this one.
+    restrictions: Arc<Derived>,
 }
 
 /// A segment's readers for lookups by id. Cached, because opening them costs more than a lookup.
@@ -91,7 +106,21 @@ impl ShardSearcher {
         let number = SEARCHERS.fetch_add(1, Ordering::Relaxed);
         let views = views.of(searcher.segment_readers());
         let similarities = Arc::clone(analysis.similarities());
-        ShardSearcher { shard, searcher, schema, checkpoint, analysis, similarities, field_data, number, opened, views }
+        let (restricted, restrictions) = (None, Arc::default());
+        ShardSearcher {
+            shard,
+            searcher,
+            schema,
+            checkpoint,
+            analysis,
+            similarities,
+            field_data,
+            number,
+            opened,
+            views,
+            restricted,
+            restrictions,
+        }
     }
 
     /// Returns the number of documents in all segments, including deleted ones.
@@ -152,6 +181,14 @@ impl ShardSearcher {
         Ok(None)
     }
 
+    /// Returns the live document with this id. Blocks if the pages are not in memory.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub fn get(&self, id: &str) -> Result<Option<GetResult>> {
+        self.find(id)?.map(|found| self.fetch(&found)).transpose()
+    }
+
     /// Returns the address of the live document with this id.
     pub(crate) fn address_of(&self, id: &str) -> Result<Option<DocAddress>> {
         Ok(self.find(id)?.map(|found| found.address))
@@ -181,7 +218,7 @@ impl ShardSearcher {
 
     /// Loads a document that [`Self::find`] returned. Blocks if the pages are not in memory.
     pub(super) fn fetch(&self, found: &Found) -> Result<GetResult> {
-        let document: StoredDocument = self.searcher.doc(found.address).map_err(failed)?;
+        let document = self.stored(found.address)?;
         let routing = document.text(self.schema.routing()).map(str::to_owned);
         let source = document.into_bytes(self.schema.source());
         Ok(GetResult { version: found.version, seq_no: found.seq_no, op_term: found.op_term, routing, source })

@@ -1,6 +1,7 @@
 //! The stored fields of a document: its strings and its source.
 
 use bytes::Bytes;
+use tandem_common::Error;
 use tantivy::schema::Field;
 use tantivy::schema::document::{
     DeserializeError, DocumentDeserialize, DocumentDeserializer, ValueDeserialize, ValueDeserializer, ValueVisitor,
@@ -36,6 +37,23 @@ impl StoredDocument {
             StoredValue::Text(text) if *of == field => Some(std::mem::take(text)),
             _ => None,
         })
+    }
+
+    /// Keeps only the texts of a field that `keeps` accepts.
+    pub(super) fn retain_texts(&mut self, field: Field, keeps: &dyn Fn(&str) -> bool) {
+        self.0.retain(|(of, value)| *of != field || matches!(value, StoredValue::Text(text) if keeps(text)));
+    }
+
+    /// Replaces the values of a field.
+    pub(super) fn rewrite(&mut self, field: Field, rewritten: &dyn Fn(&[u8]) -> Result<Bytes, Error>) -> Result<(), Error> {
+        for (_, value) in self.0.iter_mut().filter(|(of, _)| *of == field) {
+            let bytes = match &*value {
+                StoredValue::Text(text) => text.as_bytes(),
+                StoredValue::Bytes(bytes) => bytes.as_slice(),
+            };
+            *value = StoredValue::Bytes(rewritten(bytes)?.into());
+        }
+        Ok(())
     }
 
     /// The first value of a field, whatever it was stored as; empty if there is none.

@@ -48,7 +48,8 @@ pub(crate) fn ask<'a, Q: Question>(
         let state = cluster.state();
         let node = state.nodes.get(node).ok_or_else(|| Error::NoShardAvailable { reason: format!("the node [{node}] has left") })?;
         let calls = cluster.peers().shards(&node.transport_address);
-        let sent = Q::send(&calls, wire::AskRequest { question: to_bytes(&question)? }, limit.min(context.remaining()));
+        let sent =
+            Q::send(&calls, wire::AskRequest { question: to_bytes(&question)?, user: String::new() }, limit.min(context.remaining()));
         decode(&cluster.while_member(&node.transport_address, sent).await?.answer)
     })
 }

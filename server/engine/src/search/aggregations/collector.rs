@@ -114,6 +114,19 @@ pub(super) fn each_list(docs: Range<DocId>, take: &mut dyn FnMut(&[DocId]) -> Re
     Ok(())
 }
 
+/// As [`each_list`], for all documents of a segment but those that are hidden from the user.
+pub(super) fn each_list_of(place: SegmentContext<'_>, take: &mut dyn FnMut(&[DocId]) -> Result<()>) -> Result<()> {
+    let mut visible = Vec::new();
+    each_list(0..place.segment.max_doc(), &mut |docs| {
+        if !place.shard.hides_documents() {
+            return take(docs);
+        }
+        visible.clear();
+        visible.extend(docs.iter().copied().filter(|doc| !place.segment.is_deleted(*doc)));
+        if visible.is_empty() { Ok(()) } else { take(&visible) }
+    })
+}
+
 /// The context for creating a collector.
 #[derive(Clone)]
 pub(in crate::search) struct CollectorContext<'s> {

@@ -5,8 +5,6 @@ use crate::search::SourceFilter;
 use crate::search::filter::SegmentContext;
 use crate::search::query::QueryContext;
 use crate::search::query::join::level;
-use crate::search::sort_keys::index_error;
-use crate::shard::stored_document::StoredDocument;
 use bytes::Bytes;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
@@ -22,7 +20,7 @@ pub(super) struct Document {
     pub(super) id: String,
     pub(super) routing: Option<String>,
     pub(super) ignored: Vec<String>,
-    /// The unfiltered source. That of a nested document is its object under its full path, so that field names apply unchanged.
+    /// The source before the filters of the request. That of a nested document is its object under its full path, so that field names apply unchanged.
     pub(super) source: Bytes,
     /// `_nested`
     pub(super) nested: Option<Value>,
@@ -35,7 +33,7 @@ impl Document {
 
     pub(super) fn load_root(place: SegmentContext<'_>, root: DocId) -> Result<Self> {
         let schema = &place.shard.schema;
-        let mut stored: StoredDocument = place.shard.searcher.doc(DocAddress::new(place.ord, root)).map_err(index_error)?;
+        let mut stored = place.shard.stored(DocAddress::new(place.ord, root))?;
         Ok(Document {
             root,
             id: stored.take_text(schema.id()).unwrap_or_default(),

@@ -15,7 +15,7 @@ use tantivy::{DocAddress, DocId, Score};
 pub(in crate::search) fn segment_of(shard: &ShardSearcher, address: DocAddress) -> Result<SegmentContext<'_>> {
     let DocAddress { segment_ord: ord, doc_id: doc } = address;
     match shard.searcher.segment_readers().get(ord as usize).zip(shard.views().get(ord as usize)) {
-        Some((segment, view)) if doc < segment.max_doc() => Ok(SegmentContext { shard, segment, view, ord }),
+        Some((segment, view)) if doc < segment.max_doc() && !shard.hides(segment, doc) => Ok(SegmentContext { shard, segment, view, ord }),
         Some(_) => Err(Error::internal(format!("the segment has no document [{doc}]"))),
         None => Err(Error::internal(format!("the searcher has no segment [{ord}]"))),
     }

@@ -89,8 +89,7 @@ impl Cutoff {
     }
 
     pub(super) fn build(&self, context: &QueryContext<'_>, leaf: &LeafField, terms: &[Term]) -> Result<Built> {
-        let searcher = &context.shard.searcher;
-        let documents: u64 = searcher.segment_readers().iter().map(|segment| u64::from(segment.max_doc())).sum();
+        let documents = context.shard.counted_documents();
         let limit = if self.frequency >= 1.0 { self.frequency } else { (self.frequency * documents as f32).ceil() };
         let (mut rare, mut frequent) = (Vec::new(), Vec::new());
         for term in terms {
@@ -98,7 +97,7 @@ impl Cutoff {
             if terms.len() == 1 {
                 return Ok(query);
             }
-            if searcher.doc_freq(term).map_err(index_error)? as f32 > limit { frequent.push(query) } else { rare.push(query) }
+            if context.shard.doc_freq(term).map_err(index_error)? as f32 > limit { frequent.push(query) } else { rare.push(query) }
         }
         let wanted = |side: &MatchOptions, count: usize| match &side.minimum_should_match {
             _ if side.all_words => Ok(count),

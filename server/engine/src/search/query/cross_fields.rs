@@ -117,13 +117,7 @@ fn blended<'w>(
         let scored = schema.mapping().field(name).filter(|(_, leaf)| leaf.field_type.is_text() && !is_constant(context, leaf));
         if let Some((leaf, field)) = scored.and_then(|(number, leaf)| Some((leaf, schema.leaf_field(number)?))) {
             let term = Term::from_field_text(field, word);
-            terms.push((
-                context.shard.searcher.doc_freq(&term).map_err(index_error)?,
-                field_counts(context, leaf, field),
-                leaf,
-                term,
-                boost,
-            ));
+            terms.push((context.shard.doc_freq(&term).map_err(index_error)?, field_counts(context, leaf, field), leaf, term, boost));
             continue;
         }
         match term_query(context, name, &word.into()) {

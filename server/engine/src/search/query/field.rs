@@ -42,11 +42,14 @@ impl<'m> FieldTarget<'m> {
             "_id" => FieldTarget::Raw(id_field(context)),
             "_routing" => FieldTarget::Raw(schema.routing()),
             "_ignored" => FieldTarget::Raw(schema.ignored()),
+            // Its terms name the hidden fields too.
+            "_field_names" if context.shard.has_field_rules() => FieldTarget::Unmapped,
             "_field_names" => FieldTarget::Raw(schema.field_names()),
             "_seq_no" => FieldTarget::Column(schema.seq_no()),
             "_version" => FieldTarget::Column(schema.version()),
             "_index" => FieldTarget::IndexName,
             _ => match schema.mapping().field(name) {
+                Some((_, leaf)) if context.shard.masks(leaf) => FieldTarget::Unmapped,
                 Some((number, leaf)) => FieldTarget::Leaf(number, leaf),
                 None => FlatPath::find(context, name).map_or_else(|| unmapped(context, name), FieldTarget::Flat),
             },

@@ -144,7 +144,9 @@ pub(super) fn near_terms(context: &QueryContext<'_>, field: Field, word: &str, o
         let index = segment.inverted_index(field).map_err(crate::search::index_error)?;
         let mut stream = index.terms().search(&automaton).into_stream()?;
         while stream.advance() {
-            near.insert(String::from_utf8_lossy(stream.key()).into_owned());
+            if context.shard.shows_term(segment, &index, stream.value()) {
+                near.insert(String::from_utf8_lossy(stream.key()).into_owned());
+            }
         }
     }
     let length = word.chars().count();

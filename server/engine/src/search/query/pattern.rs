@@ -148,7 +148,7 @@ impl PatternQuery {
         if let Some(rewrite) =
             self.rewrite.filter(|rewrite| *rewrite != Rewrite::ConstantScore && (is_keyword || leaf.field_type.is_text()))
         {
-            let terms = query.terms(&context.shard.searcher, context.clauses_max + 1).map_err(index_error)?;
+            let terms = query.terms(context.shard, context.clauses_max + 1).map_err(index_error)?;
             return rewrite.build(context, leaf, field, terms.into_iter().map(|term| (1.0, term)).collect());
         }
         let glob = match self.kind {
@@ -165,9 +165,7 @@ impl PatternQuery {
 
     /// Returns the first `limit` matching terms.
     pub(super) fn terms(&self, context: &QueryContext<'_>, field: Field, limit: usize) -> Result<Vec<Term>> {
-        AutomatonQuery { field, automaton: self.automaton(context, "", &self.value)? }
-            .terms(&context.shard.searcher, limit)
-            .map_err(index_error)
+        AutomatonQuery { field, automaton: self.automaton(context, "", &self.value)? }.terms(context.shard, limit).map_err(index_error)
     }
 
     /// Returns the automaton for the literal `start` followed by `pattern`.
@@ -232,7 +230,13 @@ pub(super) fn terms_between(context: &QueryContext<'_>, field: Field, range: &Be
             Bound::Excluded(term) => from.lt(term.serialized_value_bytes()).into_stream()?,
             Bound::Unbounded => from.into_stream()?,
         };
-        texts.extend(std::iter::from_fn(|| stream.next().map(|(key, _)| String::from_utf8_lossy(key).into_owned())).take(limit));
+        let mut found = 0;
+        while found < limit && stream.advance() {
+            if context.shard.shows_term(segment, &index, stream.value()) {
+                texts.insert(String::from_utf8_lossy(stream.key()).into_owned());
+                found += 1;
+            }
+        }
     }
     Ok(texts.iter().take(limit).map(|text| Term::from_field_text(field, text)).collect())
 }

@@ -60,7 +60,7 @@ impl Rewrite {
                 terms.truncate(size.min(context.clauses_max))
             }
         }
-        let frequencies: Vec<u64> = terms.iter().map(|(_, term)| context.shard.searcher.doc_freq(term).unwrap_or(0)).collect();
+        let frequencies: Vec<u64> = terms.iter().map(|(_, term)| context.shard.doc_freq(term).unwrap_or(0)).collect();
         let highest = frequencies.iter().copied().max().unwrap_or(0);
         let counts = (field, field_counts(context, leaf, field));
         // An expanded term has a score also in fields where a plain one has none. Those have no term frequencies.

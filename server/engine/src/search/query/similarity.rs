@@ -10,10 +10,9 @@ use crate::analysis::{Model, Similarity, WordStatistics};
 use std::sync::Arc;
 use tandem_common::mapping::{FieldType, LeafField};
 use tantivy::fieldnorm::FieldNormReader;
-use tantivy::postings::Postings;
 use tantivy::query::{EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
-use tantivy::schema::{Field, IndexRecordOption};
-use tantivy::{DocId, DocSet, Score, Searcher, SegmentReader, TERMINATED, Term};
+use tantivy::schema::Field;
+use tantivy::{DocId, DocSet, Score, SegmentReader, Term};
 
 /// tantivy's BM25 parameters.
 const K1: Score = 1.2;
@@ -54,20 +53,6 @@ pub(super) fn by_bm25(inner: Built) -> Built {
 /// The value that tantivy's BM25 adds to the frequency in the denominator. `length` is the field length divided by the average.
 fn damping(length: Score) -> Score {
     K1 * (1.0 - B + B * length)
-}
-
-/// Returns the total term frequency, which the index does not store.
-pub(super) fn occurrences(searcher: &Searcher, term: &Term) -> tantivy::Result<u64> {
-    let mut sum = 0;
-    for segment in searcher.segment_readers() {
-        let index = segment.inverted_index(term.field())?;
-        let Some(mut postings) = index.read_postings(term, IndexRecordOption::WithFreqs)? else { continue };
-        while postings.doc() != TERMINATED {
-            sum += u64::from(postings.term_freq());
-            postings.advance();
-        }
-    }
-    Ok(sum)
 }
 
 /// Returns the norms of a field, or a length of 1 for every document if it has none.

@@ -1,11 +1,12 @@
 //! Scoring and query analysis for text fields.
 
-use super::similarity::{is_constant, occurrences};
+use super::similarity::is_constant;
 use super::{Built, EXPANSIONS_MAX, QueryContext};
 use crate::analysis::{AnalyzerRegistry, Model};
 use crate::search::Resolved;
 use crate::search::index_error;
 use crate::search::statistics::Counts;
+use crate::shard::searcher::VisibleCounts;
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_common::mapping::field_types::split_typed_analyzer;
@@ -24,6 +25,8 @@ pub(in crate::search) struct FieldScored {
     pub(in crate::search) frequency: Option<u64>,
     /// Has the document frequencies of all shards, after a dfs phase.
     resolved: Arc<Resolved>,
+    /// Has the document frequencies if documents are hidden.
+    visible: Option<Arc<VisibleCounts>>,
 }
 
 impl std::fmt::Debug for FieldScored {
@@ -36,7 +39,8 @@ impl FieldScored {
     fn of(context: &QueryContext<'_>, (field, local): (Field, Counts), frequency: Option<u64>, inner: Built) -> Built {
         let counts = context.shared_field_counts(field, local);
         let (documents, tokens) = (counts.documents.max(1), counts.occurrences.max(1));
-        Box::new(FieldScored { inner: Arc::from(inner), documents, tokens, frequency, resolved: Arc::clone(&context.resolved) })
+        let (resolved, visible) = (Arc::clone(&context.resolved), context.shard.visible_counts().cloned());
+        Box::new(FieldScored { inner: Arc::from(inner), documents, tokens, frequency, resolved, visible })
     }
 
     /// Returns the BM25 statistics that the query is scored with.
@@ -86,7 +90,8 @@ impl Bm25StatisticsProvider for FieldStatistics<'_> {
 
     fn doc_freq(&self, term: &Term) -> tantivy::Result<u64> {
         let shared = self.query.resolved.statistics.as_ref().and_then(|sums| sums.term(self.searcher.schema(), term));
-        let frequency = shared.map(|counts| counts.documents).or(self.query.frequency).map_or_else(|| self.searcher.doc_freq(term), Ok)?;
+        let local = || self.query.visible.as_ref().map_or_else(|| self.searcher.doc_freq(term), |visible| visible.doc_freq(term));
+        let frequency = shared.map(|counts| counts.documents).or(self.query.frequency).map_or_else(local, Ok)?;
         // IDF is undefined if a document frequency exceeds the document count.
         Ok(frequency.min(self.query.documents))
     }
@@ -95,12 +100,9 @@ impl Bm25StatisticsProvider for FieldStatistics<'_> {
 /// Returns the number of documents that have at least one term in the field.
 pub(super) fn field_documents(context: &QueryContext<'_>, leaf: &LeafField) -> u64 {
     if context.shard.schema.is_counted(&leaf.path) {
-        let segments = context.shard.searcher.segment_readers().iter().zip(context.shard.views());
-        // Deleted documents count too, as they do in document frequencies.
-        let columns = segments.filter_map(|(segment, view)| view.numbers(segment, &leaf.path).ok().flatten());
-        return columns.map(|column| u64::from(column.documents())).sum();
+        return context.shard.column_counts(&leaf.path).map_or(0, |(documents, _)| documents);
     }
-    let frequency = |term: &Term| context.shard.searcher.doc_freq(term).unwrap_or(0);
+    let frequency = |term: &Term| context.shard.doc_freq(term).unwrap_or(0);
     let (present, wordless) = context.shard.schema.field_name_terms(&leaf.path);
     frequency(&present).saturating_sub(frequency(&wordless))
 }
@@ -110,7 +112,7 @@ pub(super) fn scored(context: &QueryContext<'_>, leaf: &LeafField, terms: &[Term
     let Some(field) = terms.first().map(Term::field).filter(|_| !is_constant(context, leaf)) else { return inner };
     let mut counts = field_counts(context, leaf, field);
     for term in terms {
-        let documents = context.shard.searcher.doc_freq(term).unwrap_or(0);
+        let documents = context.shard.doc_freq(term).unwrap_or(0);
         context.shared_term_counts(term, Counts { documents, occurrences: 0 });
         counts.documents = counts.documents.max(documents);
     }
@@ -133,20 +135,19 @@ pub(super) fn with_frequency<'t>(
 
 /// Returns the counts that `model` scores a term with.
 pub(super) fn term_counts(context: &QueryContext<'_>, term: &Term, model: Model) -> Result<Counts> {
-    let searcher = &context.shard.searcher;
-    let occurrences = if model.needs_occurrences() { occurrences(searcher, term).map_err(index_error)? } else { 0 };
-    Ok(context.shared_term_counts(term, Counts { documents: searcher.doc_freq(term).map_err(index_error)?, occurrences }))
+    let shard = context.shard;
+    let occurrences = if model.needs_occurrences() { shard.occurrences(term).map_err(index_error)? } else { 0 };
+    Ok(context.shared_term_counts(term, Counts { documents: shard.doc_freq(term).map_err(index_error)?, occurrences }))
 }
 
 /// Returns the counts of a field on this shard.
 pub(super) fn field_counts(context: &QueryContext<'_>, leaf: &LeafField, field: Field) -> Counts {
-    let searcher = &context.shard.searcher;
+    let shard = context.shard;
     let tokens: u64 = if leaf.field_type == FieldType::Boolean {
         // Boolean fields have no norms, so each value counts as one token.
-        [true, false].map(|value| searcher.doc_freq(&Term::from_field_bool(field, value)).unwrap_or(0)).iter().sum()
+        [true, false].map(|value| shard.doc_freq(&Term::from_field_bool(field, value)).unwrap_or(0)).iter().sum()
     } else {
-        let indexes = searcher.segment_readers().iter().filter_map(|reader| reader.inverted_index(field).ok());
-        indexes.map(|index| index.total_num_tokens()).sum()
+        shard.tokens(field).unwrap_or(0)
     };
     Counts { documents: field_documents(context, leaf), occurrences: tokens }
 }

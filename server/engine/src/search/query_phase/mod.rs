@@ -35,7 +35,7 @@ use profile::{Profile, profiled};
 use search::Search;
 use slice::SliceQuery;
 use std::sync::Arc;
-use tandem_common::{Result, Settings};
+use tandem_common::{Error, Result, Settings};
 
 /// Finds the top docs of a shard.
 ///
@@ -60,6 +60,10 @@ pub fn query_phase_cancellable(
 ) -> Result<QueryResult> {
     let _searching = Searching::begin();
     source.check(settings)?;
+    if source.profile && shard.is_restricted() {
+        // Its counts include the hidden documents that were skipped.
+        return Err(Error::named("security_exception", 500, "Profiling is not supported when FLS or DLS or Fieldmasking is activated"));
+    }
     let profile = Profile::new(source);
     let context = QueryContext {
         search: Some(source),

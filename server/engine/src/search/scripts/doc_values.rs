@@ -86,7 +86,7 @@ impl DocValues {
         match (leaf.field_type, field) {
             (FieldType::ConstantKeyword, _) => return Ok(Self::constant(leaf.options().constant.as_deref().unwrap_or_default())),
             (FieldType::KnnVector, Some(field)) => {
-                return Ok(Self::new(view.vectors(segment, field)?.map_or(Source::Empty, Source::Vectors), LONG));
+                return Ok(Self::new(view.vectors(field)?.map_or(Source::Empty, Source::Vectors), LONG));
             }
             (_, Some(field)) if has_words(leaf) => return Self::uninverted(shard, segment, field),
             (range, _) if range.is_range() => {

@@ -5,16 +5,14 @@ use super::random::RandomScores;
 use crate::script::{Document, Value};
 use crate::search::{SourceFilter, index_error};
 use crate::shard::searcher::ShardSearcher;
-use crate::shard::stored_document::StoredDocument;
 use bytes::Bytes;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use tandem_common::Result;
 use tandem_common::json::parse_tree;
 use tantivy::postings::{Postings, SegmentPostings};
-use tantivy::query::Bm25StatisticsProvider;
 use tantivy::schema::IndexRecordOption;
-use tantivy::{DocAddress, DocId, DocSet, Score, SegmentReader, TERMINATED, Term};
+use tantivy::{DocAddress, DocId, DocSet, Score, SegmentReader, Term};
 
 /// How many terms have their statistics cached.
 const TERMS_MAX: usize = 1_024;
@@ -55,6 +53,11 @@ impl SegmentDocument {
         }
     }
 
+    /// Whether no script may run on a document: its errors could quote it.
+    pub(super) fn hides(&self, doc: DocId) -> bool {
+        self.shard.hides(&self.segment, doc)
+    }
+
     pub(super) fn at(&mut self, doc: DocId, score: Score) -> &mut Self {
         (self.doc, self.score) = (doc, score);
         self
@@ -65,8 +68,7 @@ impl SegmentDocument {
         let kept = SourceFilter::of_mapping(self.shard.schema.mapping());
         let ordinal = self.shard.searcher.segment_readers().iter().position(|other| other.segment_id() == self.segment.segment_id());
         let Some(ordinal) = ordinal.filter(|_| !kept.is_off()) else { return Ok(Bytes::new()) };
-        let stored: StoredDocument = self.shard.searcher.doc(DocAddress::new(ordinal as u32, self.doc)).map_err(index_error)?;
-        let source = stored.into_bytes(self.shard.schema.source());
+        let source = self.shard.stored(DocAddress::new(ordinal as u32, self.doc))?.into_bytes(self.shard.schema.source());
         if source.is_empty() { Ok(source) } else { kept.apply(&source) }
     }
 
@@ -88,14 +90,7 @@ impl SegmentDocument {
         if let Some(total) = self.total_frequencies.get(&term) {
             return Ok(*total);
         }
-        let mut total = 0;
-        for segment in self.shard.searcher.segment_readers() {
-            let mut postings = read_postings(segment, &term)?;
-            while postings.doc() != TERMINATED {
-                total += i64::from(postings.term_freq());
-                postings.advance();
-            }
-        }
+        let total = self.shard.occurrences(&term).map_err(index_error)? as i64;
         if self.total_frequencies.len() < TERMS_MAX {
             self.total_frequencies.insert(term, total);
         }
@@ -149,12 +144,13 @@ impl Document for SegmentDocument {
 
     fn term_statistic(&mut self, function: &str, field: &str, term: &str) -> Result<Value> {
         let schema = self.shard.schema.tantivy();
-        let field = schema.get_field(field).ok().filter(|field| schema.get_field_entry(*field).is_indexed());
+        let is_hidden = field == "_field_names" && self.shard.has_field_rules();
+        let field = schema.get_field(field).ok().filter(|field| !is_hidden && schema.get_field_entry(*field).is_indexed());
         Ok(match (function, field.map(|field| Term::from_field_text(field, term))) {
             ("termFreq", term) => Value::Int(term.map_or(Ok(0), |term| self.frequency(term))? as i32),
             (_, None) => Value::Long(0),
             ("totalTermFreq", Some(term)) => Value::Long(self.total_frequency(term)?),
-            (_, Some(term)) => Value::Long(self.shard.searcher.total_num_tokens(term.field()).map_err(index_error)? as i64),
+            (_, Some(term)) => Value::Long(self.shard.tokens(term.field())? as i64),
         })
     }
 

@@ -55,14 +55,14 @@ pub(super) struct SegmentScript {
 
 impl SegmentScript {
     pub(super) fn run(&mut self, doc: DocId, score: Score) -> Result<Value> {
-        self.runner.run(self.document.at(doc, score))
+        if self.document.hides(doc) { Ok(Value::Null) } else { self.runner.run(self.document.at(doc, score)) }
     }
 
     pub(super) fn number(&mut self, doc: DocId, score: Score) -> Result<f64> {
-        self.runner.run_number(self.document.at(doc, score))
+        if self.document.hides(doc) { Ok(0.0) } else { self.runner.run_number(self.document.at(doc, score)) }
     }
 
     pub(super) fn test(&mut self, doc: DocId) -> Result<bool> {
-        self.runner.run_bool(self.document.at(doc, 0.0))
+        if self.document.hides(doc) { Ok(false) } else { self.runner.run_bool(self.document.at(doc, 0.0)) }
     }
 }

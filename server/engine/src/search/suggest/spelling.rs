@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 use tantivy::query::FuzzyTermQuery;
-use tantivy::schema::{Field, IndexRecordOption};
+use tantivy::schema::Field;
 use tantivy::{InvertedIndexReader, Term};
 
 /// The most tokens that one suggester corrects.
@@ -115,6 +115,7 @@ fn read_frequency(field: ObjectField<'_>, name: &str) -> Result<f32> {
 
 /// The terms of one field on a shard. It is empty for a field without string terms.
 pub(super) struct Dictionary {
+    shard: ShardSearcher,
     field: Option<Field>,
     segments: Vec<Arc<InvertedIndexReader>>,
     has_frequencies: bool,
@@ -129,21 +130,25 @@ impl Dictionary {
         let readers = shard.searcher.segment_readers().iter().filter_map(|segment| Some(segment.inverted_index(recorded.and(field)?)));
         let segments = readers.collect::<tantivy::Result<_>>().map_err(index_error)?;
         Ok(Dictionary {
+            shard: shard.clone(),
             field,
             segments,
             has_frequencies: recorded.is_some_and(|recorded| recorded.has_freq()),
-            documents: shard.documents(),
+            documents: shard.counted_documents(),
         })
     }
 
     /// Returns the number of tokens in all documents.
     pub(super) fn tokens(&self) -> u64 {
-        self.segments.iter().map(|segment| segment.total_num_tokens()).sum()
+        self.field.filter(|_| !self.segments.is_empty()).and_then(|field| self.shard.tokens(field).ok()).unwrap_or(0)
     }
 
     /// Returns the number of distinct terms. For several segments it is unknown, and OpenSearch takes the number of documents.
     pub(super) fn distinct_terms(&self) -> u64 {
-        if let [only] = self.segments.as_slice() { only.terms().num_terms() as u64 } else { self.documents }
+        let ([only], Some(field)) = (self.segments.as_slice(), self.field) else { return self.documents };
+        self.shard
+            .visible_postings(field)
+            .map_or(self.documents, |visible| visible.map_or(only.terms().num_terms() as u64, |sums| sums.terms))
     }
 
     /// Converts a number of documents or, below 1, a share of them to a number.
@@ -151,8 +156,12 @@ impl Dictionary {
         if frequency >= 1.0 { frequency } else { frequency * self.documents as f32 }
     }
 
+    fn term(&self, text: &str) -> Option<Term> {
+        self.field.filter(|_| !self.segments.is_empty()).map(|field| Term::from_field_text(field, text))
+    }
+
     pub(super) fn doc_freq(&self, term: &str) -> Result<u64> {
-        self.segments.iter().map(|segment| Ok(segment.terms().get(term)?.map_or(0, |info| u64::from(info.doc_freq)))).sum()
+        self.term(term).map_or(Ok(0), |term| self.shard.doc_freq(&term).map_err(index_error))
     }
 
     /// Returns how often `term` occurs in all documents, which takes a pass over its postings.
@@ -160,16 +169,7 @@ impl Dictionary {
         if !self.has_frequencies {
             return self.doc_freq(term);
         }
-        let mut total = 0;
-        for segment in &self.segments {
-            let Some(info) = segment.terms().get(term)? else { continue };
-            let mut blocks = segment.read_block_postings_from_terminfo(&info, IndexRecordOption::WithFreqs)?;
-            while !blocks.docs().is_empty() {
-                total += blocks.freqs().iter().copied().map(u64::from).sum::<u64>();
-                blocks.advance();
-            }
-        }
-        Ok(total)
+        self.term(term).map_or(Ok(0), |term| self.shard.occurrences(&term).map_err(index_error))
     }
 
     /// Returns the best `size` corrections of `token`.
@@ -210,10 +210,13 @@ impl Dictionary {
         let Some(field) = self.field else { return Ok(near) };
         let automaton = FuzzyTermQuery::new(Term::from_field_text(field, token), edits, true).automaton().map_err(index_error)?;
         let prefix: String = token.chars().take(prefix_length).collect();
-        for segment in &self.segments {
+        for (segment, reader) in self.segments.iter().zip(self.shard.searcher.segment_readers()) {
             let mut terms = segment.terms().search(&automaton).ge(&prefix).lt(past(prefix.as_bytes())).into_stream()?;
             while terms.advance() {
-                *near.entry(String::from_utf8_lossy(terms.key()).into_owned()).or_default() += u64::from(terms.value().doc_freq);
+                let documents = self.shard.doc_freq_in(reader, segment, terms.value())?;
+                if documents > 0 {
+                    *near.entry(String::from_utf8_lossy(terms.key()).into_owned()).or_default() += documents;
+                }
             }
         }
         Ok(near)

@@ -6,7 +6,7 @@ use crate::shard::ShardSearcher;
 use serde_json::{Value, json};
 use tandem_common::Result;
 use tandem_common::mapping::LeafField;
-use tantivy::schema::{Field, IndexRecordOption};
+use tantivy::schema::Field;
 use tantivy::{InvertedIndexReader, Term};
 
 /// The TF-IDF score of a term in a text.
@@ -26,19 +26,16 @@ impl FieldStatistics<'_> {
     /// The documents with a term in the field.
     pub(super) fn doc_count(&self) -> Result<u64> {
         let (shard, path) = (self.shard, &self.leaf.path);
-        let mut count = u64::from(!self.unrefreshed.is_empty());
+        let count = u64::from(!self.unrefreshed.is_empty());
         if !shard.schema.is_counted(path) {
             let (present, wordless) = shard.schema.field_name_terms(path);
             return Ok(count + self.indexed(&present)?.saturating_sub(self.indexed(&wordless)?));
         }
-        for (segment, view) in shard.searcher.segment_readers().iter().zip(shard.views()) {
-            count += view.numbers(segment, path)?.map_or(0, |column| u64::from(column.documents()));
-        }
-        Ok(count)
+        Ok(count + shard.column_counts(path)?.0)
     }
 
     fn indexed(&self, term: &Term) -> Result<u64> {
-        self.shard.searcher.doc_freq(term).map_err(index_error)
+        self.shard.doc_freq(term).map_err(index_error)
     }
 
     pub(super) fn doc_freq(&self, text: &str) -> Result<u64> {
@@ -51,21 +48,21 @@ impl FieldStatistics<'_> {
             return self.doc_freq(text);
         }
         let term = Term::from_field_text(self.field, text);
-        let mut sum = self.unrefreshed.get(text).map_or(0, Vec::len) as u64;
-        for segment in self.shard.searcher.segment_readers() {
-            sum += segment.inverted_index(self.field).and_then(|index| sum_term_freq(&index, &term)).map_err(index_error)?;
-        }
-        Ok(sum)
+        Ok(self.unrefreshed.get(text).map_or(0, Vec::len) as u64 + self.shard.occurrences(&term).map_err(index_error)?)
     }
 
     pub(super) fn to_json(&self) -> Result<Value> {
         let mut postings = self.unrefreshed.len() as u64;
         let mut tokens = self.unrefreshed.values().map(Vec::len).sum::<usize>() as u64;
         let key = format!("sum_doc_freq {}", self.leaf.path);
-        for (segment, view) in self.shard.searcher.segment_readers().iter().zip(self.shard.views()) {
-            let index = segment.inverted_index(self.field).map_err(index_error)?;
-            tokens += index.total_num_tokens();
-            postings += *view.derived.get(&key, |_| size_of::<u64>(), || sum_doc_freq(&index).map_err(index_error))?;
+        if let Some(visible) = self.shard.visible_postings(self.field)? {
+            (postings, tokens) = (postings + visible.documents, tokens + visible.occurrences);
+        } else {
+            for (segment, view) in self.shard.searcher.segment_readers().iter().zip(self.shard.views()) {
+                let index = segment.inverted_index(self.field).map_err(index_error)?;
+                tokens += index.total_num_tokens();
+                postings += *view.derived.get(&key, |_| size_of::<u64>(), || sum_doc_freq(&index).map_err(index_error))?;
+            }
         }
         let sum_ttf = if self.leaf.field_type.is_text() { tokens } else { postings };
         Ok(json!({"sum_doc_freq": postings, "doc_count": self.doc_count()?, "sum_ttf": sum_ttf}))
@@ -76,16 +73,6 @@ fn sum_doc_freq(index: &InvertedIndexReader) -> tantivy::Result<u64> {
     let (mut terms, mut sum) = (index.terms().stream()?, 0);
     while terms.advance() {
         sum += u64::from(terms.value().doc_freq);
-    }
-    Ok(sum)
-}
-
-fn sum_term_freq(index: &InvertedIndexReader, term: &Term) -> tantivy::Result<u64> {
-    let Some(mut blocks) = index.read_block_postings(term, IndexRecordOption::WithFreqs)? else { return Ok(0) };
-    let mut sum = 0;
-    while !blocks.docs().is_empty() {
-        sum += blocks.freqs().iter().copied().map(u64::from).sum::<u64>();
-        blocks.advance();
     }
     Ok(sum)
 }

@@ -7,7 +7,9 @@
 //! block, and decodes a block at once. Code that visits many documents should work block by block.
 
 mod derived;
+mod files;
 mod kept;
+mod masked;
 mod numbers;
 mod packed;
 mod runs;
@@ -16,16 +18,18 @@ mod tests;
 
 pub(crate) use derived::Derived;
 pub(crate) use kept::{Asked, KeptFilters, KeptMatches};
+pub(crate) use masked::MaskedColumn;
 pub(crate) use numbers::{BlockBits, GROUP, NumberColumn, first_bits, places};
 pub(crate) use packed::{BLOCK, Steps};
 pub(crate) use runs::Run;
 
 use super::vectors::SegmentVectors;
+use files::SegmentFiles;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 use tandem_common::{Error, Result};
-use tantivy::columnar::StrColumn;
+use tantivy::columnar::{DynamicColumn, DynamicColumnHandle, StrColumn};
 use tantivy::index::SegmentId;
 use tantivy::schema::Field;
 use tantivy::{DocId, SegmentReader};
@@ -39,6 +43,12 @@ pub(crate) fn seq_no_of(numbers: Option<&NumberColumn>, doc: DocId) -> i64 {
     numbers.and_then(|numbers| numbers.first(doc)).map_or(i64::MAX, tantivy::u64_to_i64)
 }
 
+/// What field-level security makes of a column.
+pub(crate) enum ColumnRule {
+    Hidden,
+    Masked(MaskedColumn),
+}
+
 /// The open columns of one segment.
 #[derive(Default)]
 pub(crate) struct SegmentView {
@@ -49,9 +59,25 @@ pub(crate) struct SegmentView {
     vectors: OnceLock<Vec<Arc<SegmentVectors>>>,
     pub(crate) filters: KeptFilters,
     pub(crate) derived: Derived,
+    pub(crate) files: SegmentFiles,
+    /// By path.
+    rules: HashMap<Box<str>, ColumnRule>,
 }
 
 impl SegmentView {
+    /// Returns a view of the same segment that obeys these rules, and shares no cache with this one.
+    pub(crate) fn under(&self, rules: HashMap<Box<str>, ColumnRule>) -> SegmentView {
+        SegmentView { files: self.files.clone(), rules, ..SegmentView::default() }
+    }
+
+    fn handles(&self, segment: &SegmentReader, path: &str) -> Result<Vec<DynamicColumnHandle>> {
+        match self.rules.get(path) {
+            None => segment.fast_fields().dynamic_column_handles(path).map_err(failed),
+            Some(ColumnRule::Hidden) => Ok(Vec::new()),
+            Some(ColumnRule::Masked(column)) => column.handles(segment, path),
+        }
+    }
+
     /// The column of a field as numbers; `None` where no document has a value. Blocking the first time.
     ///
     /// # Errors
@@ -60,7 +86,7 @@ impl SegmentView {
         if let Some(known) = self.numbers.lock().get(path) {
             return Ok(known.clone());
         }
-        let handles = segment.fast_fields().dynamic_column_handles(path).map_err(failed)?;
+        let handles = self.handles(segment, path)?;
         let opened = match handles.first() {
             Some(handle) => NumberColumn::open(handle, segment.max_doc())?.map(Arc::new),
             None => None,
@@ -77,7 +103,13 @@ impl SegmentView {
         if let Some(known) = self.texts.lock().get(path) {
             return Ok(known.clone());
         }
-        let opened = segment.fast_fields().str(path).map_err(failed)?;
+        let opened = match self.rules.contains_key(path) {
+            false => segment.fast_fields().str(path).map_err(failed)?,
+            true => match self.handles(segment, path)?.first().map(DynamicColumnHandle::open).transpose()? {
+                Some(DynamicColumn::Str(column)) => Some(column),
+                _ => None,
+            },
+        };
         self.texts.lock().insert(path.into(), opened.clone());
         Ok(opened)
     }
@@ -86,9 +118,9 @@ impl SegmentView {
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(crate) fn vectors(&self, segment: &SegmentReader, field: Field) -> Result<Option<Arc<SegmentVectors>>> {
+    pub(crate) fn vectors(&self, field: Field) -> Result<Option<Arc<SegmentVectors>>> {
         if self.vectors.get().is_none() {
-            let opened = SegmentVectors::open(segment).map_err(failed)?;
+            let opened = SegmentVectors::of_files(&|extension| self.files.open(extension)).map_err(failed)?;
             self.vectors.get_or_init(|| opened.into_iter().map(Arc::new).collect());
         }
         Ok(self.vectors.get().into_iter().flatten().find(|vectors| vectors.field() == field).cloned())
@@ -118,8 +150,9 @@ impl SegmentViews {
     /// them.
     pub(crate) fn of(&self, segments: &[SegmentReader]) -> Arc<[Arc<SegmentView>]> {
         let mut kept = self.kept.lock();
+        let new = |segment: &SegmentReader| Arc::new(SegmentView { files: SegmentFiles::of(segment), ..SegmentView::default() });
         let views: Arc<[Arc<SegmentView>]> =
-            segments.iter().map(|segment| Arc::clone(kept.entry(segment.segment_id()).or_default())).collect();
+            segments.iter().map(|segment| Arc::clone(kept.entry(segment.segment_id()).or_insert_with(|| new(segment)))).collect();
         if kept.len() > segments.len() {
             kept.retain(|id, _| segments.iter().any(|segment| segment.segment_id() == *id));
         }

@@ -2,7 +2,8 @@
 
 use super::file::{FieldInfo, GRAPHS, VECTORS, component, sections};
 use super::graph::{Beam, Graph, Neighbor, Points, Visited};
-use tantivy::directory::OwnedBytes;
+use tantivy::directory::error::OpenReadError;
+use tantivy::directory::{FileSlice, OwnedBytes};
 use tantivy::schema::Field;
 use tantivy::{DocId, SegmentReader};
 
@@ -16,12 +17,17 @@ pub(crate) struct SegmentVectors {
 impl SegmentVectors {
     /// Opens all vector fields of a segment.
     pub(crate) fn open(segment: &SegmentReader) -> tantivy::Result<Vec<Self>> {
-        let graphs = sections(segment.open_read(component(GRAPHS)))?;
+        Self::of_files(&|extension| segment.open_read(component(extension)))
+    }
+
+    /// As [`Self::open`], from the files that `open` returns for their extensions.
+    pub(crate) fn of_files(open: &dyn Fn(&str) -> Result<FileSlice, OpenReadError>) -> tantivy::Result<Vec<Self>> {
+        let graphs = sections(open(GRAPHS))?;
         let with_graph = |(info, bytes): (FieldInfo, OwnedBytes)| {
             let graph = graphs.iter().find(|(of, _)| of.field == info.field).map(|(_, graph)| graph.clone());
             Self { graph, ..Self::without_graph(info, bytes) }
         };
-        Ok(sections(segment.open_read(component(VECTORS)))?.into_iter().map(with_graph).collect())
+        Ok(sections(open(VECTORS))?.into_iter().map(with_graph).collect())
     }
 
     pub(super) fn without_graph(info: FieldInfo, section: OwnedBytes) -> Self {

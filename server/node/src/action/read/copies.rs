@@ -138,8 +138,8 @@ pub(in crate::action) async fn of_shard(
     let preference = if without_manager { &Preference::Primary { only: false } } else { preference };
     // An index copied from another cluster is not readable until all of its shards have been copied.
     let is_part = |state: &ClusterState| {
-        let copied = index.origin != IndexOrigin::Empty;
-        copied && state.index_by_uuid(&index.uuid).is_some_and(|now| now.origin != IndexOrigin::Empty && !now.was_whole())
+        let is_copied = |index: &IndexMetadata| !matches!(index.origin, IndexOrigin::Empty | IndexOrigin::Snapshot(_));
+        is_copied(index) && state.index_by_uuid(&index.uuid).is_some_and(|now| is_copied(now) && !now.was_whole())
     };
     let find = |state: &ClusterState| {
         if is_part(state) {

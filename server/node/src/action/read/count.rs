@@ -16,5 +16,6 @@ pub async fn execute(services: &Services, context: &Context, request: SearchRequ
     request.source.track_total_hits = Some(TrackTotalHits::Exact);
     // A count and a search for the same query differ in cost.
     request.source.shape = !request.source.shape;
+    search::cut(services, context, &mut request)?;
     search::run(services, context, request).await
 }

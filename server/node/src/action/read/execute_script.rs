@@ -1,7 +1,7 @@
 //! `cluster:admin/scripts/painless/execute`: runs a script alone, or on a document that the request supplies.
 
 use super::shard_read::{self, ShardRead};
-use super::{get, lookups};
+use super::{get, lookups, permission};
 use crate::action::Services;
 use serde_json::Value;
 use tandem_common::script::StoredScripts;
@@ -46,8 +46,7 @@ pub async fn execute(services: &Services, context: &Context, script: Script, scr
         ExecuteContext::Filter(setup) => (true, setup),
         ExecuteContext::Score(setup) => (false, setup),
     };
-    let state = services.cluster.state();
-    let index = get::single_index(&state, &index)?;
+    let index = get::permitted_index(services, context, ScriptTrial::ACTION, &index)?;
     lookups::resolve_in(services, context, &[&index.name], &[], &mut search).await?;
     shard_read::execute(services, context, (&index, 0), None, &ScriptTrial { script, is_filter, document, search }).await
 }
@@ -58,6 +57,7 @@ fn run_alone(script: &Script) -> Result<Value> {
 
 impl ShardRead for ScriptTrial {
     const NAME: &'static str = "_execute";
+    const ACTION: &'static str = permission::SEARCH;
     type Answer = Value;
 
     fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Value> {

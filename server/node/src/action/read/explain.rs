@@ -43,7 +43,7 @@ pub async fn execute(services: &Services, context: &Context, request: ExplainReq
     if source.query.is_none() {
         return Err(Error::invalid_request("query is missing"));
     }
-    let index = get::single_index(&services.cluster.state(), &document.index)?;
+    let index = get::permitted_index(services, context, Explain::ACTION, &document.index)?;
     let routing = match index.aliases.get(&document.index) {
         Some(alias) => alias.routing_for(&document.index, document.routing.clone())?,
         None => document.routing.clone(),
@@ -62,7 +62,7 @@ pub async fn execute(services: &Services, context: &Context, request: ExplainReq
 
     let is_wanted = document.stored_fields.is_some() || document.source_filter.as_ref().is_some_and(|filter| !filter.is_off());
     let document = match is_wanted && explanation.is_some() {
-        true => Some(get::execute(services, context, GetRequest { realtime: false, ..document }).await?),
+        true => Some(get::read(services, context, Explain::ACTION, GetRequest { realtime: false, ..document }).await?),
         false => None,
     };
     Ok(ExplainResponse { index: index.name.clone(), matched: matched.unwrap_or(false), explanation, document })
@@ -77,6 +77,7 @@ pub(super) struct Explain {
 
 impl ShardRead for Explain {
     const NAME: &'static str = "_explain";
+    const ACTION: &'static str = "indices:data/read/explain";
     type Answer = Option<(bool, Box<RawValue>)>;
 
     fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Self::Answer> {

@@ -4,7 +4,7 @@ use super::contexts::remote;
 use super::shard_read::{self, ShardRead};
 use super::{can_match, msearch};
 use crate::action::resolve::{self, Purpose};
-use crate::action::{IndexNames, Services};
+use crate::action::{IndexNames, Services, access};
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -13,10 +13,12 @@ use std::sync::Arc;
 use tandem_cluster::IndexMetadata;
 use tandem_cluster::state::IndexState;
 use tandem_common::env::clock;
-use tandem_common::mapping::FieldCapability;
+use tandem_common::mapping::{FieldCapability, Mapping};
+use tandem_common::security::Restrictions;
 use tandem_common::{Context, Error, Result, Settings, blocking};
-use tandem_engine::search::SearchSource;
+use tandem_engine::search::{Restriction, SearchSource};
 use tandem_engine::shard::ShardSearcher;
+use tandem_engine::shard::searcher::FieldRules;
 
 /// The fields to describe.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -29,6 +31,13 @@ pub struct FieldCapsRequest {
     pub include_unmapped: bool,
     /// A query. Indices in which it cannot match are left out.
     pub index_filter: Option<Value>,
+}
+
+impl FieldCapsRequest {
+    /// Leaves only the indices whose fields the user may list.
+    pub(super) fn cut(self, services: &Services, context: &Context) -> Result<Self> {
+        Ok(Self { indices: access::cut(services, context, &[IndexFilter::ACTION], &self.indices)?, ..self })
+    }
 }
 
 /// The merged capabilities.
@@ -65,6 +74,7 @@ pub async fn execute(services: &Services, context: &Context, request: FieldCapsR
     if let Some(filter) = &request.index_filter {
         SearchSource::parse(&json!({"query": filter}))?;
     }
+    let request = request.cut(services, context)?;
     let (local, remotes) = remote::split(services, &request.indices.names);
     let part = |names| FieldCapsRequest { indices: IndexNames { names, options: request.indices.options }, ..request.clone() };
     let is_only_remote = local.is_empty() && !remotes.is_empty();
@@ -98,7 +108,13 @@ pub(super) async fn in_cluster(services: &Services, context: &Context, request: 
         }
         indices = kept;
     }
-    blocking::run(move || Ok(FieldCapsResponse::of(&indices, &request.fields))).await
+    let mut described = Vec::with_capacity(indices.len());
+    for index in indices {
+        access::require_index(services, context, &[IndexFilter::ACTION], &index.name)?;
+        let rules = access::restrictions(services, context, &index)?;
+        described.push((index, rules));
+    }
+    blocking::run(move || FieldCapsResponse::of(&described, &request.fields)).await
 }
 
 /// Asks a shard whether a query may match in it.
@@ -122,6 +138,7 @@ impl IndexFilter {
 
 impl ShardRead for IndexFilter {
     const NAME: &'static str = "index_filter";
+    const ACTION: &'static str = "indices:data/read/field_caps";
     type Answer = bool;
 
     fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<bool> {
@@ -130,16 +147,21 @@ impl ShardRead for IndexFilter {
 }
 
 impl FieldCapsResponse {
-    fn of(indices: &[Arc<IndexMetadata>], patterns: &[String]) -> Self {
+    fn of(indices: &[(Arc<IndexMetadata>, Option<Arc<Restrictions>>)], patterns: &[String]) -> Result<Self> {
         let mut response = Self::default();
-        for index in indices {
+        for (index, restrictions) in indices {
             let name = Arc::from(index.name.as_str());
-            for (field, capability) in index.mapping.capabilities(patterns) {
+            let rules = restrictions.as_deref().map(FieldRules::of).transpose().map_err(Restriction::failed)?.flatten();
+            let narrowed = rules.as_ref().map(|rules| rules.narrow(&index.mapping));
+            let mapping: &Mapping = narrowed.as_ref().unwrap_or(&index.mapping);
+            for (field, mut capability) in mapping.capabilities(patterns) {
+                capability.searchable &=
+                    !rules.as_ref().is_some_and(|rules| mapping.field(&field).is_some_and(|(_, leaf)| rules.masks(leaf)));
                 response.fields.entry(field).or_default().entry(capability.type_name.to_owned()).or_default().add(&name, capability);
             }
             response.indices.push(name);
         }
-        response
+        Ok(response)
     }
 
     fn add_remote(&mut self, alias: &str, remote: Self) {

@@ -1,8 +1,9 @@
 //! `indices:data/read/get`: one document by its id.
 
 use super::copies::{self, Preference};
+use super::{permission, shards};
 use crate::action::resolve::{self, Purpose};
-use crate::action::{IndexNames, Services};
+use crate::action::{IndexNames, Services, access};
 use crate::indices::ShardKey;
 use bytes::Bytes;
 use serde_json::{Map, Value};
@@ -11,10 +12,13 @@ use std::time::Duration;
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock;
 use tandem_common::planted::{self, Bug};
-use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo};
-use tandem_engine::search::{SourceFilter, StoredValues};
-use tandem_engine::shard::GetResult;
+use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo, blocking};
+use tandem_engine::search::{Restriction, SourceFilter, StoredValues};
+use tandem_engine::shard::{GetResult, IndexShard};
 use tandem_proto::shard as wire;
+
+/// The permission to get a document.
+pub(super) const GET: &str = "indices:data/read/get";
 
 /// How long a realtime get without a known primary waits for a pending operation to be acknowledged.
 const UNHEARD_WAIT: Duration = Duration::from_millis(100);
@@ -78,6 +82,12 @@ pub struct FoundDocument {
 /// No such index, missing routing, a version conflict. A missing document is not an error.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: GetRequest) -> Result<GetResponse> {
+    read(services, context, GET, request).await
+}
+
+/// Gets a document for a user who needs `action` on its index.
+#[tandem_common::boxed]
+pub(super) async fn read(services: &Services, context: &Context, action: &str, request: GetRequest) -> Result<GetResponse> {
     if request.id.is_empty() {
         return Err(Error::illegal_argument("Ids can't be empty"));
     }
@@ -85,7 +95,8 @@ pub async fn execute(services: &Services, context: &Context, request: GetRequest
         return Err(Error::illegal_argument("[consistency=linearizable] and [realtime=false] exclude each other"));
     }
     let state = services.cluster.state();
-    let index = single_index(&state, &request.index)?;
+    let index = permitted_index(services, context, action, &request.index)?;
+    let restriction = permission::admit(services, context, action, &index).await?;
     resolve::refuse_blocked(&index.name, state.read_blocks(&index))?;
     let mut request = request;
     request.realtime &= !planted::is(Bug::RealtimeIgnored);
@@ -96,7 +107,7 @@ pub async fn execute(services: &Services, context: &Context, request: GetRequest
         return Err(Error::RoutingMissing { index: index.name.clone(), id: request.id });
     }
     let number = resolve::shard_of(&index, &request.id, request.routing.as_deref());
-    let result = find(services, context, &index, number, &request).await?;
+    let result = find(services, context, (&index, number), &request, restriction.as_ref()).await?;
     let Some(result) = result else {
         return Ok(GetResponse { index: index.name.clone(), id: request.id, found: None, fields: Map::new() });
     };
@@ -123,9 +134,9 @@ pub async fn execute(services: &Services, context: &Context, request: GetRequest
 async fn find(
     services: &Services,
     context: &Context,
-    index: &IndexMetadata,
-    number: u32,
+    (index, number): (&IndexMetadata, u32),
     request: &GetRequest,
+    restriction: Option<&Arc<Restriction>>,
 ) -> Result<Option<GetResult>> {
     let asked = Preference::parse(request.preference.as_deref())?;
     let preference = match request {
@@ -138,8 +149,8 @@ async fn find(
     let mut copies = copies::Round::new(services, context, (index, number), &preference, context.remaining());
     loop {
         let found = match copies.next().await?.address {
-            None => get_here(services, context, &key, request).await,
-            Some(address) => get_there(services, context, &key, &address, request).await,
+            None => get_here(services, context, &key, request, restriction).await,
+            Some(address) => get_there(services, context, &key, &address, request, restriction).await,
         };
         match found {
             Ok(found) => return Ok(found),
@@ -148,7 +159,48 @@ async fn find(
     }
 }
 
-async fn get_here(services: &Services, context: &Context, key: &ShardKey, request: &GetRequest) -> Result<Option<GetResult>> {
+async fn get_here(
+    services: &Services,
+    context: &Context,
+    key: &ShardKey,
+    request: &GetRequest,
+    restriction: Option<&Arc<Restriction>>,
+) -> Result<Option<GetResult>> {
+    match (get_whole(services, context, key, request).await?, restriction) {
+        ((shard, Some(found)), Some(restriction)) => visible_part(services, &shard, found, &request.id, Arc::clone(restriction)).await,
+        ((_, found), _) => Ok(found),
+    }
+}
+
+/// Returns what the user may see of a document. Only a searcher can tell whether a query matches it, so under document-level security a
+/// document that is not refreshed yet causes a refresh.
+#[tandem_common::boxed]
+async fn visible_part(
+    services: &Services,
+    shard: &IndexShard,
+    found: GetResult,
+    id: &str,
+    restriction: Arc<Restriction>,
+) -> Result<Option<GetResult>> {
+    if restriction.rules.dls.is_empty() {
+        return blocking::run(move || match restriction.field_rules()? {
+            Some(rules) => Ok(Some(GetResult { source: rules.filter_source(&found.source)?, ..found })),
+            None => Ok(Some(found)),
+        })
+        .await;
+    }
+    if shard.searcher().checkpoint < found.seq_no {
+        shard.refresh().await?;
+    }
+    let (searcher, id) = (shard.searcher(), id.to_owned());
+    let settings = shards::index_settings(services, &searcher.shard.index_uuid)?;
+    blocking::run(move || restriction.apply(&searcher, &settings)?.get(&id)).await
+}
+
+/// The copy that was read, and what it has.
+type Read = (Arc<IndexShard>, Option<GetResult>);
+
+async fn get_whole(services: &Services, context: &Context, key: &ShardKey, request: &GetRequest) -> Result<Read> {
     let shard = match request.realtime || request.linearizable {
         true => match services.indices.active_primary(key) {
             Ok((shard, _)) => shard,
@@ -171,17 +223,19 @@ async fn get_here(services: &Services, context: &Context, key: &ShardKey, reques
     if request.refresh {
         shard.refresh().await?;
     }
-    shard.get(&request.id, request.realtime, context.deadline).await
+    let found = shard.get(&request.id, request.realtime, context.deadline).await?;
+    Ok((shard, found))
 }
 
 /// Reads the document from the local copy while no cluster manager can confirm the primary. If a pending operation is not acknowledged in
 /// time, falls back to a non-realtime get, which does not see it.
-async fn get_as_known(services: &Services, context: &Context, key: &ShardKey, request: &GetRequest) -> Result<Option<GetResult>> {
+async fn get_as_known(services: &Services, context: &Context, key: &ShardKey, request: &GetRequest) -> Result<Read> {
     let shard = services.indices.serving(context, key).await?;
-    match shard.get(&request.id, true, context.deadline.min(clock::now() + UNHEARD_WAIT)).await {
+    let found = match shard.get(&request.id, true, context.deadline.min(clock::now() + UNHEARD_WAIT)).await {
         Err(Error::Timeout { .. }) => shard.get(&request.id, false, context.deadline).await,
         found => found,
-    }
+    };
+    Ok((shard, found?))
 }
 
 async fn get_there(
@@ -190,6 +244,7 @@ async fn get_there(
     key: &ShardKey,
     address: &str,
     request: &GetRequest,
+    restriction: Option<&Arc<Restriction>>,
 ) -> Result<Option<GetResult>> {
     let message = wire::GetRequest {
         index_uuid: key.0.to_string(),
@@ -198,6 +253,7 @@ async fn get_there(
         realtime: request.realtime,
         refresh: request.refresh,
         linearizable: request.linearizable,
+        restriction: permission::to_wire(restriction)?,
     };
     let calls = services.cluster.peers().shards(address);
     let answer = services.cluster.while_member(address, calls.get(message, context.remaining())).await?;
@@ -228,7 +284,8 @@ pub async fn answer(services: &Services, context: &Context, request: wire::GetRe
         source_filter: None,
         stored_fields: None,
     };
-    let found = get_here(services, context, &(IndexUuid(request.index_uuid), request.shard), &asked).await?;
+    let restriction = permission::from_wire(&request.restriction)?;
+    let found = get_here(services, context, &(IndexUuid(request.index_uuid), request.shard), &asked, restriction.as_ref()).await?;
     Ok(wire::GetResponse {
         found: found.map(|found| wire::Document {
             version: found.version,
@@ -240,8 +297,17 @@ pub async fn answer(services: &Services, context: &Context, request: wire::GetRe
     })
 }
 
-/// Resolves an index name or alias to exactly one index.
-pub(super) fn single_index(state: &ClusterState, name: &str) -> Result<Arc<IndexMetadata>> {
+/// Resolves an index name or alias to exactly one index. A user without `action` on it does not learn whether it exists.
+pub(super) fn permitted_index(services: &Services, context: &Context, action: &str, name: &str) -> Result<Arc<IndexMetadata>> {
+    access::require_index(services, context, &[action], name)?;
+    single_index(&services.cluster.state(), name)
+}
+
+fn single_index(state: &ClusterState, name: &str) -> Result<Arc<IndexMetadata>> {
+    if state.data_streams.contains_key(name) {
+        let detail = "a data stream cannot be read by id; name its backing index".into();
+        return Err(Error::IndexNotFoundBecause { index: name.to_owned(), detail });
+    }
     if name.contains('*') || name == "_all" {
         return Err(Error::IndexNotFoundForWrite { index: name.to_owned() });
     }

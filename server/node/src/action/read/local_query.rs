@@ -3,6 +3,7 @@
 use super::can_match;
 use super::light::{self, LightSearches};
 use crate::action::Services;
+use crate::action::monitor::slow_log;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::{clock, simulation};
@@ -13,8 +14,8 @@ use tandem_common::settings::catalogue::{
 };
 use tandem_common::{Checkpoint, Error, Result, Settings, blocking};
 use tandem_engine::search::{
-    AggregationLimits, Awaited, HeldMemory, Hit, QueryResult, SearchSource, Suggested, Wanted, fetch_phase, query_phase_cancellable,
-    reduce, suggest, to_wire,
+    AggregationLimits, Awaited, HeldMemory, Hit, QueryResult, Restriction, SearchSource, Suggested, Wanted, fetch_phase,
+    query_phase_cancellable, reduce, suggest, to_wire,
 };
 use tandem_engine::shard::{IndexShard, ShardSearcher};
 
@@ -58,6 +59,8 @@ pub(super) struct LocalQuery {
     pub(super) searcher: Option<ShardSearcher>,
     /// Whether the shard may count as skipped.
     pub(super) pre_filter: bool,
+    /// What to hide of the searcher.
+    pub(super) restriction: Option<Arc<Restriction>>,
 }
 
 impl LocalQuery {
@@ -77,6 +80,7 @@ impl LocalQuery {
             with_hits: false,
             searcher: None,
             pre_filter: false,
+            restriction: None,
         }
     }
 
@@ -92,7 +96,8 @@ impl LocalQuery {
         if self.searcher.is_none() {
             self.shard.begin_search().await;
         }
-        let Some(light) = light else { return self.run_beside(awaited).await };
+        // Restricting a new searcher takes a pass over the shard.
+        let Some(light) = light.filter(|_| self.restriction.is_none()) else { return self.run_beside(awaited).await };
         let kind = light::kind_of(self.shard.shard_id(), &self.source);
         if light.expects(kind) && self.ends_when_told() && !simulation::is_active() {
             let wanted = Wanted::within(light::LIMIT);
@@ -125,8 +130,12 @@ impl LocalQuery {
 
     fn search(&self, wanted: &Wanted, awaited: usize) -> Result<QueriedHere> {
         let Self { shard, source, settings, now_millis, .. } = self;
-        let searcher = self.searcher.clone().unwrap_or_else(|| shard.searcher());
+        let _running = shard.running_query();
         let began = clock::now();
+        let mut searcher = self.searcher.clone().unwrap_or_else(|| shard.searcher());
+        if let Some(restriction) = &self.restriction {
+            searcher = restriction.apply(&searcher, settings)?;
+        }
         let mut result = match source.is_only_suggest() {
             true => QueryResult::nothing(),
             false => {
@@ -136,8 +145,14 @@ impl LocalQuery {
         if wanted.was_given_up() {
             return Err(Error::TaskCancelled { reason: "nobody waits for the search".to_owned() });
         }
+        let suggesting = (!source.suggest.is_empty()).then(clock::now);
         let suggested = suggest(&searcher, source, *now_millis, settings)?;
-        shard.count_query(clock::now().saturating_duration_since(began), &source.stats_groups);
+        let queried = clock::now();
+        if let Some(suggesting) = suggesting {
+            shard.count_suggest(queried.saturating_duration_since(suggesting));
+        }
+        shard.count_query(queried.saturating_duration_since(began), &source.stats_groups);
+        slow_log::query(shard.shard_id(), settings, source, queried.saturating_duration_since(began), result.total);
         let checkpoint = source.reports_checkpoint.then(|| checkpoint_of(shard, &searcher));
         let hits = if self.with_hits { self.fetch_all(&searcher, &mut result)? } else { Vec::new() };
         let may_skip = self.pre_filter && result.top_docs.is_empty() && result.total.unwrap_or(0) == 0;
@@ -156,12 +171,16 @@ impl LocalQuery {
             return Ok(Vec::new());
         }
         let began = clock::now();
+        let _running = self.shard.running_fetch();
         let hits = fetch_phase(searcher, &self.source, &top_docs, self.now_millis, &self.settings)?;
-        self.shard.count_fetch(clock::now().saturating_duration_since(began), &self.source.stats_groups);
+        let took = clock::now().saturating_duration_since(began);
+        self.shard.count_fetch(took, &self.source.stats_groups);
+        slow_log::fetch(self.shard.shard_id(), &self.settings, &self.source, took);
         Ok(hits)
     }
 
-    /// Returns the result from the request cache, or runs `search` and caches its result if allowed.
+    /// Returns the result from the request cache, or runs `search` and caches its result if allowed. Each restricted searcher has entries of
+    /// its own.
     fn cached(&self, searcher: &ShardSearcher, search: impl FnOnce() -> Result<QueryResult>) -> Result<QueryResult> {
         let enabled = REQUEST_CACHE_ENABLE.get(&self.settings);
         let Some(mut key) = self.source.cache_key(enabled) else { return search() };

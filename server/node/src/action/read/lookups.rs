@@ -1,7 +1,7 @@
 //! Looks up what a search refers to, once for all its shards: documents, stored scripts and cluster settings.
 
 use super::get::{self, GetRequest};
-use super::shards;
+use super::{permission, shards};
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
 use serde_json::Value;
@@ -72,6 +72,7 @@ pub(super) async fn resolve_in(
 
 async fn document(services: &Services, context: &Context, searched: &[&str], lookup: &Lookup) -> Result<Option<bytes::Bytes>> {
     let named = lookup.index.as_deref();
+    let action = if named.is_some() { get::GET } else { permission::SEARCH };
     for index in if named.is_some() { named.as_slice() } else { searched } {
         let request = GetRequest {
             index: (*index).to_owned(),
@@ -85,7 +86,7 @@ async fn document(services: &Services, context: &Context, searched: &[&str], loo
             source_filter: None,
             stored_fields: None,
         };
-        if let Some(found) = get::execute(services, context, request).await?.found {
+        if let Some(found) = get::read(services, context, action, request).await?.found {
             return Ok(found.source);
         }
     }

@@ -10,6 +10,6 @@ pub async fn execute(services: &Services, context: &Context, requests: Vec<GetRe
     if requests.is_empty() {
         return Err(Error::invalid_request("no documents to get"));
     }
-    let running = requests.into_iter().map(|request| get::execute(services, context, request));
+    let running = requests.into_iter().map(|request| get::read(services, context, "indices:data/read/mget[shard]", request));
     Ok(futures::future::join_all(running).await)
 }

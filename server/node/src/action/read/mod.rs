@@ -14,6 +14,7 @@ mod local_query;
 mod lookups;
 pub mod mget;
 pub mod msearch;
+mod permission;
 pub mod phases;
 pub mod point_in_time;
 pub mod rank_eval;

@@ -3,8 +3,10 @@
 use super::contexts::{ContextAnswer, Kind, Reader, ReaderContext, Step};
 use super::copies::{self, Copy, Preference};
 use super::local_query::{Answered, LocalQuery, QueriedHere};
+use super::permission;
 use super::shards::{self, Target};
 use crate::action::Services;
+use crate::action::monitor::slow_log;
 use crate::action::write::wire::decode;
 use std::sync::Arc;
 use tandem_cluster::IndexMetadata;
@@ -13,7 +15,7 @@ use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
 use tandem_common::{Checkpoint, Context, Error, IndexUuid, NodeId, Result, blocking};
-use tandem_engine::search::{Hit, QueryResult, SearchSource, Suggested, TopDoc, fetch_phase, from_wire, to_wire};
+use tandem_engine::search::{Hit, QueryResult, Restriction, SearchSource, Suggested, TopDoc, fetch_phase, from_wire, to_wire};
 use tandem_engine::shard::{IndexShard, ShardSearcher};
 use tandem_proto::shard as wire;
 
@@ -72,7 +74,7 @@ pub(super) struct Asking<'a> {
 }
 
 /// Tries the query phase on each copy of a shard until one succeeds. Retries briefly if no copy is available.
-pub(super) async fn query_any(asking: &Asking<'_>, target: &Target) -> Result<Found, ShardFailure> {
+pub(super) async fn query_any(asking: &Asking<'_>, target: &Target, restriction: Option<&Arc<Restriction>>) -> Result<Found, ShardFailure> {
     let Asking { services, context, preference, .. } = *asking;
     let shard = (&*target.index, target.shard);
     let failure = |error| shards::failure(services, target.index.name.clone(), target.shard, error);
@@ -80,7 +82,7 @@ pub(super) async fn query_any(asking: &Asking<'_>, target: &Target) -> Result<Fo
     loop {
         let copy = copies.next().await.map_err(failure)?;
         let asked = services.response_times.ask(&copy.node);
-        let outcome = query(asking, shard, &copy, &target.source).await;
+        let outcome = query(asking, shard, &copy, &target.source, restriction).await;
         if outcome.as_ref().is_err_and(Error::is_retryable) {
             asked.failed()
         } else {
@@ -96,13 +98,19 @@ pub(super) async fn query_any(asking: &Asking<'_>, target: &Target) -> Result<Fo
 }
 
 /// The query phase on one copy of a shard.
-async fn query(asking: &Asking<'_>, (index, number): (&IndexMetadata, u32), copy: &Copy, source: &Arc<SearchSource>) -> Result<Found> {
+async fn query(
+    asking: &Asking<'_>,
+    (index, number): (&IndexMetadata, u32),
+    copy: &Copy,
+    source: &Arc<SearchSource>,
+    restriction: Option<&Arc<Restriction>>,
+) -> Result<Found> {
     let Asking { services, context, now_millis, keep, pre_filter, .. } = *asking;
     let node = copy.node.clone();
     let Some(address) = &copy.address else {
         let shard = services.indices.serving(context, &(index.uuid.clone(), number)).await?;
         let query = LocalQuery::new(services, shard, Arc::clone(source), now_millis, Arc::clone(&index.settings));
-        let query = LocalQuery { with_hits: keep == Keep::Hits, pre_filter, ..query };
+        let query = LocalQuery { with_hits: keep == Keep::Hits, pre_filter, restriction: restriction.cloned(), ..query };
         let may_be_light = asking.is_single.then_some(&*services.light_searches);
         let QueriedHere { shard, searcher, hits, skipped, answer: (result, suggested, checkpoint, awaited), .. } =
             query.run(may_be_light).await?;
@@ -121,6 +129,7 @@ async fn query(asking: &Asking<'_>, (index, number): (&IndexMetadata, u32), copy
         now_millis,
         keep,
         pre_filter,
+        restriction: permission::to_wire(restriction)?,
     };
     let calls = services.cluster.peers().shards(address);
     let answer = services.cluster.while_member(address, calls.query(request, context.remaining())).await?;
@@ -174,8 +183,11 @@ pub(super) async fn fetch_here(
     let settings = state.indices.get(&shard.shard_id().index).map(|index| Arc::clone(&index.settings)).unwrap_or_default();
     blocking::run(move || {
         let began = clock::now();
+        let _running = shard.running_fetch();
         let found = fetch_phase(&searcher, &source, &top_docs, now_millis, &settings)?;
-        shard.count_fetch(clock::now().saturating_duration_since(began), &source.stats_groups);
+        let took = clock::now().saturating_duration_since(began);
+        shard.count_fetch(took, &source.stats_groups);
+        slow_log::fetch(shard.shard_id(), &settings, &source, took);
         Ok(found)
     })
     .await
@@ -202,7 +214,8 @@ pub async fn answer_query(services: &Services, context: &Context, request: wire:
     let settings = shards::index_settings(services, &key.0)?;
     let shard = services.indices.serving(context, &key).await?;
     let query = LocalQuery::new(services, shard, Arc::new(decode(&request.source)?), request.now_millis, settings);
-    let QueriedHere { shard, searcher, answer, skipped, .. } = LocalQuery { pre_filter: request.pre_filter, ..query }.run(None).await?;
+    let query = LocalQuery { pre_filter: request.pre_filter, restriction: permission::from_wire(&request.restriction)?, ..query };
+    let QueriedHere { shard, searcher, answer, skipped, .. } = query.run(None).await?;
     let aggregations = answer.0.aggregations.as_deref().map(to_wire).transpose()?.unwrap_or_default();
     let context_id =
         if request.keep { services.contexts.insert(services, Kind::Search, None, ReaderContext::new(key.0, shard, searcher))? } else { 0 };

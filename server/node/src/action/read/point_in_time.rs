@@ -1,8 +1,9 @@
 //! `indices:data/read/point_in_time/*`: the lifecycle of a point in time. A search with `pit` reads it.
 
 use super::contexts::{self, ContextAnswer, ContextQuestion, Kind, OpenRequest, PitInfo, Reader, Step};
+use super::permission;
 use crate::action::monitor::segments::ShardSegments;
-use crate::action::{IndexNames, Services, ShardsHeader};
+use crate::action::{IndexNames, Services, ShardsHeader, access};
 use futures::future::try_join_all;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -31,6 +32,7 @@ pub struct CreatePitRequest {
 #[tandem_common::boxed]
 pub async fn create(services: &Services, context: &Context, request: CreatePitRequest) -> Result<(PitInfo, ShardsHeader)> {
     let CreatePitRequest { indices, keep_alive, routing, preference, allow_partial } = request;
+    let indices = access::cut(services, context, &[Kind::PointInTime.action()], &indices)?;
     let kind = Kind::PointInTime;
     kind.check_keep_alive(services, keep_alive)?;
     let request =
@@ -48,7 +50,7 @@ pub async fn create(services: &Services, context: &Context, request: CreatePitRe
     Ok((pit, shards))
 }
 
-/// Lists the points in time of the nodes that respond, oldest first.
+/// Lists the points in time that the user may see on the nodes that respond, oldest first.
 #[tandem_common::boxed]
 pub async fn list(services: &Services, context: &Context) -> Vec<PitInfo> {
     let mut found = BTreeMap::new();
@@ -70,6 +72,7 @@ pub async fn delete(services: &Services, context: &Context, ids: Vec<String>) ->
     let mut deleted = Vec::new();
     for id in expanded(services, context, ids).await? {
         let answers = contexts::free(services, context, &readers_of(&id)?).await;
+        permission::none_refused(&answers)?;
         deleted.push((id, answers.iter().all(Result::is_ok)));
     }
     if is_all {
@@ -89,7 +92,11 @@ pub async fn segments(services: &Services, context: &Context, ids: Vec<String>) 
     let mut found = Vec::new();
     for id in expanded(services, context, ids).await? {
         for reader in readers_of(&id)? {
-            let Ok(ContextAnswer::Segments(segments)) = reader.run(services, context, Step::Segments).await else { continue };
+            let segments = match reader.run(services, context, Step::Segments).await {
+                Ok(ContextAnswer::Segments(segments)) => segments,
+                Err(error) if permission::is_refusal(&error) => return Err(error),
+                _ => continue,
+            };
             let (index, shard, node) = (reader.qualified_index(), reader.shard, reader.host.node);
             let copies = state.indices.get(&index).map(|index| state.copies(&index.uuid, shard)).unwrap_or_default();
             let primary = copies.iter().any(|copy| copy.primary && copy.node.as_ref() == Some(&node));

@@ -1,6 +1,7 @@
 //! `indices:data/read/scroll`: the later pages of a scroll, and its end. A search with `scroll` returns the first page.
 
 use super::contexts::{self, ContextAnswer, ContextQuestion, Kind, Reader, Step};
+use super::permission;
 use super::search::{Merge, SearchResponse, query_reader};
 use crate::action::Services;
 use std::sync::Arc;
@@ -35,7 +36,7 @@ pub async fn execute(services: &Services, context: &Context, id: String, keep_al
     Ok(response)
 }
 
-/// Frees scrolls; all of this cluster for the single id `_all`.
+/// Frees scrolls. The single id `_all` frees all of this cluster that the user may free.
 ///
 /// # Errors
 /// No id, or a malformed one.
@@ -51,6 +52,7 @@ pub async fn clear(services: &Services, context: &Context, ids: Vec<String>) -> 
             }
         }
     }
+    permission::none_refused(&answers)?;
     let freed = answers.iter().map(|answer| if let Ok(ContextAnswer::Freed(count)) = answer { *count } else { 0 }).sum();
     Ok(Cleared { succeeded: answers.iter().all(Result::is_ok), freed })
 }

@@ -3,7 +3,7 @@
 use super::copies::{self, Preference};
 use super::shards::{self, alias_filter};
 use crate::action::resolve::Purpose;
-use crate::action::{IndexNames, Services};
+use crate::action::{IndexNames, Services, access};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -50,12 +50,13 @@ pub struct SearchShardsResponse {
 #[tandem_common::boxed]
 pub async fn execute(
     services: &Services,
-    _context: &Context,
+    context: &Context,
     indices: IndexNames,
     routing: Option<&str>,
     preference: Option<&str>,
     slice: Option<Slice>,
 ) -> Result<SearchShardsResponse> {
+    let indices = access::cut(services, context, &["indices:admin/shards/search_shards"], &indices)?;
     let state = services.cluster.state();
     let mut found = SearchShardsResponse { state: Arc::clone(&state), indices: BTreeMap::new(), shards: Vec::new() };
     let mut targets = shards::targets_for(Purpose::Metadata, services, &indices, &SearchSource::default(), routing)?;

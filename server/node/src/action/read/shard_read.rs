@@ -1,6 +1,7 @@
 //! Runs a read on one copy of a shard, on whichever node has it.
 
 use super::copies::{self, Preference};
+use super::permission;
 use crate::action::Services;
 use crate::action::ask::{Question, ask};
 use crate::action::write::wire::decode;
@@ -8,10 +9,12 @@ use futures::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::IndexMetadata;
 use tandem_cluster::transport::ShardCalls;
 use tandem_common::{Context, Error, IndexUuid, Result, Settings, blocking};
+use tandem_engine::search::Restriction;
 use tandem_engine::shard::ShardSearcher;
 use tandem_proto::shard as wire;
 
@@ -29,10 +32,13 @@ const READS: &[(&str, Handler)] = &[
 pub(super) trait ShardRead: Serialize + DeserializeOwned + Sync {
     /// Identifies the read between nodes, and in error messages.
     const NAME: &'static str;
+    /// The permission that it takes on the index.
+    const ACTION: &'static str;
     /// The response.
     type Answer: Serialize + DeserializeOwned;
 
-    /// Runs on the blocking pool of the node that has the copy. `settings` are the index settings.
+    /// Runs on the blocking pool of the node that has the copy. `searcher` shows only what the user may see, and `settings` are the index
+    /// settings.
     fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Self::Answer>;
 }
 
@@ -57,7 +63,8 @@ pub(super) async fn execute<R: ShardRead>(
     preference: Option<&str>,
     read: &R,
 ) -> Result<R::Answer> {
-    let question = ReadQuestion { name: R::NAME.to_owned(), index: index.uuid.clone(), shard, read: encode(read)? };
+    let restriction = permission::admit(services, context, R::ACTION, index).await?;
+    let question = ReadQuestion { name: R::NAME.to_owned(), index: index.uuid.clone(), shard, read: encode(read)?, restriction };
     decode(ask_any(services, context, index, preference, question).await?.get().as_bytes())
 }
 
@@ -88,6 +95,8 @@ pub struct ReadQuestion {
     index: IndexUuid,
     shard: u32,
     read: Box<RawValue>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    restriction: Option<Arc<Restriction>>,
 }
 
 impl Question for ReadQuestion {
@@ -101,7 +110,11 @@ impl Question for ReadQuestion {
             let settings = super::shards::index_settings(services, &self.index)?;
             let shard = services.indices.serving(context, &(self.index, self.shard)).await?;
             shard.begin_search().await;
-            blocking::run(move || handler(&self.read, &shard.searcher(), &settings)).await
+            blocking::run(move || match &self.restriction {
+                Some(restriction) => handler(&self.read, &restriction.apply(&shard.searcher(), &settings)?, &settings),
+                None => handler(&self.read, &shard.searcher(), &settings),
+            })
+            .await
         })
     }
 

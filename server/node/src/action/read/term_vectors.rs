@@ -48,6 +48,7 @@ pub(super) struct TermVectorsRead {
 
 impl ShardRead for TermVectorsRead {
     const NAME: &'static str = "_termvectors";
+    const ACTION: &'static str = "indices:data/read/tv";
     type Answer = Map<String, Value>;
 
     fn run(self, searcher: &ShardSearcher, _: &Settings) -> Result<Self::Answer> {
@@ -63,7 +64,7 @@ impl ShardRead for TermVectorsRead {
 pub async fn execute(services: &Services, context: &Context, request: TermVectorsRequest) -> Result<TermVectorsResponse> {
     let TermVectorsRequest { get, artificial, options } = request;
     let (started, state) = (clock::now(), services.cluster.state());
-    let index = get::single_index(&state, &get.index)?;
+    let index = get::permitted_index(services, context, TermVectorsRead::ACTION, &get.index)?;
     resolve::refuse_blocked(&index.name, state.read_blocks(&index))?;
     let respond = |version, vectors| TermVectorsResponse {
         index: index.name.clone(),
@@ -74,7 +75,9 @@ pub async fn execute(services: &Services, context: &Context, request: TermVector
     let (read, version, routing) = match artificial {
         Some(document) => (TermVectorsRead { source: document.to_string(), seq_no: None, options }, 0, get.routing.clone()),
         None => {
-            let Some(found) = get::execute(services, context, get.clone()).await?.found else { return Ok(respond(0, None)) };
+            let Some(found) = get::read(services, context, TermVectorsRead::ACTION, get.clone()).await?.found else {
+                return Ok(respond(0, None));
+            };
             let source = String::from_utf8_lossy(&found.source.unwrap_or_default()).into_owned();
             (TermVectorsRead { source, seq_no: Some(found.seq_no), options }, found.version, found.routing)
         }

@@ -1,8 +1,8 @@
 //! `indices:admin/validate/query`: builds a query on the shards without running it.
 
 use super::shard_read::{self, ShardRead};
-use super::{lookups, shards};
-use crate::action::{IndexNames, Services, ShardsHeader};
+use super::{lookups, permission, shards};
+use crate::action::{IndexNames, Services, ShardsHeader, access};
 use serde::{Deserialize, Serialize};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, Settings};
@@ -44,10 +44,12 @@ pub struct Validation {
 /// No such index. An invalid query is not an error.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, mut request: ValidateRequest) -> Result<ValidateResponse> {
+    request.indices = access::cut(services, context, &[Validate::ACTION], &request.indices)?;
     let mut response = ValidateResponse::default();
     match lookups::resolve(services, context, &request.indices, &mut request.source).await {
         Ok(()) => {}
         Err(error @ (Error::IndexNotFound { .. } | Error::IndexNotFoundForWrite { .. })) => return Err(error),
+        Err(error) if permission::is_refusal(&error) => return Err(error),
         Err(error) => return Ok(ValidateResponse { validations: vec![Validation { shard: None, outcome: Err(error) }], ..response }),
     }
     let mut targets = shards::targets(services, &request.indices, &request.source, None)?;
@@ -85,6 +87,7 @@ pub(super) struct Validate {
 
 impl ShardRead for Validate {
     const NAME: &'static str = "_validate/query";
+    const ACTION: &'static str = "indices:admin/validate/query";
     type Answer = Result<String>;
 
     fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Self::Answer> {

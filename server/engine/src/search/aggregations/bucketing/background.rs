@@ -1,6 +1,6 @@
 //! Background frequencies: the document frequencies of terms in the whole shard, or within `background_filter`.
 
-use crate::search::aggregations::collector::{Batch, each_list};
+use crate::search::aggregations::collector::{Batch, each_list_of};
 use crate::search::aggregations::filter::Filter;
 use crate::search::aggregations::keys::Keys;
 use crate::search::filter::SegmentContext;
@@ -33,13 +33,14 @@ impl<'s> Background<'s> {
     pub(super) fn new(field: &str, filter: Option<&Query>, context: &QueryContext<'s>) -> Result<Self> {
         let schema = &context.shard.schema;
         let terms = schema.mapping().field(field).and_then(|(number, leaf)| {
-            let is_term = leaf.field_type.is_text() || leaf.field_type == FieldType::Keyword;
+            let is_term = (leaf.field_type.is_text() || leaf.field_type == FieldType::Keyword) && !context.shard.masks(leaf);
             schema.leaf_field(number).filter(|field| is_term && schema.tantivy().get_field_entry(*field).is_indexed())
         });
         let mut filter = filter.map(|query| Filter::new(query, context)).transpose()?;
         let mut size = 0;
         for place in SegmentContext::all(context.shard) {
             size += match &mut filter {
+                None if context.shard.hides_documents() => u64::from(place.segment.num_docs()),
                 None => u64::from(place.segment.max_doc()),
                 Some(filter) => {
                     filter.open(place)?;
@@ -103,7 +104,7 @@ impl<'s> Background<'s> {
             for (code, word) in words {
                 let term = Term::from_field_text(field, word);
                 let documents = match &self.filter {
-                    None => u64::from(index.doc_freq(&term)?),
+                    None => index.get_term_info(&term)?.map_or(Ok(0), |info| place.shard.doc_freq_in(place.segment, &index, &info))?,
                     Some(filter) => {
                         let mut documents = 0;
                         if let Some(mut postings) = index.read_postings(&term, IndexRecordOption::Basic)? {
@@ -128,7 +129,7 @@ impl<'s> Background<'s> {
             if let Some(filter) = &mut self.filter {
                 filter.open(place)?;
             }
-            each_list(0..place.segment.max_doc(), &mut |docs| {
+            each_list_of(place, &mut |docs| {
                 keys.read(&Batch::of(docs))?;
                 for (at, code) in keys.read.at.iter().zip(&keys.read.values) {
                     let Some(count) = self.counts.get_mut(code) else { continue };

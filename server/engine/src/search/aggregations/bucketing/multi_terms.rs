@@ -3,7 +3,7 @@
 use super::terms::{Thresholds, check_collect_mode, finish_terms};
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs, each_list};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Subs, each_list_of};
 use crate::search::aggregations::combinations::{Combinations, Field, Part};
 use crate::search::aggregations::format::{Format, Printer};
 use crate::search::aggregations::keys::Keys;
@@ -122,7 +122,7 @@ impl Collector for MultiTermsCollector<'_> {
     fn open(&mut self, place: SegmentContext<'_>) -> Result<()> {
         self.combinations.open(place)?;
         if self.asked.thresholds.min_doc_count == 0 {
-            each_list(0..place.segment.max_doc(), &mut |docs| {
+            each_list_of(place, &mut |docs| {
                 self.combinations.each(&Batch::of(docs), &mut |_, number| {
                     self.empty.insert(number);
                     Ok(())

@@ -18,8 +18,6 @@ use crate::search::aggregations::tree::{Aggregation, Reducing, Tree};
 use crate::search::aggregations::values::{ValuesField, ValuesKind};
 use crate::search::filter::SegmentContext;
 use crate::search::query::{QueryContext, normalized_by};
-use crate::search::sort_keys::index_error;
-use crate::shard::stored_document::StoredDocument;
 use foldhash::fast::RandomState;
 use serde_json::Value;
 use std::collections::{HashMap, HashSet};
@@ -133,8 +131,7 @@ impl SignificantTextCollector<'_> {
     /// Returns the tokens of a document, in order.
     fn words_of(&self, doc: u32) -> Result<Vec<String>> {
         let shard = self.context.shard;
-        let document: StoredDocument = shard.searcher.doc(DocAddress::new(self.segment, doc)).map_err(index_error)?;
-        let source = document.into_bytes(shard.schema.source());
+        let source = shard.stored(DocAddress::new(self.segment, doc))?.into_bytes(shard.schema.source());
         let (mut texts, mut words) = (Vec::new(), Vec::new());
         if let Ok(source) = serde_json::from_slice::<Value>(&source) {
             self.asked.source_fields.iter().for_each(|path| texts_at(&source, path, &mut texts));

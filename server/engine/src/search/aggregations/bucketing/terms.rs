@@ -4,7 +4,7 @@ use super::include::Include;
 use super::top_keywords;
 use crate::search::aggregations::answer::{Body, BucketList, Row};
 use crate::search::aggregations::buckets::BucketTable;
-use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Owning, Subs, each_list};
+use crate::search::aggregations::collector::{Batch, Chosen, Collector, CollectorContext, Owning, Subs, each_list_of};
 use crate::search::aggregations::format::Printer;
 use crate::search::aggregations::keys::Keys;
 use crate::search::aggregations::metrics::Unmapped;
@@ -266,7 +266,7 @@ impl TermsCollector<'_> {
 
     /// Records the included values of all documents in a segment, matching or not.
     fn see_all(&mut self, place: SegmentContext<'_>) -> Result<()> {
-        each_list(0..place.segment.max_doc(), &mut |docs| {
+        each_list_of(place, &mut |docs| {
             self.keys.read(&Batch::of(docs))?;
             let codes = std::mem::take(&mut self.keys.read.values);
             for code in &codes {

@@ -11,7 +11,7 @@ use tandem_common::Result;
 use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
 use tantivy::query::{AutomatonWeight, EnableScoring, Query as IndexQuery, Weight};
 use tantivy::schema::Field;
-use tantivy::{Searcher, SegmentReader, Term};
+use tantivy::{SegmentReader, Term};
 
 /// What the automata of one query may cost together.
 const QUERY_STEPS_MAX: usize = 4 * STEPS_MAX;
@@ -48,13 +48,18 @@ pub(in crate::search) struct AutomatonQuery {
 
 impl AutomatonQuery {
     /// The first `limit` terms that match, in the order of the dictionary.
-    pub(in crate::search) fn terms(&self, searcher: &Searcher, limit: usize) -> tantivy::Result<Vec<Term>> {
+    pub(in crate::search) fn terms(&self, shard: &ShardSearcher, limit: usize) -> tantivy::Result<Vec<Term>> {
         let mut terms = BTreeSet::new();
-        for segment in searcher.segment_readers() {
+        for segment in shard.searcher.segment_readers() {
             let index = segment.inverted_index(self.field)?;
             let mut stream = index.terms().search(&*self.automaton).into_stream()?;
-            let found = std::iter::from_fn(|| stream.next().map(|(key, _)| String::from_utf8_lossy(key).into_owned()));
-            terms.extend(found.take(limit));
+            let mut found = 0;
+            while found < limit && stream.advance() {
+                if shard.shows_term(segment, &index, stream.value()) {
+                    terms.insert(String::from_utf8_lossy(stream.key()).into_owned());
+                    found += 1;
+                }
+            }
         }
         Ok(terms.iter().take(limit).map(|text| Term::from_field_text(self.field, text)).collect())
     }

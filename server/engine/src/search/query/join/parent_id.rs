@@ -58,10 +58,7 @@ impl QueryBuilder for ParentIdQuery {
 /// Returns the BM25 score of a term in a field where each document has at most one.
 fn term_score(shard: &ShardSearcher, column: &str, term: &Term) -> Result<Score> {
     const K1: f64 = 1.2;
-    let mut documents = 0.0;
-    for segment in shard.searcher.segment_readers() {
-        documents += shard.view(segment).numbers(segment, column)?.map_or(0.0, |column| f64::from(column.rows()));
-    }
-    let matching = shard.searcher.doc_freq(term).map_err(index_error)? as f64;
+    let documents = shard.column_counts(column)?.1 as f64;
+    let matching = shard.doc_freq(term).map_err(index_error)? as f64;
     Ok((((documents - matching + 0.5) / (matching + 0.5)).ln_1p() / (1.0 + K1)) as Score)
 }

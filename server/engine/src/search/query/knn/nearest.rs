@@ -95,7 +95,7 @@ impl<'n> Nearest<'n> {
         let nested = shard.schema.nested().filter(|_| self.context.scope.is_some());
         let mut segments = Vec::new();
         for place in SegmentContext::all(shard) {
-            let Some(vectors) = place.view.vectors(place.segment, self.field)? else { continue };
+            let Some(vectors) = place.view.vectors(self.field)? else { continue };
             let roots = nested.map(|nested| around(place.segment, nested.path, None)).transpose().map_err(index_error)?;
             let filtered = filter.as_ref().map(|filter| {
                 let mut matches = filter.open(place, Order::Ascending)?;

@@ -15,6 +15,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_common::mapping::LeafField;
+use tantivy::fastfield::AliveBitSet;
 use tantivy::fieldnorm::FieldNormReader;
 use tantivy::query::{EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
 use tantivy::schema::Field;
@@ -32,6 +33,8 @@ pub(in crate::search) struct PositionalQuery {
     weights: Option<TermWeights>,
     description: Arc<str>,
     failure: Failure,
+    /// Whether deleted documents must not be looked at, because the error of an intervals script could tell of them.
+    hides_documents: bool,
 }
 
 /// The alternative terms at each offset of a phrase.
@@ -46,6 +49,7 @@ impl PositionalQuery {
             weights,
             description: description.into(),
             failure: context.failure.clone(),
+            hides_documents: context.shard.hides_documents(),
         }
     }
 
@@ -101,6 +105,7 @@ impl PositionalQuery {
             weights: self.weights.clone(),
             least_length: self.source.least_length(),
             norms: norms(reader, self.field)?,
+            visible: reader.alive_bitset().filter(|_| self.hides_documents).cloned(),
             boost,
         };
         scorer.find_from(first);
@@ -186,6 +191,7 @@ struct PositionalScorer {
     weights: Option<TermWeights>,
     least_length: i64,
     norms: FieldNormReader,
+    visible: Option<AliveBitSet>,
     boost: Score,
 }
 

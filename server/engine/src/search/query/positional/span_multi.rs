@@ -114,7 +114,11 @@ pub(super) fn indexed_prefix(context: &QueryContext<'_>, (leaf, field): (&LeafFi
         any_of(std::mem::take(&mut spans.scoring_terms)).weight(EnableScoring::disabled_from_searcher(searcher)).map_err(index_error)?;
     let mut documents = 0;
     for segment in searcher.segment_readers() {
-        documents += u64::from(weight.scorer(segment, 1.0).map_err(index_error)?.count_including_deleted());
+        let mut scorer = weight.scorer(segment, 1.0).map_err(index_error)?;
+        documents += u64::from(match segment.alive_bitset().filter(|_| context.shard.hides_documents()) {
+            Some(visible) => scorer.count(visible),
+            None => scorer.count_including_deleted(),
+        });
     }
     spans.scoring_prefixes.insert((Term::from_field_text(field, &format!("{prefix}*")), documents));
     spans.description = format!("{}._index_prefix:{prefix}", leaf.path);

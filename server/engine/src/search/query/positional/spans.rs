@@ -137,7 +137,7 @@ impl Spans {
         let field = path_of(context, field);
         if !leaf_of(context, &field).is_some_and(has_positions) {
             for term in terms.drain(..) {
-                if context.shard.searcher.doc_freq(&term).map_err(index_error)? > 0 {
+                if context.shard.doc_freq(&term).map_err(index_error)? > 0 {
                     let term = text_of_term(&term);
                     let reason = format!("field \"{field}\" was indexed without position data; cannot run SpanTermQuery (term={term})");
                     // OpenSearch notices this while it searches, so it is no error of creating the query.

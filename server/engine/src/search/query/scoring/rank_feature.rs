@@ -150,15 +150,20 @@ fn decode(code: u64) -> f32 {
 fn default_pivot(shard: &ShardSearcher, feature: &Feature) -> Result<f32> {
     let (mut sum, mut count) = (0, 0);
     for (segment, view) in shard.searcher.segment_readers().iter().zip(shard.views()) {
-        let add_up = || {
+        let add_up = || -> Result<(u64, u64)> {
             let (mut cursor, mut totals) = (feature.open(shard, segment)?, (0_u64, 0_u64));
             while cursor.doc != TERMINATED {
-                totals = (totals.0 + cursor.best(|code| code as f64), totals.1 + 1);
+                if !shard.hides(segment, cursor.doc) {
+                    totals = (totals.0 + cursor.best(|code| code as f64), totals.1 + 1);
+                }
                 cursor.seek(cursor.doc + 1);
             }
             Ok(totals)
         };
-        let totals = view.derived.get(&format!("sum and count of {feature:?}"), size_of_val, add_up)?;
+        let totals = match shard.hides_documents() {
+            true => add_up()?,
+            false => *view.derived.get(&format!("sum and count of {feature:?}"), size_of_val, add_up)?,
+        };
         (sum, count) = (sum + totals.0, count + totals.1);
     }
     Ok(sum.checked_div(count).map_or(1.0, decode))

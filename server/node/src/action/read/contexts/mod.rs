@@ -6,6 +6,7 @@
 
 mod cursor;
 mod open;
+mod owner;
 mod questions;
 mod reader;
 mod registry;

@@ -1,5 +1,6 @@
 //! Opens one reader context for each shard of an index expression.
 
+use super::owner::Requester;
 use super::questions::{ContextAnswer, ContextQuestion};
 use super::reader::{Host, Reader, free};
 use super::registry::{Kind, ReaderContext};
@@ -13,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Action, Context, IndexUuid, Result};
+use tandem_common::{Action, Context, IndexUuid, Result, Subject};
 use tandem_engine::search::{Awaited, SearchSource, Slice};
 
 /// Which contexts to open.
@@ -38,6 +39,7 @@ pub(super) type Outcomes = Vec<Result<Reader, ShardFailure>>;
 /// New contexts. Dropping this frees those that are still in `readers`, so a failed or cancelled request leaves none behind.
 pub(crate) struct Opened {
     services: Services,
+    subject: Subject,
     pub readers: Vec<Reader>,
     pub failures: Vec<ShardFailure>,
     /// Set if the expression names another cluster.
@@ -45,8 +47,9 @@ pub(crate) struct Opened {
 }
 
 impl Opened {
-    fn new(services: &Services, outcomes: Outcomes) -> Self {
-        let mut opened = Self { services: services.clone(), readers: Vec::new(), failures: Vec::new(), clusters: None };
+    fn new(services: &Services, context: &Context, outcomes: Outcomes) -> Self {
+        let (services, subject) = (services.clone(), context.subject.clone());
+        let mut opened = Self { services, subject, readers: Vec::new(), failures: Vec::new(), clusters: None };
         for outcome in outcomes {
             match outcome {
                 Ok(reader) => opened.readers.push(reader),
@@ -68,9 +71,10 @@ impl Drop for Opened {
             return;
         }
         let (services, readers) = (self.services.clone(), std::mem::take(&mut self.readers));
+        let context = Context { subject: self.subject.clone(), ..Context::background(Action("indices:data/read/search[free_context]")) };
         self.services.tasks.spawn("free-contexts", async move {
             // A context that this does not reach expires.
-            free(&services, &Context::background(Action("indices:data/read/search[free_context]")), &readers).await;
+            free(&services, &context, &readers).await;
         });
     }
 }
@@ -84,13 +88,14 @@ pub(crate) async fn open(services: &Services, context: &Context, request: OpenRe
     let (local, remotes) = remote::split(services, &request.indices.names);
     let part = |names| OpenRequest { indices: IndexNames { names, options: request.indices.options }, ..request.clone() };
     let has_local = !local.is_empty() || remotes.is_empty();
-    let here = has_local.then_some(async { open_in_cluster(services, context, part(local)).await.map(|each| Opened::new(services, each)) });
+    let here = has_local
+        .then_some(async { open_in_cluster(services, context, part(local), "").await.map(|each| Opened::new(services, context, each)) });
     let there = remotes.into_iter().map(|(cluster, names)| {
         let request = OpenRequest { cluster: Some(cluster.alias().to_owned()), ..part(names) };
-        async move { remote::open(context, &cluster, request).await.map(|found| found.map(|each| Opened::new(services, each))) }
+        async move { remote::open(context, &cluster, request).await.map(|found| found.map(|each| Opened::new(services, context, each))) }
     });
     let (here, there) = join(OptionFuture::from(here), join_all(there)).await;
-    let mut all = here.transpose()?.unwrap_or_else(|| Opened::new(services, Vec::new()));
+    let mut all = here.transpose()?.unwrap_or_else(|| Opened::new(services, context, Vec::new()));
     for outcome in there {
         let clusters = all.clusters.get_or_insert(Clusters { total: u32::from(has_local), skipped: 0 });
         clusters.total += 1;
@@ -106,9 +111,10 @@ pub(crate) async fn open(services: &Services, context: &Context, request: OpenRe
     Ok(all)
 }
 
-/// Opens the contexts of an expression that names only indices of this cluster.
+/// Opens the contexts of an expression that names only indices of this cluster. `remote_user` is empty unless the caller is another
+/// cluster.
 #[tandem_common::boxed]
-pub(super) async fn open_in_cluster(services: &Services, context: &Context, request: OpenRequest) -> Result<Outcomes> {
+pub(super) async fn open_in_cluster(services: &Services, context: &Context, request: OpenRequest, remote_user: &str) -> Result<Outcomes> {
     let feature = match request.kind {
         Kind::Search => "cross-cluster search",
         Kind::Scroll => "scroll",
@@ -120,7 +126,8 @@ pub(super) async fn open_in_cluster(services: &Services, context: &Context, requ
     let mut targets = shards::targets(services, &request.indices, &aliases, request.routing.as_deref())?;
     copies::retain_named(&mut targets, request.preference.as_deref())?;
     let preference = Preference::parse(request.preference.as_deref())?;
-    let (request, preference) = (&request, &preference);
+    let owner = Requester::of(services, context, remote_user).map(|requester| requester.owner());
+    let (request, preference, owner) = (&request, &preference, &owner);
     let opening = shards::in_slice(targets, request.slice.as_ref()).into_iter().map(|(target, position)| async move {
         let shard = OpenShard {
             kind: request.kind,
@@ -131,6 +138,7 @@ pub(super) async fn open_in_cluster(services: &Services, context: &Context, requ
             position,
             awaited: request.awaited.clone(),
             cluster: request.cluster.clone(),
+            owner: owner.clone(),
         };
         let opened = shard.open_any(services, context, &target, preference).await;
         opened.map_err(|error| shards::failure(services, target.index.name.clone(), target.shard, error))
@@ -149,6 +157,8 @@ pub struct OpenShard {
     position: (u32, u32),
     awaited: Option<Awaited>,
     cluster: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    owner: Option<String>,
 }
 
 impl OpenShard {
@@ -156,7 +166,7 @@ impl OpenShard {
     async fn open_any(self, services: &Services, context: &Context, target: &Target, preference: &Preference) -> Result<Reader> {
         let mut copies = copies::Round::new(services, context, (&target.index, self.shard), preference, copies::NO_COPY_WAIT);
         loop {
-            let host = Host { cluster: None, node: copies.next().await?.node };
+            let host = Host { cluster: None, node: copies.next().await?.node, named: None };
             match host.ask(services, context, ContextQuestion::Open(self.clone())).await {
                 Ok(ContextAnswer::Opened(id)) => {
                     return Ok(Reader { shard: self.shard, index: target.index.name.clone(), host, kind: self.kind, id });
@@ -178,7 +188,12 @@ impl OpenShard {
         if let Some(cluster) = &self.cluster {
             searcher.shard.index = format!("{cluster}:{}", searcher.shard.index);
         }
-        let reader = ReaderContext { alias: self.alias, position: self.position, ..ReaderContext::new(self.index, shard, searcher) };
+        let reader = ReaderContext {
+            alias: self.alias,
+            position: self.position,
+            owner: self.owner,
+            ..ReaderContext::new(self.index, shard, searcher)
+        };
         services.contexts.insert(services, self.kind, self.keep_alive, reader)
     }
 }

@@ -1,6 +1,7 @@
 //! The requests about reader contexts that a node answers.
 
 use super::open::OpenShard;
+use super::owner::Requester;
 use super::registry::{Kind, PitInfo};
 use super::steps::{self, Queried, Step};
 use crate::action::Services;
@@ -29,6 +30,18 @@ pub enum ContextQuestion {
     Register(Vec<u64>, PitInfo),
     /// Lists the points in time.
     PointsInTime,
+    /// One of the others, as far as this user is allowed.
+    For(Requester, Box<ContextQuestion>),
+}
+
+impl ContextQuestion {
+    /// Returns the question as the caller may ask it. `remote_user` is empty unless the caller is another cluster.
+    pub(super) fn of_caller(self, services: &Services, context: &Context, remote_user: &str) -> Self {
+        match Requester::of(services, context, remote_user) {
+            Some(requester) => Self::For(requester, Box::new(self)),
+            None => self,
+        }
+    }
 }
 
 /// The response to a `ContextQuestion`.
@@ -60,16 +73,22 @@ impl Question for ContextQuestion {
     fn answer<'a>(self, services: &'a Services, context: &'a Context) -> BoxFuture<'a, Result<ContextAnswer>> {
         let contexts = &services.contexts;
         Box::pin(async move {
-            Ok(match self {
+            let (judge, question) = match self {
+                Self::For(requester, question) => (Some(requester.judge(services, context)?), *question),
+                question => (None, question),
+            };
+            let judge = judge.as_ref();
+            Ok(match question {
                 Self::Open(request) => ContextAnswer::Opened(request.open_here(services, context).await?),
-                Self::Run(kind, id, step) => steps::run(services, kind, id, step).await?,
-                Self::Free(kind, ids) => ContextAnswer::Freed(ids.into_iter().filter(|id| contexts.take(kind, *id).is_ok()).count()),
-                Self::FreeAll(kind) => ContextAnswer::Freed(contexts.clear(kind)),
+                Self::Run(kind, id, step) => steps::run(services, judge, kind, id, step).await?,
+                Self::Free(kind, ids) => ContextAnswer::Freed(contexts.free(kind, &ids, judge)?),
+                Self::FreeAll(kind) => ContextAnswer::Freed(contexts.clear(kind, judge)),
                 Self::Register(ids, pit) => {
                     contexts.register(&ids, &pit);
                     ContextAnswer::Done
                 }
-                Self::PointsInTime => ContextAnswer::PointsInTime(contexts.points_in_time()),
+                Self::PointsInTime => ContextAnswer::PointsInTime(contexts.points_in_time(judge)),
+                Self::For(..) => return Err(Error::illegal_argument("a request about reader contexts names two users")),
             })
         })
     }
@@ -83,6 +102,7 @@ impl Question for ContextQuestion {
 #[tandem_common::boxed]
 pub(crate) async fn ask_all(services: &Services, context: &Context, question: ContextQuestion) -> Vec<Result<ContextAnswer>> {
     let state = services.cluster.state();
+    let question = question.of_caller(services, context, "");
     let nodes = state.nodes.values().filter(|node| node.feature_level >= 3);
     futures::future::join_all(nodes.map(|node| ask(services, context, &node.id, question.clone(), FIGURES_LIMIT))).await
 }

@@ -10,6 +10,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, NodeId, Result};
@@ -25,13 +26,16 @@ pub(crate) struct Host {
     /// The alias of the remote cluster; `None` for this one.
     pub cluster: Option<String>,
     pub node: NodeId,
+    /// The expression by which a user who has signed in named indices of the remote cluster. It is judged anew at each use.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub named: Option<Arc<str>>,
 }
 
 impl Host {
     pub(crate) async fn ask(&self, services: &Services, context: &Context, question: ContextQuestion) -> Result<ContextAnswer> {
         match &self.cluster {
-            None => ask(services, context, &self.node, question, context.remaining()).await,
-            Some(alias) => remote::forward(services, context, alias, self.node.clone(), question).await,
+            None => ask(services, context, &self.node, question.of_caller(services, context, ""), context.remaining()).await,
+            Some(alias) => remote::forward(services, context, alias, self, question).await,
         }
     }
 }
@@ -80,13 +84,14 @@ pub(crate) async fn free(services: &Services, context: &Context, readers: &[Read
     futures::future::join_all(asked).await
 }
 
-/// The content of an id: for each (cluster, node, index), its (shard, context id) pairs.
+/// The content of an id: for each (cluster, node, index), its (shard, context id) pairs. The cluster is `alias` or `alias:named`.
 type Groups = Vec<((Option<String>, NodeId, String), Vec<(u32, u64)>)>;
 
 pub(crate) fn encode_id(readers: &[Reader]) -> Result<String> {
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for Reader { shard, index, host, id, .. } in readers.iter().cloned() {
-        groups.entry((host.cluster, host.node, index)).or_default().push((shard, id));
+        let cluster = host.cluster.map(|alias| host.named.map_or_else(|| alias.clone(), |named| format!("{alias}:{named}")));
+        groups.entry((cluster, host.node, index)).or_default().push((shard, id));
     }
     Ok(URL_SAFE_NO_PAD.encode(to_bytes(&groups.into_iter().collect::<Groups>())?))
 }
@@ -99,10 +104,12 @@ pub(crate) fn decode_id(kind: Kind, id: &str) -> Option<Vec<Reader>> {
     let groups: Groups = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(id).ok()?).ok()?;
     let mut readers = Vec::new();
     for ((cluster, node, index), shards) in groups {
+        let named = cluster.as_ref().and_then(|cluster| Some(Arc::from(cluster.split_once(':')?.1)));
+        let cluster = cluster.map(|cluster| cluster.split(':').next().unwrap_or_default().to_owned());
         if cluster.iter().chain([&node.0, &index]).any(|name| name.len() > NAME_BYTES_MAX) {
             return None;
         }
-        let host = Host { cluster, node };
+        let host = Host { cluster, node, named };
         readers.extend(shards.into_iter().map(|(shard, id)| Reader { shard, index: index.clone(), host: host.clone(), kind, id }));
     }
     readers.sort();

@@ -1,7 +1,9 @@
 //! The open reader contexts of this node, and their limits.
 
 use super::cursor::Cursor;
+use super::owner::Judge;
 use crate::action::Services;
+use crate::action::read::permission;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -14,7 +16,7 @@ use tandem_common::env::rng;
 use tandem_common::settings::catalogue::{MAX_KEEP_ALIVE, MAX_OPEN_PITS, MAX_OPEN_SCROLLS, PIT_MAX_KEEP_ALIVE};
 use tandem_common::units::format_time;
 use tandem_common::{Error, IndexUuid, Result};
-use tandem_engine::search::SearchSource;
+use tandem_engine::search::{Restriction, SearchSource};
 use tandem_engine::shard::{ContextCounter, IndexShard, ShardSearcher};
 
 /// How long the context of a single search outlives a coordinating node that does not free it.
@@ -38,6 +40,11 @@ pub enum Kind {
 }
 
 impl Kind {
+    /// Returns the permission that it takes to open a context on an index.
+    pub(in crate::action::read) fn action(self) -> &'static str {
+        if self == Kind::PointInTime { "indices:data/read/point_in_time/create" } else { permission::SEARCH }
+    }
+
     /// Fails if a request asks for a longer keep-alive than the cluster allows.
     pub fn check_keep_alive(self, services: &Services, keep_alive: Duration) -> Result<()> {
         let setting = if self == Kind::PointInTime { &PIT_MAX_KEEP_ALIVE } else { &MAX_KEEP_ALIVE };
@@ -104,11 +111,15 @@ pub(crate) struct ReaderContext {
     pub(super) position: (u32, u32),
     /// Set by the first page of a scroll.
     pub(super) cursor: Mutex<Option<Cursor>>,
+    /// Who opened it; `None` without security.
+    pub(super) owner: Option<String>,
+    /// What its user saw of `searcher` last, unless that was everything.
+    pub(super) restricted: Mutex<Option<(Arc<Restriction>, ShardSearcher)>>,
 }
 
 impl ReaderContext {
     pub(crate) fn new(index: IndexUuid, shard: Arc<IndexShard>, searcher: ShardSearcher) -> Self {
-        Self { index, shard, searcher, alias: None, position: (0, 1), cursor: Mutex::default() }
+        Self { index, shard, searcher, alias: None, position: (0, 1), cursor: Mutex::default(), owner: None, restricted: Mutex::default() }
     }
 }
 
@@ -162,13 +173,29 @@ impl ReaderContexts {
         Ok(id)
     }
 
-    /// Returns a context and restarts its keep-alive. As in OpenSearch, `keep_alive` can lengthen it but not shorten it.
-    pub(super) fn get(&self, kind: Kind, id: u64, keep_alive: Option<Duration>) -> Result<Arc<ReaderContext>> {
-        let mut open = self.of(kind);
-        let entry = open.get_mut(&id).ok_or_else(|| kind.missing(id))?;
-        entry.used = clock::now();
-        entry.keep_alive = entry.keep_alive.max(keep_alive.unwrap_or_default());
-        Ok(Arc::clone(&entry.context))
+    /// Restarts the keep-alive of a context. As in OpenSearch, `keep_alive` can lengthen it but not shorten it.
+    pub(super) fn keep_alive(&self, kind: Kind, id: u64, keep_alive: Option<Duration>) {
+        if let Some(entry) = self.of(kind).get_mut(&id) {
+            entry.used = clock::now();
+            entry.keep_alive = entry.keep_alive.max(keep_alive.unwrap_or_default());
+        }
+    }
+
+    /// Returns a context.
+    pub(super) fn get(&self, kind: Kind, id: u64) -> Result<Arc<ReaderContext>> {
+        self.of(kind).get(&id).map(|entry| Arc::clone(&entry.context)).ok_or_else(|| kind.missing(id))
+    }
+
+    /// Frees contexts, and returns how many there were. Frees none if `judge` refuses one.
+    pub(super) fn free(&self, kind: Kind, ids: &[u64], judge: Option<&Judge<'_>>) -> Result<usize> {
+        if let Some(judge) = judge {
+            let found: Vec<_> = {
+                let open = self.of(kind);
+                ids.iter().filter_map(|id| open.get(id)).map(|entry| (Arc::clone(&entry.context), entry.pit.is_some())).collect()
+            };
+            found.iter().try_for_each(|(context, is_pit)| judge.require_free(context, *is_pit))?;
+        }
+        Ok(ids.iter().filter(|id| self.take(kind, **id).is_ok()).count())
     }
 
     /// Removes a context and returns it.
@@ -176,10 +203,12 @@ impl ReaderContexts {
         self.of(kind).remove(&id).map(|entry| Arc::clone(&entry.context)).ok_or_else(|| kind.missing(id))
     }
 
-    /// Frees all contexts of a kind, and returns their number.
-    pub(super) fn clear(&self, kind: Kind) -> usize {
-        let freed = std::mem::take(&mut *self.of(kind));
-        freed.len()
+    /// Frees all contexts of a kind that `judge` allows, and returns their number.
+    pub(super) fn clear(&self, kind: Kind, judge: Option<&Judge<'_>>) -> usize {
+        let mut open = self.of(kind);
+        let before = open.len();
+        open.retain(|_, entry| judge.is_some_and(|judge| !judge.may_free(&entry.context, entry.pit.is_some())));
+        before - open.len()
     }
 
     /// Records which point in time these contexts belong to.
@@ -191,10 +220,11 @@ impl ReaderContexts {
         }
     }
 
-    /// Returns the points in time that have a context here.
-    pub(super) fn points_in_time(&self) -> Vec<PitInfo> {
+    /// Returns the points in time that have a context here, and that `judge` allows.
+    pub(super) fn points_in_time(&self, judge: Option<&Judge<'_>>) -> Vec<PitInfo> {
         let open = self.of(Kind::PointInTime);
-        let each = open.values().filter_map(|entry| Some(PitInfo { keep_alive: entry.keep_alive, ..entry.pit.clone()? }));
+        let listed = open.values().filter(|entry| judge.is_none_or(|judge| judge.may_list(&entry.context)));
+        let each = listed.filter_map(|entry| Some(PitInfo { keep_alive: entry.keep_alive, ..entry.pit.clone()? }));
         each.map(|pit| (Arc::clone(&pit.id), pit)).collect::<BTreeMap<_, _>>().into_values().collect()
     }
 

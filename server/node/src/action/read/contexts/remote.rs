@@ -1,20 +1,26 @@
 //! Reader contexts in other clusters. The remote node at the end of the connection opens them, and forwards each step to the node that
 //! has the context. So one address suffices, and shard results are reduced in one place, exactly as for local indices.
+//!
+//! Each side checks what it knows. This cluster requires a role of the user to cover `alias:index`. The remote one applies the roles of the
+//! connection, and learns nothing of the user but a text that keeps other users from its contexts.
 
 use super::open::{OpenRequest, Outcomes, open_in_cluster};
 use super::questions::{ContextAnswer, ContextQuestion};
+use super::reader::Host;
 use crate::action::ask::ask;
 use crate::action::read::field_caps::{self, FieldCapsRequest, FieldCapsResponse};
+use crate::action::read::permission;
 use crate::action::write::wire::decode;
-use crate::action::{IndexNames, Services};
+use crate::action::{IndexNames, Services, access};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, NodeId, Result, pattern};
+use tandem_common::{Context, Error, NodeId, Result, Subject, pattern};
 use tandem_proto::shard as wire;
 
 /// The `_clusters` section of a response.
@@ -65,8 +71,10 @@ pub(crate) fn names_remote(services: &Services, indices: &IndexNames) -> bool {
 /// Opens contexts in another cluster. Returns `None` if the cluster is skipped.
 pub(super) async fn open(context: &Context, cluster: &RemoteCluster, request: OpenRequest) -> Result<Option<Outcomes>> {
     let alias = cluster.alias();
+    let named = matches!(context.subject, Subject::User(_)).then(|| Arc::<str>::from(request.indices.names.join(",")));
+    let user = user_of(context, named.as_deref());
     // A cluster that does not respond must leave time to search the others.
-    let mut outcomes: Outcomes = match send(cluster, &RemoteQuestion::Open(request), context.remaining() / 2).await {
+    let mut outcomes: Outcomes = match send(cluster, &RemoteQuestion::Open(request), user, context.remaining() / 2).await {
         Ok(answer) => decode(&answer)?,
         Err(error) if cluster.settings().skip_unavailable => {
             tracing::debug!(alias, %error, "a search skips a remote cluster");
@@ -76,7 +84,7 @@ pub(super) async fn open(context: &Context, cluster: &RemoteCluster, request: Op
     };
     for outcome in &mut outcomes {
         match outcome {
-            Ok(reader) => reader.host.cluster = Some(alias.to_owned()),
+            Ok(reader) => (reader.host.cluster, reader.host.named) = (Some(alias.to_owned()), named.clone()),
             Err(failure) => failure.index = format!("{alias}:{}", failure.index),
         }
     }
@@ -89,11 +97,24 @@ pub(super) async fn forward(
     services: &Services,
     context: &Context,
     alias: &str,
-    node: NodeId,
+    host: &Host,
     question: ContextQuestion,
 ) -> Result<ContextAnswer> {
-    let cluster = services.remotes.get(&services.cluster.state(), alias)?;
-    decode(&send(&cluster, &RemoteQuestion::Forward(node, question), context.remaining()).await?)
+    if matches!(question, ContextQuestion::Run(..)) {
+        for name in host.named.as_deref().unwrap_or("*").split(',') {
+            access::require_remote(services, context, &[permission::SEARCH], &format!("{alias}:{name}"))?;
+        }
+    }
+    let (cluster, user) = (services.remotes.get(&services.cluster.state(), alias)?, user_of(context, host.named.as_deref()));
+    decode(&send(&cluster, &RemoteQuestion::Forward(host.node.clone(), question), user, context.remaining()).await?)
+}
+
+/// Returns the text that a remote cluster binds contexts to. It includes `named`, so that a client cannot change that in an id.
+fn user_of(context: &Context, named: Option<&str>) -> String {
+    match &context.subject {
+        Subject::User(user) => json!([user.name, user.kind, named]).to_string(),
+        _ => String::new(),
+    }
 }
 
 /// Describes the fields of another cluster's indices.
@@ -102,26 +123,30 @@ pub(in crate::action::read) async fn field_caps(
     cluster: &RemoteCluster,
     request: FieldCapsRequest,
 ) -> Result<FieldCapsResponse> {
-    decode(&send(cluster, &RemoteQuestion::FieldCaps(request), context.remaining()).await?)
+    decode(&send(cluster, &RemoteQuestion::FieldCaps(request), String::new(), context.remaining()).await?)
 }
 
-async fn send(cluster: &RemoteCluster, question: &RemoteQuestion, limit: Duration) -> Result<Bytes> {
-    let sent = clock::timeout(limit, cluster.search(wire::AskRequest { question: to_bytes(question)? }, limit)).await;
+async fn send(cluster: &RemoteCluster, question: &RemoteQuestion, user: String, limit: Duration) -> Result<Bytes> {
+    let sent = clock::timeout(limit, cluster.search(wire::AskRequest { question: to_bytes(question)?, user }, limit)).await;
     let silent = || Error::Timeout { reason: format!("remote cluster [{}] did not answer in time", cluster.alias()) };
     Ok(sent.ok_or_else(silent)??.answer)
 }
 
-/// Handles a request from another cluster, which may use only the contexts whose ids it knows.
+/// Handles a request from another cluster, within the roles of its connection.
 ///
 /// # Errors
 /// The request cannot be parsed, or it fails.
 #[tandem_common::boxed]
 pub async fn answer_remote(services: &Services, context: &Context, request: wire::AskRequest) -> Result<wire::AskResponse> {
+    let user = request.user.as_str();
     let answer = match decode(&request.question)? {
-        RemoteQuestion::FieldCaps(request) => to_bytes(&field_caps::in_cluster(services, context, request).await?)?,
-        RemoteQuestion::Open(request) => to_bytes(&open_in_cluster(services, context, request).await?)?,
+        RemoteQuestion::FieldCaps(request) => to_bytes(&field_caps::in_cluster(services, context, request.cut(services, context)?).await?)?,
+        RemoteQuestion::Open(request) => {
+            let indices = access::cut(services, context, &[request.kind.action()], &request.indices)?;
+            to_bytes(&open_in_cluster(services, context, OpenRequest { indices, ..request }, user).await?)?
+        }
         RemoteQuestion::Forward(node, question @ (ContextQuestion::Run(..) | ContextQuestion::Free(..))) => {
-            to_bytes(&ask(services, context, &node, question, context.remaining()).await?)?
+            to_bytes(&ask(services, context, &node, question.of_caller(services, context, user), context.remaining()).await?)?
         }
         RemoteQuestion::Forward(..) => {
             return Err(Error::Forbidden { reason: "the request is not allowed for another cluster".to_owned() });

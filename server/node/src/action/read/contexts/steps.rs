@@ -1,18 +1,20 @@
 //! The phases of a search on a reader context of this node.
 
 use super::cursor::Cursor;
+use super::owner::Judge;
 use super::questions::ContextAnswer;
 use super::registry::{Kind, ReaderContext};
 use crate::action::read::local_query::{Answered, LocalQuery};
-use crate::action::read::{phases, shards};
-use crate::action::{Services, resolve};
+use crate::action::read::{permission, phases, shards};
+use crate::action::{Services, access, resolve};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::state::IndexState;
 use tandem_common::settings::catalogue::MAX_RESULT_WINDOW;
 use tandem_common::{Error, Result, Settings, blocking};
-use tandem_engine::search::{AggregationPartial, SearchSource, TopDoc, dfs_phase};
+use tandem_engine::search::{AggregationPartial, Restriction, SearchSource, TopDoc, dfs_phase};
+use tandem_engine::shard::ShardSearcher;
 
 /// What to do with a context.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -40,25 +42,39 @@ pub struct Queried {
     pub page: Option<SearchSource>,
 }
 
-pub(super) async fn run(services: &Services, kind: Kind, id: u64, step: Step) -> Result<ContextAnswer> {
+pub(super) async fn run(services: &Services, judge: Option<&Judge<'_>>, kind: Kind, id: u64, step: Step) -> Result<ContextAnswer> {
     let keep_alive = match &step {
         Step::Query { source, .. } => source.pit.as_ref().and_then(|pit| pit.keep_alive),
         Step::Scroll { keep_alive } => *keep_alive,
         _ => None,
     };
     keep_alive.map_or(Ok(()), |keep_alive| kind.check_keep_alive(services, keep_alive))?;
-    let reader = services.contexts.get(kind, id, keep_alive)?;
+    let reader = services.contexts.get(kind, id)?;
     let state = services.cluster.state();
     let index = state.index_by_uuid(&reader.index).filter(|index| index.state == IndexState::Open).ok_or_else(|| kind.missing(id))?;
+    let restriction = match (judge, &step) {
+        (None, _) => None,
+        (Some(judge), Step::Segments) => {
+            judge.require_manager(&reader)?;
+            access::require_index(services, &judge.context, &["indices:monitor/point_in_time/segments"], &index.name)?;
+            None
+        }
+        (Some(judge), _) => {
+            judge.require_owner(&reader)?;
+            permission::admit(services, &judge.context, permission::SEARCH, index).await?
+        }
+    };
+    services.contexts.keep_alive(kind, id, keep_alive);
     resolve::refuse_blocked(&index.name, state.read_blocks(index))?;
     let settings = Arc::clone(&index.settings);
+    let searcher = visible(&reader, restriction, &settings).await?;
     match step {
         Step::Dfs { source, now_millis } => {
-            blocking::run(move || dfs_phase(&reader.searcher, &source, now_millis, &settings)).await.map(ContextAnswer::Statistics)
+            blocking::run(move || dfs_phase(&searcher, &source, now_millis, &settings)).await.map(ContextAnswer::Statistics)
         }
         Step::Query { source, now_millis, pre_filter } => {
-            let source = restricted(&reader, source)?;
-            let query = LocalQuery { pre_filter, ..local_query(services, &reader, Arc::clone(&source), now_millis, settings) };
+            let source = filtered(&reader, source)?;
+            let query = LocalQuery { pre_filter, ..local_query(services, &reader, searcher, Arc::clone(&source), now_millis, settings) };
             let mut queried = query.run(None).await?;
             if kind == Kind::Scroll {
                 *reader.cursor.lock() = Some(Cursor::new(source, now_millis, &queried.answer.0));
@@ -66,13 +82,12 @@ pub(super) async fn run(services: &Services, kind: Kind, id: u64, step: Step) ->
             let aggregations = queried.answer.0.aggregations.take();
             Ok(ContextAnswer::Queried(Box::new(Queried { answer: queried.answer, aggregations, skipped: queried.skipped, page: None })))
         }
-        Step::Scroll { .. } => Ok(ContextAnswer::Queried(Box::new(next_page(services, &reader, settings).await?))),
+        Step::Scroll { .. } => Ok(ContextAnswer::Queried(Box::new(next_page(services, &reader, searcher, settings).await?))),
         Step::Fetch { source, now_millis, top_docs, hits } => {
             let of_scroll = reader.cursor.lock().as_ref().map(|cursor| (Arc::clone(&cursor.source), cursor.now_millis));
             let (source, now_millis) = of_scroll.unwrap_or((source, now_millis));
             let last = top_docs.iter().take(hits).next_back().cloned();
-            let found =
-                phases::fetch_here(services, Arc::clone(&reader.shard), reader.searcher.clone(), source, top_docs, now_millis).await?;
+            let found = phases::fetch_here(services, Arc::clone(&reader.shard), searcher, source, top_docs, now_millis).await?;
             if let (Some(cursor), Some(last)) = (reader.cursor.lock().as_mut(), last) {
                 cursor.advance(&last);
             }
@@ -82,8 +97,27 @@ pub(super) async fn run(services: &Services, kind: Kind, id: u64, step: Step) ->
     }
 }
 
+/// Returns what the user may see of a context now. A scroll has read ahead, so it goes on with the searcher that it began with, or ends.
+async fn visible(reader: &ReaderContext, restriction: Option<Arc<Restriction>>, settings: &Arc<Settings>) -> Result<ShardSearcher> {
+    let (known, has_begun) = (reader.restricted.lock().clone(), reader.cursor.lock().is_some());
+    match (known, restriction) {
+        (Some((_, searcher)), None) if has_begun => Ok(searcher),
+        (_, None) => Ok(reader.searcher.clone()),
+        (Some((before, searcher)), Some(now)) if before.rules == now.rules && (has_begun || before.key() == now.key()) => Ok(searcher),
+        _ if has_begun => {
+            Err(Error::named("security_exception", 403, "The user's document or field rules have changed since the scroll began"))
+        }
+        (_, Some(now)) => {
+            let (restriction, whole, settings) = (Arc::clone(&now), reader.searcher.clone(), Arc::clone(settings));
+            let searcher = blocking::run(move || restriction.apply(&whole, &settings)).await?;
+            *reader.restricted.lock() = Some((now, searcher.clone()));
+            Ok(searcher)
+        }
+    }
+}
+
 /// Applies the alias filter of the context, and its share of the slice.
-fn restricted(reader: &ReaderContext, mut source: Arc<SearchSource>) -> Result<Arc<SearchSource>> {
+fn filtered(reader: &ReaderContext, mut source: Arc<SearchSource>) -> Result<Arc<SearchSource>> {
     if let Some(alias) = &reader.alias
         && let Some(filter) = &alias.alias_filter
     {
@@ -102,21 +136,19 @@ fn restricted(reader: &ReaderContext, mut source: Arc<SearchSource>) -> Result<A
 fn local_query(
     services: &Services,
     reader: &ReaderContext,
+    searcher: ShardSearcher,
     source: Arc<SearchSource>,
     now_millis: i64,
     settings: Arc<Settings>,
 ) -> LocalQuery {
-    LocalQuery {
-        searcher: Some(reader.searcher.clone()),
-        ..LocalQuery::new(services, Arc::clone(&reader.shard), source, now_millis, settings)
-    }
+    LocalQuery { searcher: Some(searcher), ..LocalQuery::new(services, Arc::clone(&reader.shard), source, now_millis, settings) }
 }
 
-async fn next_page(services: &Services, reader: &ReaderContext, settings: Arc<Settings>) -> Result<Queried> {
+async fn next_page(services: &Services, reader: &ReaderContext, searcher: ShardSearcher, settings: Arc<Settings>) -> Result<Queried> {
     let window = MAX_RESULT_WINDOW.get(&settings);
     let needed = reader.cursor.lock().as_ref().and_then(|cursor| Some((Arc::new(cursor.next_query(window)?), cursor.now_millis)));
     if let Some((query, now_millis)) = needed {
-        let queried = local_query(services, reader, Arc::clone(&query), now_millis, settings).run(None).await?;
+        let queried = local_query(services, reader, searcher, Arc::clone(&query), now_millis, settings).run(None).await?;
         reader.cursor.lock().iter_mut().for_each(|cursor| cursor.fill(&query, &queried.answer.0));
     }
     let cursor = reader.cursor.lock();

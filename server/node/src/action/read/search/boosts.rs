@@ -1,21 +1,24 @@
 //! Resolves `indices_boost` to the boost of each index.
 
+use crate::action::read::permission;
 use crate::action::resolve::{self, Purpose};
-use crate::action::{IndexNames, IndicesOptions};
+use crate::action::{IndexNames, IndicesOptions, Services, access};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_cluster::ClusterState;
-use tandem_common::{Result, pattern};
+use tandem_common::{Context, Result, pattern};
 use tandem_engine::search::SearchSource;
 
 /// The boosts of the indices of this cluster. The first entry that names an index applies.
 pub(super) struct Boosts(BTreeMap<String, f32>);
 
 impl Boosts {
-    pub(super) fn resolve(state: &ClusterState, source: &SearchSource, options: IndicesOptions) -> Result<Self> {
+    pub(super) fn resolve(services: &Services, context: &Context, source: &SearchSource, options: IndicesOptions) -> Result<Self> {
         let mut boosts = BTreeMap::new();
         for (name, boost) in &source.indices_boost {
-            for index in resolve::indices(state, &IndexNames { names: vec![name.clone()], options }, Purpose::Open)? {
+            // The error for a missing index would tell which forbidden ones exist.
+            let names = access::cut(services, context, &[permission::SEARCH], &IndexNames { names: vec![name.clone()], options })?;
+            let state = services.cluster.state();
+            for index in resolve::indices(&state, &names, Purpose::Open)? {
                 boosts.entry(index.name.clone()).or_insert(*boost);
             }
         }

@@ -1,6 +1,7 @@
 //! Turns the query results of shards into a response: reduces them, and fetches the winning hits.
 
 use super::{SearchResponse, ShardProfile, TotalHits, suggestions};
+use crate::action::read::permission;
 use crate::action::read::phases::{self, Found, Snapshot};
 use crate::action::{Services, ShardsHeader};
 use std::sync::Arc;
@@ -113,6 +114,9 @@ impl Merge<'_> {
                 Ok(found) => answered.push(found),
                 Err(failure) => failures.push(failure),
             }
+        }
+        if let Some(failure) = failures.iter().find(|failure| permission::is_refusal(&failure.reason)) {
+            return Err(Error::clone(&failure.reason));
         }
         // Too many buckets fails the whole search, not just one shard.
         if let Some(failure) = failures.iter().find(|failure| matches!(*failure.reason, Error::TooManyBuckets { .. })) {

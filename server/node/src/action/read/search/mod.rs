@@ -20,10 +20,11 @@ pub(super) use merge::Merge;
 pub(super) use query::query_reader;
 
 use super::contexts::{self, Kind, OpenRequest, Reader};
-use super::{lookups, point_in_time};
-use crate::action::Services;
+use super::{lookups, permission, point_in_time};
 use crate::action::admin::search_pipelines;
+use crate::action::monitor::slow_log::SlowSearch;
 use crate::action::resolve::{self, Purpose};
+use crate::action::{Services, access};
 use query::{Search, Shards};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -42,12 +43,26 @@ pub async fn execute(services: &Services, context: &Context, request: SearchRequ
     let began = clock::now();
     let mut request = request;
     request.validate()?;
+    cut(services, context, &mut request)?;
     if request.source.timeout.is_none() {
         request.source.timeout = DEFAULT_SEARCH_TIMEOUT.get(&services.cluster_settings());
     }
     request.source.fusion = fusion(services, &request)?;
+    let slow = SlowSearch::begin(services, &request);
     let response = run(services, context, request).await?;
-    Ok(SearchResponse { took: clock::now().saturating_duration_since(began), ..response })
+    let response = SearchResponse { took: clock::now().saturating_duration_since(began), ..response };
+    if let Some(slow) = slow {
+        slow.end(context, &response);
+    }
+    Ok(response)
+}
+
+/// Leaves only the indices that the user may search. Those of a point in time are judged where its contexts are.
+pub(super) fn cut(services: &Services, context: &Context, request: &mut SearchRequest) -> Result<()> {
+    if request.source.pit.is_none() {
+        request.indices = access::cut(services, context, &[permission::SEARCH], &request.indices)?;
+    }
+    Ok(())
 }
 
 /// Resolves the search pipeline of a request.
@@ -59,7 +74,7 @@ fn fusion(services: &Services, request: &SearchRequest) -> Result<Option<Fusion>
     search_pipelines::resolve(&state, request.pipeline.as_deref(), request.source.search_pipeline.as_ref(), &indices)
 }
 
-/// Runs a valid search, without the default timeout.
+/// Runs a search that is valid and [`cut`], without the default timeout.
 #[tandem_common::boxed]
 pub(super) async fn run(services: &Services, context: &Context, request: SearchRequest) -> Result<SearchResponse> {
     let mut request = request;

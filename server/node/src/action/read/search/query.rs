@@ -7,9 +7,11 @@ use crate::action::Services;
 use crate::action::read::contexts::{ContextAnswer, Queried, Reader, Step};
 use crate::action::read::copies::{self, Preference};
 use crate::action::read::phases::{self, Asking, Found, Keep, Snapshot};
-use crate::action::read::{can_match, shards};
+use crate::action::read::{can_match, permission, shards};
 use futures::future::join_all;
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_cluster::IndexMetadata;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::settings::catalogue::DEFAULT_ALLOW_PARTIAL_RESULTS;
@@ -85,7 +87,7 @@ impl Search<'_> {
         let mut targets = shards::targets(services, &request.indices, source, request.routing.as_deref())?;
         copies::retain_named(&mut targets, request.preference.as_deref())?;
         let preference = &Preference::parse(request.preference.as_deref())?;
-        let boosts = &Boosts::resolve(&services.cluster.state(), source, request.indices.options)?;
+        let boosts = &Boosts::resolve(services, context, source, request.indices.options)?;
         let is_single = targets.len() == 1;
         let keep = match source.suggest.is_empty() {
             true if source.size() == 0 => Keep::Nothing,
@@ -94,10 +96,17 @@ impl Search<'_> {
         };
         let pre_filter = can_match::applies(source, targets.len(), request.pre_filter_shard_size);
         let asking = &Asking { services, context, preference, now_millis, keep, is_single, pre_filter };
+        let mut restrictions = BTreeMap::new();
+        let indices: BTreeMap<&str, &IndexMetadata> = targets.iter().map(|target| (target.index.name.as_str(), &*target.index)).collect();
+        for index in indices.into_values() {
+            let restriction = permission::admit(services, context, permission::SEARCH, index).await?;
+            restrictions.extend(restriction.map(|restriction| (index.name.clone(), restriction)));
+        }
+        let restrictions = &restrictions;
         let running = targets.into_iter().map(|mut target| async move {
             let index = target.index.name.clone();
             target.source = boosts.apply(&target.source, &index);
-            let found = phases::query_any(asking, &target).await?;
+            let found = phases::query_any(asking, &target, restrictions.get(&index)).await?;
             Ok(ShardResult { source: boosts.apply(source, &index), index, shard: target.shard, found })
         });
         Ok(join_all(running).await)
@@ -107,7 +116,7 @@ impl Search<'_> {
         let Self { services, context, request, now_millis, .. } = *self;
         let mut options = request.indices.options;
         options.ignore_unavailable |= readers.iter().any(|reader| reader.host.cluster.is_some());
-        let boosts = Boosts::resolve(&services.cluster.state(), source, options)?;
+        let boosts = Boosts::resolve(services, context, source, options)?;
         let pre_filter = can_match::applies(source, readers.len(), request.pre_filter_shard_size);
         let running = readers.iter().map(|reader| {
             let source = boosts.apply(source, &reader.qualified_index());

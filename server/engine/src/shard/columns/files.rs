@@ -1,0 +1,38 @@
+//! The files of a segment, held open. A merge deletes them while older searchers still have the segment.
+
+use crate::shard::vectors;
+use tantivy::SegmentReader;
+use tantivy::directory::FileSlice;
+use tantivy::directory::error::OpenReadError;
+use tantivy::index::SegmentComponent;
+
+/// The extensions of the files that every segment has.
+const EXTENSIONS: [&str; 6] = ["idx", "pos", "term", "store", "fast", "fieldnorm"];
+
+/// The files by their extensions, without the deletions.
+#[derive(Clone, Default)]
+pub(crate) struct SegmentFiles(Vec<(&'static str, FileSlice)>);
+
+impl SegmentFiles {
+    /// The reader has these files mapped already, except those of vectors, so this does not go to the disk.
+    pub(super) fn of(segment: &SegmentReader) -> Self {
+        let has_vectors = !segment.index().custom_plugins().is_empty();
+        let extensions = EXTENSIONS.into_iter().chain(vectors::EXTENSIONS.into_iter().filter(|_| has_vectors));
+        let open = |extension: &'static str| Some((extension, segment.open_read(SegmentComponent::Custom(extension.to_owned())).ok()?));
+        SegmentFiles(extensions.filter_map(open).collect())
+    }
+
+    /// False if a merge deleted the segment in the moment after it was opened.
+    pub(crate) fn is_complete(&self) -> bool {
+        EXTENSIONS.iter().all(|extension| self.open(extension).is_ok())
+    }
+
+    pub(crate) fn open(&self, extension: &str) -> Result<FileSlice, OpenReadError> {
+        let found = self.0.iter().find(|(known, _)| *known == extension);
+        found.map(|(_, file)| file.clone()).ok_or_else(|| OpenReadError::FileDoesNotExist(extension.into()))
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &(&'static str, FileSlice)> {
+        self.0.iter()
+    }
+}
