@@ -66,6 +66,7 @@ impl Restriction {
     /// A rule is invalid, or does not fit the mapping.
     pub fn apply(&self, shard: &ShardSearcher, settings: &Settings) -> Result<ShardSearcher> {
         let (mut key, now_millis) = (self.key(), clock::wall_millis());
+        shard.aliases.iter().for_each(|alias| key.extend([",", alias.as_str()]));
         if self.rules.dls.iter().any(|query| names_now(&query.to_string())) {
             key.push_str(&(now_millis / 1_000).to_string());
         }

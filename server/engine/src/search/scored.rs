@@ -4,7 +4,7 @@
 //! matches. When the scoring part leads, dynamic pruning skips documents that cannot reach the minimum competitive score.
 
 use super::collect::Best;
-use super::filter::{Filter, Matches, NO_BLOCK, Order, Segment, SegmentContext};
+use super::filter::{Filter, Matches, NO_BLOCK, Order, Segment, SegmentContext, are_rare};
 use super::key_reader::key_of_score;
 use super::patience::Patience;
 use super::query::scoring::FeatureQuery;
@@ -70,12 +70,7 @@ impl SplitQuery {
         if self.filter.is_none() {
             return Ok(false);
         }
-        let (mut most, mut documents) = (0, 0);
-        for segment in segments {
-            most += u64::from(segment.matches()?.most());
-            documents += u64::from(segment.place.segment.max_doc());
-        }
-        Ok(!self.all_scored || total.unwrap_or(most) < documents / SELECTIVE)
+        Ok(!self.all_scored || are_rare(segments, total, SELECTIVE)?)
     }
 }
 

@@ -79,7 +79,7 @@ impl Sorting<'_, '_> {
         limit: usize,
         patience: &Patience<'_>,
     ) -> Result<Vec<Candidate>> {
-        let are_rare = are_rare(segments)?;
+        let are_rare = filter::are_rare(segments, None, RARE)?;
         let mut segments = segments.iter_mut().map(|segment| self.open(context, segment)).collect::<Result<Vec<_>>>()?;
         let is_shared = segments.iter().all(|segment| self.keys.iter().zip(&segment.readers).all(|(key, reader)| key.is_shared(reader)));
         let mut found = Vec::new();
@@ -98,7 +98,7 @@ impl Sorting<'_, '_> {
         patience: &Patience<'_>,
         open: impl Fn(SegmentContext<'_>) -> Result<C>,
     ) -> Result<Vec<Candidate>> {
-        let (are_rare, mut found) = (are_rare(segments)?, Vec::new());
+        let (are_rare, mut found) = (filter::are_rare(segments, None, RARE)?, Vec::new());
         for segment in segments {
             let collector = open(segment.place)?;
             found.extend(self.collect(&mut [self.open(context, segment)?], are_rare, collector, patience)?);
@@ -273,13 +273,4 @@ impl Sorting<'_, '_> {
         best.collect(Candidate { keys, seq_no, segment: segment.found.place.ord, doc, score: 0.0 });
         Ok(())
     }
-}
-
-fn are_rare(segments: &mut [filter::Segment<'_>]) -> Result<bool> {
-    let (mut most, mut documents) = (0, 0);
-    for segment in segments {
-        most += u64::from(segment.matches()?.most());
-        documents += u64::from(segment.place.segment.max_doc());
-    }
-    Ok(most < documents / RARE)
 }

@@ -36,6 +36,8 @@ static SEARCHERS: AtomicU64 = AtomicU64::new(0);
 pub struct ShardSearcher {
     /// The shard.
     pub shard: ShardId,
+    /// The aliases of the index, and its data stream. The engine does not know them, so whoever searches fills them in.
+    pub aliases: Arc<[String]>,
     /// The tantivy searcher.
     pub searcher: tantivy::Searcher,
     /// The tantivy schema and the mapping it was built from.
@@ -109,6 +111,7 @@ impl ShardSearcher {
         let (restricted, restrictions) = (None, Arc::default());
         ShardSearcher {
             shard,
+            aliases: Arc::default(),
             searcher,
             schema,
             checkpoint,
@@ -126,6 +129,12 @@ impl ShardSearcher {
     /// Returns the number of documents in all segments, including deleted ones.
     pub fn documents(&self) -> u64 {
         self.searcher.segment_readers().iter().map(|segment| u64::from(segment.max_doc())).sum()
+    }
+
+    /// Returns the names by which a query on `_index` finds this shard. In a search from another cluster they begin with `cluster:`.
+    pub(crate) fn index_names(&self) -> impl Iterator<Item = String> {
+        let cluster = self.shard.index.rfind(':').and_then(|colon| self.shard.index.get(..=colon)).unwrap_or_default();
+        std::iter::once(self.shard.index.clone()).chain(self.aliases.iter().map(move |alias| format!("{cluster}{alias}")))
     }
 
     pub(crate) fn view(&self, segment: &SegmentReader) -> Arc<SegmentView> {

@@ -451,6 +451,19 @@ pub(super) fn count_matches(segments: &mut [Segment<'_>], limit: u64, patience: 
     Ok(total)
 }
 
+/// Returns whether fewer than one in `one_in` documents match. `total` is the exact number of matches, if known.
+///
+/// # Errors
+/// The index cannot be read.
+pub(super) fn are_rare(segments: &mut [Segment<'_>], total: Option<u64>, one_in: u64) -> Result<bool> {
+    let (mut most, mut documents) = (0, 0);
+    for segment in segments {
+        most += u64::from(segment.matches()?.most());
+        documents += u64::from(segment.place.segment.max_doc());
+    }
+    Ok(total.unwrap_or(most) < documents / one_in)
+}
+
 /// The matching documents of one segment.
 pub(super) struct Matches<'s> {
     matcher: Box<dyn Matcher + 's>,

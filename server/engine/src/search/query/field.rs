@@ -145,7 +145,8 @@ pub(super) fn term_query(context: &QueryContext<'_>, name: &str, value: &Value) 
         FieldTarget::Flat(flat) => flat.value(&text_of(value)),
         FieldTarget::Unmapped => nothing(),
         FieldTarget::IndexName => {
-            if pattern::matches(&text_of(value), &context.shard.shard.index) {
+            let wanted = text_of(value);
+            if wanted == "_all" || context.shard.index_names().any(|name| pattern::matches(&wanted, &name)) {
                 everything()
             } else {
                 nothing()

@@ -28,6 +28,7 @@ mod hybrid;
 mod ids;
 pub(super) mod join;
 mod knn;
+mod listed;
 mod match_;
 mod match_all;
 mod match_bool_prefix;

@@ -103,7 +103,10 @@ impl PatternQuery {
             _ if matches!((self.kind, self.field.as_str()), (PatternKind::Regexp(_), "_id" | "_index")) => {
                 Err(self.wrong_type(context, &self.field))
             }
-            FieldTarget::IndexName => of_constant(&context.shard.shard.index),
+            FieldTarget::IndexName => {
+                let automaton = self.automaton(context, "", &self.value)?;
+                Ok(if context.shard.index_names().any(|name| automaton.matches(name.as_bytes())) { everything() } else { nothing() })
+            }
             FieldTarget::Raw(field) => of_terms(field, ""),
             FieldTarget::Flat(flat) => of_terms(flat.entries, &flat_entry(flat.path, "")),
             FieldTarget::Leaf(_, leaf) if leaf.field_type == FieldType::ConstantKeyword => {

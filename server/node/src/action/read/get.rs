@@ -192,7 +192,7 @@ async fn visible_part(
     if shard.searcher().checkpoint < found.seq_no {
         shard.refresh().await?;
     }
-    let (searcher, id) = (shard.searcher(), id.to_owned());
+    let (searcher, id) = (shards::searcher(&services.cluster.state(), shard), id.to_owned());
     let settings = shards::index_settings(services, &searcher.shard.index_uuid)?;
     blocking::run(move || restriction.apply(&searcher, &settings)?.get(&id)).await
 }

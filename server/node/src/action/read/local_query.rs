@@ -1,11 +1,12 @@
 //! The query phase on a copy of this node.
 
-use super::can_match;
 use super::light::{self, LightSearches};
+use super::{can_match, shards};
 use crate::action::Services;
 use crate::action::monitor::slow_log;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_cluster::ClusterState;
 use tandem_common::env::{clock, simulation};
 use tandem_common::planted::{self, Bug};
 use tandem_common::settings::Definition;
@@ -53,6 +54,7 @@ pub(super) struct LocalQuery {
     pub(super) now_millis: i64,
     pub(super) settings: Arc<Settings>,
     pub(super) limits: AggregationLimits,
+    pub(super) state: Arc<ClusterState>,
     /// Whether to run the fetch phase in the same call.
     pub(super) with_hits: bool,
     /// The searcher of a reader context; `None` for the current one.
@@ -77,6 +79,7 @@ impl LocalQuery {
             now_millis,
             settings,
             limits: services.aggregation_limits(),
+            state: services.cluster.state(),
             with_hits: false,
             searcher: None,
             pre_filter: false,
@@ -132,7 +135,7 @@ impl LocalQuery {
         let Self { shard, source, settings, now_millis, .. } = self;
         let _running = shard.running_query();
         let began = clock::now();
-        let mut searcher = self.searcher.clone().unwrap_or_else(|| shard.searcher());
+        let mut searcher = self.searcher.clone().unwrap_or_else(|| shards::searcher(&self.state, shard));
         if let Some(restriction) = &self.restriction {
             searcher = restriction.apply(&searcher, settings)?;
         }
@@ -185,8 +188,8 @@ impl LocalQuery {
         let enabled = REQUEST_CACHE_ENABLE.get(&self.settings);
         let Some(mut key) = self.source.cache_key(enabled) else { return search() };
         key.extend(tandem_common::json::to_bytes(&SEARCH_SETTINGS.map(|setting| self.settings.get(setting.key)))?);
-        // `_index` differs for searches from other clusters.
-        key.extend(searcher.shard.index.bytes());
+        // `_index` differs for searches from other clusters, and matches aliases.
+        key.extend(tandem_common::json::to_bytes(&(&searcher.shard.index, &searcher.aliases))?);
         if let Some(known) = self.shard.request_cache().get(searcher, &key) {
             return Ok(known);
         }

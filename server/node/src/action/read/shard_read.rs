@@ -110,9 +110,10 @@ impl Question for ReadQuestion {
             let settings = super::shards::index_settings(services, &self.index)?;
             let shard = services.indices.serving(context, &(self.index, self.shard)).await?;
             shard.begin_search().await;
+            let searcher = super::shards::searcher(&services.cluster.state(), &shard);
             blocking::run(move || match &self.restriction {
-                Some(restriction) => handler(&self.read, &restriction.apply(&shard.searcher(), &settings)?, &settings),
-                None => handler(&self.read, &shard.searcher(), &settings),
+                Some(restriction) => handler(&self.read, &restriction.apply(&searcher, &settings)?, &settings),
+                None => handler(&self.read, &searcher, &settings),
             })
             .await
         })

@@ -10,6 +10,7 @@ use tandem_common::error::ShardFailure;
 use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
 use tandem_common::{Error, IndexUuid, Result, Settings, pattern};
 use tandem_engine::search::{Query, SearchSource, Slice};
+use tandem_engine::shard::{IndexShard, ShardSearcher};
 
 /// A shard and the search to run on it.
 pub(super) struct Target {
@@ -128,6 +129,15 @@ pub(super) fn filtered(source: &SearchSource, filter: &Value) -> Result<SearchSo
 pub(super) fn index_settings(services: &Services, uuid: &IndexUuid) -> Result<Arc<Settings>> {
     let settings = services.cluster.state().index_by_uuid(uuid).map(|index| Arc::clone(&index.settings));
     settings.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{uuid}] is not known here") })
+}
+
+/// Returns the current searcher of a shard, with the aliases of its index.
+pub(super) fn searcher(state: &ClusterState, shard: &IndexShard) -> ShardSearcher {
+    let mut searcher = shard.searcher();
+    let aliases = state.indices.get(&searcher.shard.index).into_iter().flat_map(|index| index.aliases.keys());
+    let stream = state.data_stream_of(&searcher.shard.index).map(|(name, _)| name);
+    searcher.aliases = aliases.chain(stream).cloned().collect();
+    searcher
 }
 
 /// The failure of one shard.

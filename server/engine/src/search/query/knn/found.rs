@@ -1,10 +1,11 @@
 //! The result of a vector search as a tantivy query.
 
+use crate::search::query::listed::ListedScorer;
 use std::fmt;
 use std::sync::Arc;
 use tantivy::index::SegmentId;
 use tantivy::query::{EnableScoring, Explanation, Query, Scorer, Weight};
-use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError};
+use tantivy::{DocId, Score, SegmentReader, TantivyError};
 
 #[derive(Clone)]
 pub(super) struct FoundQuery {
@@ -38,38 +39,12 @@ impl Query for FoundQuery {
 
 impl Weight for FoundQuery {
     fn scorer(&self, reader: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
-        Ok(Box::new(FoundScorer { hits: self.in_segment(reader.segment_id()).map(|(doc, score)| (doc, score * boost)).collect(), at: 0 }))
+        Ok(ListedScorer::boxed(self.in_segment(reader.segment_id()).collect(), boost))
     }
 
     fn explain(&self, reader: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
         let found = self.in_segment(reader.segment_id()).find(|(found, _)| *found == doc);
         let (_, score) = found.ok_or_else(|| TantivyError::InvalidArgument(format!("Document #({doc}) does not match")))?;
         Ok(Explanation::new_with_string(format!("within top {} docs", self.hits.len()), score))
-    }
-}
-
-struct FoundScorer {
-    hits: Vec<(DocId, Score)>,
-    at: usize,
-}
-
-impl DocSet for FoundScorer {
-    fn advance(&mut self) -> DocId {
-        self.at += 1;
-        self.doc()
-    }
-
-    fn doc(&self) -> DocId {
-        self.hits.get(self.at).map_or(TERMINATED, |(doc, _)| *doc)
-    }
-
-    fn size_hint(&self) -> u32 {
-        self.hits.len() as u32
-    }
-}
-
-impl Scorer for FoundScorer {
-    fn score(&mut self) -> Score {
-        self.hits.get(self.at).map_or(0.0, |(_, score)| *score)
     }
 }

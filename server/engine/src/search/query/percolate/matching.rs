@@ -4,6 +4,7 @@ use super::Documents;
 use super::condition::Contents;
 use super::stored::StoredQueries;
 use crate::search::failure::Failure;
+use crate::search::query::listed::{Listed, ListedScorer};
 use crate::search::query::{Built, QueryContext};
 use crate::shard::ShardSearcher;
 use std::collections::HashMap;
@@ -11,9 +12,7 @@ use std::sync::{Arc, OnceLock};
 use tandem_common::Result;
 use tantivy::index::SegmentId;
 use tantivy::query::{EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
-use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError};
-
-type Matches = Arc<[(DocId, Score)]>;
+use tantivy::{DocId, Score, SegmentReader, TantivyError};
 
 #[derive(Clone)]
 pub(super) struct MatchingQueries(Arc<Percolation>);
@@ -23,7 +22,7 @@ struct Percolation {
     path: Arc<str>,
     documents: Documents,
     contents: Contents,
-    found: HashMap<SegmentId, OnceLock<Matches>>,
+    found: HashMap<SegmentId, OnceLock<Listed>>,
     failure: Failure,
 }
 
@@ -42,12 +41,12 @@ impl MatchingQueries {
 }
 
 impl Percolation {
-    fn matches(&self, segment: &SegmentReader) -> Matches {
+    fn matches(&self, segment: &SegmentReader) -> Listed {
         let run = || self.run(segment).map_err(|error| self.failure.record(error)).unwrap_or_default();
         self.found.get(&segment.segment_id()).map_or_else(run, |found| Arc::clone(found.get_or_init(run)))
     }
 
-    fn run(&self, segment: &SegmentReader) -> Result<Matches> {
+    fn run(&self, segment: &SegmentReader) -> Result<Listed> {
         let stored = StoredQueries::of(&self.shard, segment, &self.path, &self.documents)?;
         let mut matches = Vec::new();
         for candidate in stored.candidates(&self.contents) {
@@ -71,39 +70,12 @@ impl IndexQuery for MatchingQueries {
 
 impl Weight for MatchingQueries {
     fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
-        Ok(Box::new(MatchScorer { matches: self.0.matches(segment), at: 0, boost }))
+        Ok(ListedScorer::boxed(self.0.matches(segment), boost))
     }
 
     fn explain(&self, segment: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
         let found =
             self.0.matches(segment).iter().find(|(known, _)| *known == doc).map(|(_, score)| Explanation::new("PercolateQuery", *score));
         found.ok_or_else(|| TantivyError::InvalidArgument(format!("Document #({doc}) does not match")))
-    }
-}
-
-struct MatchScorer {
-    matches: Matches,
-    at: usize,
-    boost: Score,
-}
-
-impl DocSet for MatchScorer {
-    fn advance(&mut self) -> DocId {
-        self.at += 1;
-        self.doc()
-    }
-
-    fn doc(&self) -> DocId {
-        self.matches.get(self.at).map_or(TERMINATED, |(doc, _)| *doc)
-    }
-
-    fn size_hint(&self) -> u32 {
-        self.matches.len() as u32
-    }
-}
-
-impl Scorer for MatchScorer {
-    fn score(&mut self) -> Score {
-        self.matches.get(self.at).map_or(0.0, |(_, score)| score * self.boost)
     }
 }

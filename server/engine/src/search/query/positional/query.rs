@@ -199,7 +199,7 @@ impl PositionalScorer {
     fn find_from(&mut self, mut target: DocId) -> DocId {
         while target < TERMINATED {
             let candidate = self.matcher.candidate(&mut self.postings, target);
-            if candidate == target {
+            if candidate == target && self.visible.as_ref().is_none_or(|visible| visible.is_alive(target)) {
                 let mut read =
                     |leaf: usize, out: &mut Vec<Span>| out.extend(self.postings[leaf].positions(target).iter().copied().map(Span::at));
                 self.matcher.find(&mut read, &mut self.spans);

@@ -184,7 +184,7 @@ impl OpenShard {
             local_query::show(&shard, awaited).await?;
         }
         shard.begin_search().await;
-        let mut searcher = shard.searcher();
+        let mut searcher = shards::searcher(&services.cluster.state(), &shard);
         if let Some(cluster) = &self.cluster {
             searcher.shard.index = format!("{cluster}:{}", searcher.shard.index);
         }

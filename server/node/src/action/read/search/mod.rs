@@ -23,7 +23,6 @@ use super::contexts::{self, Kind, OpenRequest, Reader};
 use super::{lookups, permission, point_in_time};
 use crate::action::admin::search_pipelines;
 use crate::action::monitor::slow_log::SlowSearch;
-use crate::action::resolve::{self, Purpose};
 use crate::action::{Services, access};
 use query::{Search, Shards};
 use std::collections::BTreeSet;
@@ -32,7 +31,7 @@ use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::settings::catalogue::DEFAULT_SEARCH_TIMEOUT;
 use tandem_common::{Context, Result};
-use tandem_engine::search::{Fusion, ScrollCursor, TrackTotalHits};
+use tandem_engine::search::{ScrollCursor, TrackTotalHits};
 
 /// Runs a search.
 ///
@@ -47,9 +46,10 @@ pub async fn execute(services: &Services, context: &Context, request: SearchRequ
     if request.source.timeout.is_none() {
         request.source.timeout = DEFAULT_SEARCH_TIMEOUT.get(&services.cluster_settings());
     }
-    request.source.fusion = fusion(services, &request)?;
+    let pipeline = search_pipelines::begin(services, &mut request).await?;
     let slow = SlowSearch::begin(services, &request);
     let response = run(services, context, request).await?;
+    let response = search_pipelines::finish(pipeline, response).await?;
     let response = SearchResponse { took: clock::now().saturating_duration_since(began), ..response };
     if let Some(slow) = slow {
         slow.end(context, &response);
@@ -63,15 +63,6 @@ pub(super) fn cut(services: &Services, context: &Context, request: &mut SearchRe
         request.indices = access::cut(services, context, &[permission::SEARCH], &request.indices)?;
     }
     Ok(())
-}
-
-/// Resolves the search pipeline of a request.
-fn fusion(services: &Services, request: &SearchRequest) -> Result<Option<Fusion>> {
-    let state = services.cluster.state();
-    // Only local indices that are searched by name contribute a default. The search itself reports a missing one.
-    let has_default = !state.search_pipelines.is_empty() && request.source.pit.is_none();
-    let indices = if has_default { resolve::indices(&state, &request.indices, Purpose::Open).unwrap_or_default() } else { Vec::new() };
-    search_pipelines::resolve(&state, request.pipeline.as_deref(), request.source.search_pipeline.as_ref(), &indices)
 }
 
 /// Runs a search that is valid and [`cut`], without the default timeout.

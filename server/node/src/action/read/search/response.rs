@@ -56,6 +56,8 @@ pub struct SearchResponse {
     pub reduce_phases: usize,
     /// Whether the hits have the scores of their named queries.
     pub named_queries_score: bool,
+    /// What each processor of the search pipeline did, if requested.
+    pub processor_results: Vec<Value>,
 }
 
 /// How long each phase took.
