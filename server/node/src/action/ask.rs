@@ -40,7 +40,7 @@ pub(crate) fn ask<'a, Q: Question>(
     question: Q,
     limit: Duration,
 ) -> BoxFuture<'a, Result<Q::Answer>> {
-    let Services { cluster, .. } = services.borrow();
+    let cluster = &Borrow::<Services>::borrow(services).cluster;
     if *node == cluster.local_node().id {
         return question.answer(services, context);
     }
