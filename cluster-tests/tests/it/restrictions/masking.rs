@@ -42,6 +42,7 @@ pub(super) fn masked_fields_show_only_their_masks(cluster: &TestCluster) {
             json!({"terms": {"tag": ["a", tag]}}),
             json!({"range": {"tag": {"gte": "a"}}}),
             json!({"wildcard": {"title.raw": "*"}}),
+            json!({"exists": {"field": "t*"}}),
             json!({"regexp": {"tag": ".*"}}),
             json!({"fuzzy": {"title": "quack"}}),
             json!({"match_phrase": {"title": "quick fox"}}),
@@ -56,9 +57,7 @@ pub(super) fn masked_fields_show_only_their_masks(cluster: &TestCluster) {
             json!({"match": {"everything": "fox"}}),
             json!({"range": {"day": {"gte": "2000-01-01"}}}),
         ];
-        for probe in probes {
-            assert_eq!(search(json!({"query": probe}))["hits"]["total"]["value"], 0, "{probe}");
-        }
+        assert_eq!(search(json!({"query": {"bool": {"should": probes}}}))["hits"]["hits"], json!([]));
         search(json!({"suggest": {"s": {"text": "quack zqhiddem", "term": {"field": "title"}}}}));
         let vectors = must(&max, 200, "GET /whole/_termvectors/1?routing=0&fields=*", &Value::Null);
         assert!(!vectors.to_string().contains("quick"), "{vectors}");

@@ -1,7 +1,7 @@
 //! Every way to read documents, asked of `whole` by a restricted user and of `shown` by an unrestricted one.
 
 use super::corpus::MARKER;
-use super::{PASSWORD, ask};
+use super::{PASSWORD, ask, must};
 use regex::Regex;
 use serde_json::{Value, json};
 use tandem_cluster_tests::client::Client;
@@ -10,15 +10,25 @@ use tandem_cluster_tests::cluster::TestCluster;
 /// One request per line: the status, `METHOD /target` and the body. `@` stands for the index.
 const REQUESTS: &str = include_str!("requests.txt");
 
+/// The requests that are sent together in one `_msearch`, which saves a handshake for each.
+const SEARCH: &str = "POST /@/_search";
+
 /// Keys whose values differ between two indices with the same documents.
 const UNEQUAL_KEYS: [&str; 6] = ["took", "_seq_no", "_node", "node", "index_uuid", "_shard"];
 
-fn requests() -> impl Iterator<Item = (u16, String, &'static str)> {
-    REQUESTS.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(|line| {
+struct Case {
+    status: u16,
+    line: String,
+    body: &'static str,
+}
+
+fn cases() -> Vec<Case> {
+    let case = |line: &'static str| {
         let mut parts = line.splitn(4, ' ');
         let mut next = || parts.next().unwrap_or("null");
-        (next().parse().unwrap(), format!("{} {}", next(), next()), next())
-    })
+        Case { status: next().parse().unwrap(), line: format!("{} {}", next(), next()), body: next() }
+    };
+    REQUESTS.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(case).collect()
 }
 
 fn without_unequal_keys(value: &mut Value) {
@@ -32,41 +42,40 @@ fn without_unequal_keys(value: &mut Value) {
     }
 }
 
-/// Returns the status and the answer, without what names the index or numbers the documents of a segment.
-fn answer(client: &Client, index: &str, line: &str, body: &str, doc_ids: &Regex) -> (u16, String) {
-    let body: Value = serde_json::from_str(&body.replace('@', index)).unwrap_or_else(|error| panic!("{body}: {error}"));
-    let (status, mut answer) = ask(client, &line.replace('@', index), &body);
-    without_unequal_keys(&mut answer);
-    (status, doc_ids.replace_all(&answer.to_string(), "#").replace(index, "@"))
-}
-
-/// Compares what `restricted` is answered on `index` with what `admin` is answered on `shown`.
-fn assert_equal_answers(restricted: &[Client], index: &str, admin: &Client) {
-    let (doc_ids, mut wrong) = (Regex::new(r" in \d+\)|/[\w-]{22}\]").unwrap(), Vec::new());
-    for (status, line, body) in requests() {
-        // The unrestricted request comes first and last, so that neither user may get what was cached for the other.
-        let unrestricted = answer(admin, index, &line, body, &doc_ids);
-        let expected = answer(admin, "shown", &line, body, &doc_ids);
-        if expected.0 != status {
-            wrong.push(format!("{line} {body}\n  does not have status {status}: {expected:?}"));
-        }
-        for client in restricted {
-            let found = answer(client, index, &line, body, &doc_ids);
-            if found != expected || (found.1.contains(MARKER) && !body.contains(MARKER)) {
-                wrong.push(format!("{line} {body}\n  found    {} {}\n  expected {} {}", found.0, found.1, expected.0, expected.1));
-                break;
-            }
-        }
-        if answer(admin, index, &line, body, &doc_ids) != unrestricted {
-            wrong.push(format!("{line} {body}\n  changes for the unrestricted user"));
-        }
+/// Returns the status and the answer of each case, without what names the index or numbers the documents of a segment.
+fn answers(client: &Client, index: &str, cases: &[&Case]) -> Vec<(u16, String)> {
+    let numbering = Regex::new(r" in \d+\)|/[\w-]{22}\]").unwrap();
+    let body = |case: &Case| serde_json::from_str::<Value>(&case.body.replace('@', index)).unwrap();
+    let searches = cases.iter().filter(|case| case.line == SEARCH).flat_map(|case| [json!({}), body(case)]);
+    let searched = must(client, 200, &format!("POST /{index}/_msearch"), &Value::from_iter(searches));
+    let mut searched = searched["responses"].as_array().unwrap().iter().map(|item| (item["status"].as_u64().unwrap() as u16, item.clone()));
+    let mut found = Vec::new();
+    for case in cases {
+        let (status, mut answer) =
+            if case.line == SEARCH { searched.next().unwrap() } else { ask(client, &case.line.replace('@', index), &body(case)) };
+        without_unequal_keys(&mut answer);
+        found.push((status, numbering.replace_all(&answer.to_string(), "#").replace(index, "@")));
     }
-    assert!(wrong.is_empty(), "{} requests:\n{}", wrong.len(), wrong.join("\n"));
+    found
 }
 
 pub(super) fn answers_equal_those_of_an_index_with_only_the_visible_data(cluster: &TestCluster) {
-    let clients: Vec<Client> = cluster.nodes.iter().map(|node| node.client_as("ann", PASSWORD)).collect();
-    assert_equal_answers(&clients, "whole", &cluster.any().client());
-    let (status, refusal) = ask(&clients[0], "POST /whole/_search", &json!({"profile": true}));
-    assert_eq!((status, &refusal["error"]["type"]), (500, &json!("security_exception")));
+    let (all, admin, mut wrong) = (cases(), cluster.any().client(), Vec::new());
+    // These come before and after, so that neither user may get what was cached for the other.
+    let cached: Vec<&Case> = all.iter().filter(|case| case.body.starts_with(r#"{"size":0"#)).step_by(4).collect();
+    let unrestricted = answers(&admin, "whole", &cached);
+    // Either node has one of the two shards, so it coordinates half of the cases and serves the others.
+    for (half, node) in cluster.nodes.iter().enumerate() {
+        let cases: Vec<&Case> = all.iter().skip(half).step_by(2).collect();
+        let compared = answers(&node.client_as("ann", PASSWORD), "whole", &cases).into_iter().zip(answers(&admin, "shown", &cases));
+        for (Case { status, line, body }, (found, expected)) in cases.into_iter().zip(compared) {
+            if found != expected || found.0 != *status || (found.1.contains(MARKER) && !body.contains(MARKER)) {
+                wrong.push(format!("{status} {line} {body}\n  found    {} {}\n  expected {} {}", found.0, found.1, expected.0, expected.1));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{} requests:\n{}", wrong.len(), wrong.join("\n"));
+    assert_eq!(answers(&admin, "whole", &cached), unrestricted);
+    let refusal = must(&cluster.any().client_as("ann", PASSWORD), 500, "POST /whole/_search", &json!({"profile": true}));
+    assert_eq!(refusal["error"]["type"], "security_exception");
 }

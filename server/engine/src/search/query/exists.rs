@@ -82,6 +82,9 @@ impl ExistsQuery {
                 }
             }
         }
+        if context.shard.has_field_rules() {
+            paths.retain(|path| !mapping.field(path).is_some_and(|(_, leaf)| context.shard.masks(leaf)));
+        }
         if paths.is_empty() {
             return nothing();
         }

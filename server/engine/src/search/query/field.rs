@@ -41,9 +41,9 @@ impl<'m> FieldTarget<'m> {
         match name {
             "_id" => FieldTarget::Raw(id_field(context)),
             "_routing" => FieldTarget::Raw(schema.routing()),
+            // Their terms name the hidden fields too.
+            "_ignored" | "_field_names" if context.shard.has_field_rules() => FieldTarget::Unmapped,
             "_ignored" => FieldTarget::Raw(schema.ignored()),
-            // Its terms name the hidden fields too.
-            "_field_names" if context.shard.has_field_rules() => FieldTarget::Unmapped,
             "_field_names" => FieldTarget::Raw(schema.field_names()),
             "_seq_no" => FieldTarget::Column(schema.seq_no()),
             "_version" => FieldTarget::Column(schema.version()),

@@ -1,12 +1,12 @@
 //! The column of a masked field: a copy in memory with every string masked, so that sorts, aggregations and scripts see only those.
 
+use super::files::SegmentFiles;
 use super::kept::Reserved;
 use crate::shard::searcher::Mask;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
-use tantivy::SegmentReader;
-use tantivy::columnar::{ColumnarReader, ColumnarWriter, DynamicColumnHandle, StrColumn};
+use tantivy::columnar::{ColumnarReader, ColumnarWriter, DynamicColumn, DynamicColumnHandle, StrColumn};
 use tantivy::directory::FileSlice;
 
 /// About how much memory it takes to build a column, per distinct string and per value.
@@ -28,18 +28,21 @@ impl MaskedColumn {
     }
 
     /// Returns the masked column, or nothing where no document has a value.
-    pub(super) fn handles(&self, segment: &SegmentReader, path: &str) -> Result<Vec<DynamicColumnHandle>> {
+    pub(super) fn handles(&self, files: &SegmentFiles, path: &str) -> Result<Vec<DynamicColumnHandle>> {
         let mut built = self.built.lock();
         if let Some((handles, _)) = &*built {
             return Ok(handles.clone());
         }
-        let Some(plain) = segment.fast_fields().str(path).map_err(super::failed)? else { return Ok(Vec::new()) };
+        // The reader of a restricted searcher does not know the field.
+        let columns = ColumnarReader::open(files.open("fast").map_err(super::failed)?)?;
+        let plain = columns.read_columns(path)?.first().map(DynamicColumnHandle::open).transpose()?;
+        let Some(DynamicColumn::Str(plain)) = plain else { return Ok(Vec::new()) };
         let reserve = |bytes: usize| {
             Reserved::new(bytes).ok_or_else(|| Error::Rejected { reason: format!("there is not enough memory to mask the field [{path}]") })
         };
         let file = {
             let _building = reserve(plain.num_terms() * BYTES_PER_TERM + plain.ords().values.num_vals() as usize * BYTES_PER_VALUE)?;
-            self.write(&plain, segment.max_doc())?
+            self.write(&plain, columns.num_docs())?
         };
         let memory = reserve(file.len())?;
         let handles = ColumnarReader::open(FileSlice::from(file))?.read_columns(NAME)?;

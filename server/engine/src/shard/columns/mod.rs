@@ -74,7 +74,7 @@ impl SegmentView {
         match self.rules.get(path) {
             None => segment.fast_fields().dynamic_column_handles(path).map_err(failed),
             Some(ColumnRule::Hidden) => Ok(Vec::new()),
-            Some(ColumnRule::Masked(column)) => column.handles(segment, path),
+            Some(ColumnRule::Masked(column)) => column.handles(&self.files, path),
         }
     }
 
