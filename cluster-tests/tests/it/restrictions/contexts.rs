@@ -17,7 +17,7 @@ pub(super) fn a_context_belongs_to_its_user_and_obeys_the_roles_of_today(cluster
     assert_eq!(stolen["error"]["reason"], "Wrong user in reader context");
     must(&admin.client(), 403, "POST /_search/scroll", &next(&page));
     must(&max, 403, "DELETE /_search/scroll", &json!({"scroll_id": page["_scroll_id"]}));
-    must(&max, 404, "DELETE /_search/scroll/_all", &Value::Null);
+    assert_eq!(must(&max, 200, "DELETE /_search/scroll/_all", &Value::Null)["num_freed"], 0);
     while !ids(&page).is_empty() {
         assert!(!page["hits"].to_string().contains(MARKER), "{page}");
         seen.extend(ids(&page).iter().map(|id| id.parse::<u64>().unwrap()));

@@ -12,7 +12,7 @@ pub(super) fn masked_fields_show_only_their_masks(cluster: &TestCluster) {
         let max = node.client_as("max", PASSWORD);
         let search = |body: Value| {
             let answer = must(&max, 200, "POST /whole/_search", &body);
-            assert!(["zqhidden", "quick", "2020"].iter().all(|plain| !answer.to_string().contains(plain)), "{body}: {answer}");
+            assert!(["zqhidden", "quick", "2020-", "1990-"].iter().all(|plain| !answer.to_string().contains(plain)), "{body}: {answer}");
             answer
         };
         let source = must(&max, 200, "GET /whole/_source/0?routing=0", &Value::Null);

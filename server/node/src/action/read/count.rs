@@ -2,6 +2,7 @@
 
 use super::search::{self, SearchRequest, SearchResponse};
 use crate::action::Services;
+use crate::action::admin::search_pipelines;
 use tandem_common::{Context, Result};
 use tandem_engine::search::TrackTotalHits;
 
@@ -12,10 +13,12 @@ use tandem_engine::search::TrackTotalHits;
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: SearchRequest) -> Result<SearchResponse> {
     let mut request = request;
+    search::cut(services, context, &mut request)?;
+    // Only the request processors of a default pipeline matter to a count.
+    search_pipelines::begin(services, &mut request).await?;
     request.source.size = Some(0);
     request.source.track_total_hits = Some(TrackTotalHits::Exact);
     // A count and a search for the same query differ in cost.
     request.source.shape = !request.source.shape;
-    search::cut(services, context, &mut request)?;
     search::run(services, context, request).await
 }
