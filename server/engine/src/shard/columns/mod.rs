@@ -150,6 +150,7 @@ impl SegmentViews {
     /// them.
     pub(crate) fn of(&self, segments: &[SegmentReader]) -> Arc<[Arc<SegmentView>]> {
         let mut kept = self.kept.lock();
+        kept.retain(|_, view| view.files.is_complete());
         let new = |segment: &SegmentReader| Arc::new(SegmentView { files: SegmentFiles::of(segment), ..SegmentView::default() });
         let views: Arc<[Arc<SegmentView>]> =
             segments.iter().map(|segment| Arc::clone(kept.entry(segment.segment_id()).or_insert_with(|| new(segment)))).collect();

@@ -54,7 +54,7 @@ impl ShardSearcher {
             return Err(Error::internal("a searcher cannot be restricted twice"));
         }
         if !self.views.iter().all(|view| view.files.is_complete()) {
-            return Err(Error::ShardNotReady { reason: "a segment was merged while it was being opened".to_owned() });
+            return Err(Error::ShardNotReady { reason: "the files of a segment could not be held open".to_owned() });
         }
         let bytes = |searcher: &ShardSearcher| {
             searcher.documents() as usize / 8
