@@ -61,7 +61,9 @@ fn ids(answer: &Value) -> Vec<&str> {
 /// The parts share a cluster, because it takes longer to start than they take to run. Each index has a shard on either node.
 #[test]
 fn a_user_reads_what_the_roles_allow_and_learns_nothing_of_the_rest() {
-    let cluster = TestCluster::start_secured(NODE, "restricted", 2, &[]);
+    // The indices have no replicas, so a busy machine must not cost a node its place.
+    let patient = ["cluster.fault_detection.follower_check.timeout=20s", "cluster.fault_detection.leader_check.timeout=20s"];
+    let cluster = TestCluster::start_secured(NODE, "restricted", 2, &patient);
     corpus::create(cluster.any());
     assert_ne!(cluster.primary_of("whole", 0), cluster.primary_of("whole", 1));
     put_user(cluster.any(), "ann", &corpus::permission("whole"));

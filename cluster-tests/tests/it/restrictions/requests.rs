@@ -14,7 +14,7 @@ const REQUESTS: &str = include_str!("requests.txt");
 const SEARCH: &str = "POST /@/_search";
 
 /// Keys whose values differ between two indices with the same documents.
-const UNEQUAL_KEYS: [&str; 6] = ["took", "_seq_no", "_node", "node", "index_uuid", "_shard"];
+const UNEQUAL_KEYS: [&str; 7] = ["took", "_seq_no", "_node", "node", "index_uuid", "_shard", "shard"];
 
 struct Case {
     status: u16,
@@ -47,7 +47,7 @@ fn answers(client: &Client, index: &str, cases: &[&Case]) -> Vec<(u16, String)> 
     let numbering = Regex::new(r" in \d+\)|/[\w-]{22}\]").unwrap();
     let body = |case: &Case| serde_json::from_str::<Value>(&case.body.replace('@', index)).unwrap();
     let searches = cases.iter().filter(|case| case.line == SEARCH).flat_map(|case| [json!({}), body(case)]);
-    let searched = must(client, 200, &format!("POST /{index}/_msearch"), &Value::from_iter(searches));
+    let searched = must(client, 200, &format!("POST /{index}/_msearch?max_concurrent_searches=2"), &Value::from_iter(searches));
     let mut searched = searched["responses"].as_array().unwrap().iter().map(|item| (item["status"].as_u64().unwrap() as u16, item.clone()));
     let mut found = Vec::new();
     for case in cases {
