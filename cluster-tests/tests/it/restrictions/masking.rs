@@ -51,7 +51,7 @@ pub(super) fn masked_fields_show_only_their_masks(cluster: &TestCluster) {
             json!({"span_term": {"title": "fox"}}),
             json!({"intervals": {"title": {"prefix": {"prefix": "fo"}}}}),
             json!({"combined_fields": {"query": "fox", "fields": ["title", "note"]}}),
-            json!({"more_like_this": {"like": "fox", "min_term_freq": 1, "min_doc_freq": 1}}),
+            json!({"more_like_this": {"fields": ["title"], "like": "fox", "min_term_freq": 1, "min_doc_freq": 1}}),
             json!({"terms_set": {"tag": {"terms": ["a"], "minimum_should_match_script": {"source": "1"}}}}),
             json!({"query_string": {"query": "fox OR a"}}),
             json!({"match": {"everything": "fox"}}),
