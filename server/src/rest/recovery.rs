@@ -52,10 +52,10 @@ pub(super) fn percent_text(part: u64, whole: u64) -> String {
 
 /// The current or last stage of a recovery.
 pub(super) fn stage(recovery: &ShardRecovery) -> &'static str {
-    match (recovery.done, &recovery.source) {
-        (true, _) => "DONE",
-        (false, RecoverySource::Peer | RecoverySource::Leader { .. }) if recovery.numbers.files_total > 0 => "INDEX",
-        (false, _) => "INIT",
+    match recovery.done {
+        true => "DONE",
+        false if recovery.numbers.files_total > 0 => "INDEX",
+        false => "INIT",
     }
 }
 
@@ -89,6 +89,11 @@ fn recovery_json(recovery: &ShardRecovery, detailed: bool, human: bool) -> Value
             "repository": recovery.source.repository(), "snapshot": SNAPSHOT, "version": VERSION, "index": index, "restoreUUID": copy,
             "isSearchableSnapshot": false, "remoteStoreIndexShallowCopy": false, "sourceRemoteStoreRepository": null,
             "sourceRemoteTranslogRepository": null,
+        }),
+        RecoverySource::Snapshot(source) => json!({
+            "repository": source.repository, "snapshot": source.snapshot, "version": VERSION, "index": source.index,
+            "restoreUUID": source.restore, "isSearchableSnapshot": false, "remoteStoreIndexShallowCopy": false,
+            "sourceRemoteStoreRepository": null, "sourceRemoteTranslogRepository": null,
         }),
         _ => recovery.from.as_ref().map_or_else(|| json!({}), node_of_recovery),
     };

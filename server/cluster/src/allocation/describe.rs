@@ -1,6 +1,6 @@
 //! How copies are named in messages, as in OpenSearch (`ShardRouting`, `UnassignedInfo`).
 
-use crate::state::{CopyState, IndexMetadata, ShardRouting, Unassigned};
+use crate::state::{CopyState, IndexMetadata, IndexOrigin, ShardRouting, Unassigned};
 use tandem_common::units::iso_time;
 
 /// A copy: where it is and what it is doing.
@@ -37,6 +37,8 @@ fn recovery_source(copy: &ShardRouting, index: &IndexMetadata, shard: u32) -> &'
     let never = index.shards.get(shard as usize).is_some_and(|shard| shard.in_sync.is_empty());
     match (copy.primary, never) {
         (false, _) => "peer recovery",
+        (true, true) if matches!(index.origin, IndexOrigin::Snapshot(_)) => "snapshot recovery",
+        (true, true) if matches!(index.origin, IndexOrigin::Resize { .. }) => "local shards recovery",
         (true, true) => "new shard recovery",
         (true, false) => "existing store recovery; bootstrap_history_uuid=false",
     }

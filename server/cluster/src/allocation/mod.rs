@@ -94,7 +94,7 @@ fn waiting(state: &ClusterState, scope: Scope<'_>) -> Vec<(IndexUuid, Vec<u32>)>
     let mut found: Vec<(&Arc<IndexMetadata>, Vec<u32>)> = Vec::new();
     for (uuid, routing) in &state.routing {
         let numbers = (0u32..).zip(&routing.shards).filter(|(number, copies)| {
-            copies.iter().any(|copy| !copy.is_assigned()) && (scope.has(uuid, *number) || copies.iter().any(is_throttled))
+            copies.iter().any(|copy| !copy.is_assigned()) && (scope.has(uuid, *number) || copies.iter().any(ShardRouting::is_throttled))
         });
         let numbers: Vec<u32> = numbers.map(|(number, _)| number).collect();
         if numbers.is_empty() {
@@ -104,10 +104,6 @@ fn waiting(state: &ClusterState, scope: Scope<'_>) -> Vec<(IndexUuid, Vec<u32>)>
     }
     found.sort_by(|(one, _), (other, _)| one.name.cmp(&other.name));
     found.into_iter().map(|(index, numbers)| (index.uuid.clone(), numbers)).collect()
-}
-
-fn is_throttled(copy: &ShardRouting) -> bool {
-    copy.unassigned.as_ref().is_some_and(|why| !copy.is_assigned() && why.last_attempt == AllocationAttempt::Throttled)
 }
 
 /// Removes relocation targets whose source is no longer started, since they may have to recover from a different primary. Returns whether

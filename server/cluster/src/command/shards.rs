@@ -3,7 +3,7 @@
 
 use super::Facts;
 use crate::allocation::{Scope, allocate};
-use crate::state::{ClusterState, CopyState, ShardMetadata, ShardRouting, Unassigned, UnassignedReason};
+use crate::state::{ClusterState, CopyState, IndexMetadata, IndexOrigin, ShardMetadata, ShardRouting, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{AllocationId, Error, IndexUuid, PrimaryTerm, Result, SessionId};
@@ -141,8 +141,20 @@ impl ShardStarted {
         if from_disk && shard.primary_term > PrimaryTerm(1) {
             shard.primary_term.0 += facts.number() % TERM_SPREAD;
         }
+        forget_origin(state, &self.uuid);
         allocate(state, facts, Scope::Shard(&self.uuid, self.shard));
         Ok(())
+    }
+}
+
+/// Makes a restored or resized index a regular one once all its shards have started. Follower clusters of an earlier release can then read
+/// its metadata.
+fn forget_origin(state: &mut ClusterState, uuid: &IndexUuid) {
+    let filled =
+        |index: &&Arc<IndexMetadata>| matches!(index.origin, IndexOrigin::Snapshot(_) | IndexOrigin::Resize { .. }) && index.was_whole();
+    let name = state.index_by_uuid(uuid).filter(filled).map(|index| index.name.clone());
+    if let Some(index) = name.and_then(|name| state.indices.get_mut(&name)) {
+        Arc::make_mut(index).origin = IndexOrigin::Empty;
     }
 }
 

@@ -1,5 +1,6 @@
 //! Index metadata: name, settings, mapping, aliases and shard histories. It holds no documents.
 
+use super::snapshots::{RESTORED, SnapshotSource};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,6 +35,9 @@ pub struct IndexMetadata {
     pub origin: IndexOrigin,
     /// One entry per shard.
     pub shards: Vec<ShardMetadata>,
+    /// The rollovers of this index, by alias or data stream.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub rollover_info: BTreeMap<String, super::streams::RolloverInfo>,
 }
 
 /// Open or closed.
@@ -57,6 +61,15 @@ pub enum IndexOrigin {
         /// The leader index.
         index: String,
         /// The leader index's UUID.
+        uuid: IndexUuid,
+    },
+    /// The primaries are restored from a snapshot. Becomes [`Self::Empty`] once all have started.
+    Snapshot(Box<SnapshotSource>),
+    /// The primaries are filled from another index of this cluster: a shrink, split or clone. Becomes [`Self::Empty`] once all have started.
+    Resize {
+        /// The source index.
+        index: String,
+        /// Its UUID.
         uuid: IndexUuid,
     },
 }
@@ -117,6 +130,11 @@ impl IndexMetadata {
     /// Whether every shard has been started at least once. For a follower, this means that its bootstrap has finished.
     pub fn was_whole(&self) -> bool {
         self.shards.iter().all(|shard| !shard.in_sync.is_empty())
+    }
+
+    /// Whether the index was restored from a snapshot, and has not forked again since.
+    pub fn is_restored(&self) -> bool {
+        self.shards.iter().any(|shard| shard.history.as_str().starts_with(RESTORED))
     }
 
     /// Returns the id of a shard of this index.

@@ -112,6 +112,10 @@ pub enum UnassignedReason {
     ForcedEmptyPrimary,
     /// The primary that it was recovering from has failed.
     PrimaryFailed,
+    /// The index is new and is restored from a snapshot.
+    NewIndexRestored,
+    /// A snapshot is restored over the closed index.
+    ExistingIndexRestored,
 }
 
 impl UnassignedReason {
@@ -127,6 +131,8 @@ impl UnassignedReason {
             UnassignedReason::NodeRestarting => "NODE_RESTARTING",
             UnassignedReason::ForcedEmptyPrimary => "FORCED_EMPTY_PRIMARY",
             UnassignedReason::PrimaryFailed => "PRIMARY_FAILED",
+            UnassignedReason::NewIndexRestored => "NEW_INDEX_RESTORED",
+            UnassignedReason::ExistingIndexRestored => "EXISTING_INDEX_RESTORED",
         }
     }
 }
@@ -222,6 +228,11 @@ impl ShardRouting {
     /// Whether it has a node.
     pub fn is_assigned(&self) -> bool {
         self.state != CopyState::Unassigned
+    }
+
+    /// Whether it waits for a node that is busy with other recoveries.
+    pub fn is_throttled(&self) -> bool {
+        !self.is_assigned() && self.unassigned.as_ref().is_some_and(|why| why.last_attempt == AllocationAttempt::Throttled)
     }
 
     /// Whether it is the target of a relocation, whose source serves until it is done. A target does not count towards the index's number

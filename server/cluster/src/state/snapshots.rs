@@ -1,7 +1,274 @@
-//! Snapshots.
+//! Snapshot repositories, and the snapshots, restores and deletions in progress. Finished snapshots are only in their repository.
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, Settings};
 
-/// Snapshots.
+/// Begins the id of a history that a restore has forked, so that followers can tell it from a failover.
+pub(crate) const RESTORED: &str = "restored-";
+
+/// The repositories and the work on them.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Snapshots {}
+#[serde(default)]
+pub struct Snapshots {
+    /// The registered repositories, by name.
+    pub repositories: BTreeMap<String, Arc<RepositoryMetadata>>,
+    /// The snapshots and clones in progress, by UUID.
+    pub running: BTreeMap<String, Arc<RunningSnapshot>>,
+    /// The restores in progress, by id.
+    pub restores: BTreeMap<String, Restore>,
+    /// The deletions in progress, by id.
+    pub deletions: BTreeMap<String, Deletion>,
+    /// The latest snapshots that failed as a whole, oldest first. Their repository has no trace of them.
+    pub failed: VecDeque<Arc<FailedSnapshot>>,
+    /// How the latest operations ended, oldest first, for the requests that wait for them.
+    pub outcomes: VecDeque<Outcome>,
+}
+
+/// A registered repository. Its settings hold no credentials.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RepositoryMetadata {
+    /// `fs`, `s3` or `url`.
+    pub kind: String,
+    /// Its settings, as they were given.
+    pub settings: Settings,
+}
+
+/// What was asked of a snapshot. It is also part of the manifest in the repository.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct SnapshotHeader {
+    /// Its name.
+    pub name: String,
+    /// Its identity.
+    pub uuid: String,
+    /// Whether it holds the global state.
+    pub include_global_state: bool,
+    /// The user's `metadata`.
+    pub metadata: Option<Value>,
+    /// When it began, in epoch milliseconds.
+    pub start_millis: i64,
+}
+
+/// A snapshot or clone in progress.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RunningSnapshot {
+    /// The name of the repository.
+    pub repository: String,
+    /// What was asked of it.
+    pub header: SnapshotHeader,
+    /// Whether it may succeed without some shards.
+    pub partial: bool,
+    /// Its indices, by name.
+    pub indices: BTreeMap<String, Arc<RunningIndex>>,
+    /// The UUID of the snapshot that it is a clone of. A clone copies no shards.
+    pub clone_of: Option<String>,
+    /// Why it cannot succeed any more. Once this is set, the snapshot is being removed.
+    pub stopped: Option<Stop>,
+}
+
+/// Why a snapshot ends without a result.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Stop {
+    /// It was deleted.
+    Aborted,
+    /// It failed for this reason.
+    Failed(String),
+}
+
+/// One index of a running snapshot.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RunningIndex {
+    /// The index.
+    pub uuid: IndexUuid,
+    /// The key of the index's record in an earlier snapshot, whose files need not be copied again.
+    pub base: Option<String>,
+    /// One entry per shard; `None` until the shard has an outcome.
+    pub shards: Vec<Option<ShardOutcome>>,
+}
+
+/// How the snapshot of one shard ended. It is also part of the index's record in the repository.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ShardOutcome {
+    /// Its files are in the repository.
+    Done {
+        /// The key of the list of its files.
+        list: String,
+        /// The term of its last operation. A restored shard writes under a higher one.
+        op_term: PrimaryTerm,
+        /// What was copied.
+        stats: ShardSnapshotStats,
+    },
+    /// It is not in the snapshot.
+    Failed {
+        /// The node that tried, if any.
+        node: Option<NodeId>,
+        /// Why.
+        reason: String,
+    },
+}
+
+/// A number of files and their size.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FileCount {
+    /// The number of files.
+    pub files: u64,
+    /// Their size in bytes.
+    pub bytes: u64,
+}
+
+/// The figures of the snapshot of one shard.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShardSnapshotStats {
+    /// All files of the commit.
+    pub total: FileCount,
+    /// Those that the repository did not have.
+    pub incremental: FileCount,
+    /// Those of them that have been copied.
+    pub processed: FileCount,
+    /// When the copy began, in epoch milliseconds.
+    pub start_millis: i64,
+    /// How long it has taken.
+    pub millis: i64,
+}
+
+/// A snapshot that failed as a whole.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct FailedSnapshot {
+    /// The name of the repository.
+    pub repository: String,
+    /// What was asked of it.
+    pub header: SnapshotHeader,
+    /// The names of its indices.
+    pub indices: Vec<String>,
+    /// The number of its shards.
+    pub shards: u32,
+    /// Why it failed.
+    pub reason: String,
+    /// When it ended, in epoch milliseconds.
+    pub end_millis: i64,
+}
+
+/// Where the primaries of a restored index get their files.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SnapshotSource {
+    /// The name of the repository.
+    pub repository: String,
+    /// The name of the snapshot.
+    pub snapshot: String,
+    /// The name of the index in the snapshot.
+    pub index: String,
+    /// The key of the index's record in the repository.
+    pub record: String,
+    /// The id of the restore.
+    pub restore: String,
+}
+
+/// A restore in progress. How far it has come is in the routing table.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Restore {
+    /// The name of the repository.
+    pub repository: String,
+    /// The UUID of the snapshot.
+    pub snapshot: String,
+    /// The restored indices, each with its number of shards.
+    pub indices: BTreeMap<IndexUuid, u32>,
+}
+
+/// A deletion in progress.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Deletion {
+    /// The name of the repository.
+    pub repository: String,
+    /// The UUIDs of the snapshots.
+    pub snapshots: BTreeSet<String>,
+}
+
+/// How a snapshot, restore or deletion ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Outcome {
+    /// The UUID of the snapshot, or the id of the restore or deletion.
+    pub id: String,
+    /// Why it failed as a whole.
+    pub error: Option<String>,
+    /// The number of shards that a restore could not restore.
+    pub failed_shards: u32,
+}
+
+impl Snapshots {
+    /// Whether a running snapshot includes this index.
+    pub fn is_snapshotting(&self, index: &IndexUuid) -> bool {
+        let mut copying = self.running.values().filter(|snapshot| snapshot.clone_of.is_none());
+        copying.any(|snapshot| snapshot.indices.values().any(|running| running.uuid == *index))
+    }
+
+    /// Whether a restore of this index is in progress.
+    pub fn is_restoring(&self, index: &IndexUuid) -> bool {
+        self.restores.values().any(|restore| restore.indices.contains_key(index))
+    }
+
+    /// Looks up a repository.
+    ///
+    /// # Errors
+    /// `repository_missing_exception`.
+    pub fn repository(&self, name: &str) -> Result<&Arc<RepositoryMetadata>> {
+        self.repositories.get(name).ok_or_else(|| Error::named("repository_missing_exception", 404, format!("[{name}] missing")))
+    }
+
+    /// Returns the snapshots in progress in a repository.
+    pub fn running_in<'a>(&'a self, repository: &'a str) -> impl Iterator<Item = &'a Arc<RunningSnapshot>> {
+        self.running.values().filter(move |snapshot| snapshot.repository == repository)
+    }
+
+    /// Returns how an operation ended; `None` while it runs, or once it is forgotten.
+    pub fn outcome(&self, id: &str) -> Option<&Outcome> {
+        self.outcomes.iter().rev().find(|outcome| outcome.id == id)
+    }
+}
+
+impl RunningSnapshot {
+    /// Iterates over all shards as (index name, shard number, outcome).
+    pub fn shards(&self) -> impl Iterator<Item = (&str, u32, Option<&ShardOutcome>)> {
+        let of_indices = self.indices.iter();
+        of_indices
+            .flat_map(|(name, index)| (0u32..).zip(&index.shards).map(move |(shard, outcome)| (name.as_str(), shard, outcome.as_ref())))
+    }
+}
+
+impl super::ClusterState {
+    /// Refuses to delete indices that are being snapshotted.
+    ///
+    /// # Errors
+    /// `snapshot_in_progress_exception`.
+    pub fn check_delete_during_snapshots(&self, indices: &[IndexUuid]) -> Result<()> {
+        self.refuse_snapshotted(indices, "delete")
+    }
+
+    /// Refuses to close indices that are being snapshotted or restored.
+    ///
+    /// # Errors
+    /// `snapshot_in_progress_exception`; `illegal_argument_exception` for a restore.
+    pub fn check_close_during_snapshots(&self, indices: &[IndexUuid]) -> Result<()> {
+        if let Some(names) = self.listed(indices, &|uuid| self.snapshots.is_restoring(uuid)) {
+            return Err(Error::illegal_argument(format!("Cannot close indices that are being restored: {names}")));
+        }
+        self.refuse_snapshotted(indices, "close")
+    }
+
+    fn refuse_snapshotted(&self, indices: &[IndexUuid], verb: &str) -> Result<()> {
+        let Some(names) = self.listed(indices, &|uuid| self.snapshots.is_snapshotting(uuid)) else { return Ok(()) };
+        let reason = format!(
+            "Cannot {verb} indices that are being snapshotted: {names}. Try again after snapshot finishes or cancel the currently running \
+             snapshot."
+        );
+        Err(Error::named("snapshot_in_progress_exception", 400, reason))
+    }
+
+    /// Formats those of `indices` that pass the test as `[[name/uuid], …]`; `None` if there are none.
+    fn listed(&self, indices: &[IndexUuid], test: &dyn Fn(&IndexUuid) -> bool) -> Option<String> {
+        let found = indices.iter().filter(|uuid| test(uuid)).filter_map(|uuid| self.index_by_uuid(uuid));
+        let names: Vec<String> = found.map(|index| format!("[{}/{}]", index.name, index.uuid)).collect();
+        (!names.is_empty()).then(|| format!("[{}]", names.join(", ")))
+    }
+}

@@ -385,6 +385,11 @@ pub fn list(folder: &Path) -> io::Result<Vec<String>> {
     Ok(names)
 }
 
+/// Returns the absolute path of an existing file or folder, with all links resolved.
+pub fn canonicalize(path: &Path) -> io::Result<PathBuf> {
+    std::fs::canonicalize(path).map_err(named(path, "resolve"))
+}
+
 /// Whether something is there.
 pub fn exists(path: &Path) -> bool {
     path.exists()

@@ -19,10 +19,12 @@ pub mod field_data;
 mod get;
 pub mod index_document;
 mod operation;
+mod permits;
 mod planted;
 mod refresh;
 mod replicate;
 mod request_cache;
+mod resize;
 pub mod schema;
 pub mod searcher;
 pub mod seqno;
@@ -60,7 +62,7 @@ use settings::{RefreshInterval, ShardSettings};
 use stats::{Counters, Progress, SegmentNumbers};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::fs;
@@ -168,7 +170,7 @@ struct Inner {
     durable: AtomicI64,
     counters: Counters,
     request_cache: RequestCache,
-    merges: Arc<AtomicU64>,
+    merges: Arc<stats::MergeCounts>,
     work: Work,
     /// The lock on the folder, released when the shard is closed.
     folder_lock: Mutex<Option<fs::File>>,
@@ -194,6 +196,8 @@ struct Work {
     flushing: AtomicBool,
     /// The times of the last write, search, refresh and sync, and the duration of that refresh.
     times: Mutex<Times>,
+    /// Shared by the write requests in flight; see [`IndexShard::write_permit`].
+    permits: Arc<tokio::sync::RwLock<()>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -221,6 +225,7 @@ impl Work {
             merging: AtomicUsize::new(0),
             flushing: AtomicBool::new(false),
             times: Mutex::new(Times { written: now, searched: None, refreshed: now, refresh_cost: Duration::ZERO, synced: now }),
+            permits: Arc::default(),
         }
     }
 }
@@ -307,7 +312,9 @@ impl IndexShard {
             refresh: inner.counters.refresh.total(),
             flush: inner.counters.flush.total(),
             periodic_flushes: inner.counters.periodic_flushes.load(Ordering::Relaxed),
-            merge: Total { count: inner.merges.load(Ordering::Relaxed), millis: merges.millis },
+            merge: Total { count: inner.merges.started(), millis: merges.millis },
+            merged_docs: inner.merges.docs(),
+            activity: inner.counters.activity(),
             get: inner.counters.get.total(),
             get_missing: inner.counters.get_missing.load(Ordering::Relaxed),
             rejected_documents: inner.counters.rejected_documents.load(Ordering::Relaxed),

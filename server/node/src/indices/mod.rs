@@ -13,6 +13,7 @@ pub mod history;
 pub mod reconcile;
 pub mod recovery;
 
+use crate::snapshots::Repositories;
 use parking_lot::Mutex;
 use recovery::progress::RecoveryProgress;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,6 +36,7 @@ pub struct IndicesService {
     folder: PathBuf,
     cluster: ClusterService,
     remotes: RemoteClusters,
+    repositories: Arc<Repositories>,
     tasks: Tasks,
     slots: Mutex<BTreeMap<ShardKey, Slot>>,
     /// Incremented when a slot changes, to wake the reconciler and other waiters.
@@ -96,13 +98,21 @@ impl Role {
 
 impl IndicesService {
     /// Creates the service without shards. The reconciler opens them.
-    pub fn new(folder: PathBuf, cluster: ClusterService, remotes: RemoteClusters, tasks: Tasks, buffer: IndexBuffer) -> Arc<Self> {
+    pub fn new(
+        folder: PathBuf,
+        cluster: ClusterService,
+        remotes: RemoteClusters,
+        tasks: Tasks,
+        buffer: IndexBuffer,
+        repositories: Arc<Repositories>,
+    ) -> Arc<Self> {
         let pace = recovery::pace::RecoveryThrottle::new(cluster.clone());
         Arc::new(Self {
             folder,
             pace,
             cluster,
             remotes,
+            repositories,
             tasks,
             buffer,
             slots: Mutex::default(),

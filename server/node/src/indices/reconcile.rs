@@ -17,7 +17,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_cluster::Command;
 use tandem_cluster::command::{ShardFailed, ShardStarted};
-use tandem_cluster::state::{ClusterState, CopyState, IndexMetadata, IndexOrigin, IndexState};
+use tandem_cluster::state::{ClusterState, CopyState, IndexMetadata, IndexOrigin, IndexState, UnassignedReason};
 use tandem_common::env::{clock, fs};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, AllocationId, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, blocking};
@@ -58,6 +58,8 @@ struct Desired {
     role: Role,
     /// The other copies that are in sync.
     others_in_sync: BTreeSet<AllocationId>,
+    /// Whether an operator has allocated it as an empty primary.
+    forced_empty: bool,
 }
 
 /// What a copy needs next.
@@ -200,7 +202,9 @@ fn desired_copies(indices: &IndicesService, cluster: &ClusterState, scope: &Scop
             let mut others_in_sync = index.shards.get(shard as usize).map(|shard| shard.in_sync.clone()).unwrap_or_default();
             others_in_sync.remove(&id);
             let (index, session) = (Arc::clone(index), mine.session);
-            desired.insert((index.uuid.clone(), shard), Desired { index, shard, allocation_id: id, session, role, others_in_sync });
+            let forced_empty = mine.unassigned.as_ref().is_some_and(|why| why.reason == UnassignedReason::ForcedEmptyPrimary);
+            let key = (index.uuid.clone(), shard);
+            desired.insert(key, Desired { index, shard, allocation_id: id, session, role, others_in_sync, forced_empty });
         }
     }
     desired
@@ -531,10 +535,20 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
     }
     let leftover = indices.shard_folder(key);
     blocking::run(move || Ok(fs::remove_folder(&leftover)?)).await?;
+    let progress = indices.recovery_progress(key).unwrap_or_default();
     match &index.origin {
-        IndexOrigin::Empty => IndexShard::create(open()?, shard.history.clone()).await,
+        IndexOrigin::Snapshot(source) if !desired.forced_empty => {
+            progress.comes_from(&index.origin);
+            Box::pin(recovery::restore::fill(indices, source, open()?, shard.history.clone(), &progress)).await
+        }
+        IndexOrigin::Resize { uuid, .. } if !desired.forced_empty => {
+            progress.comes_from(&index.origin);
+            recovery::resize::fill(indices, key, index, uuid, &open).await
+        }
+        IndexOrigin::Empty | IndexOrigin::Snapshot(_) | IndexOrigin::Resize { .. } => {
+            IndexShard::create(open()?, shard.history.clone()).await
+        }
         IndexOrigin::Leader { alias, index: leader, uuid } => {
-            let progress = indices.recovery_progress(key).unwrap_or_default();
             let source = recovery::bootstrap::Source { alias, index: leader, uuid, follower: index, shard: key.1 };
             recovery::bootstrap::copy(&indices.cluster, &indices.remotes, &source, &open, (&progress, &indices.pace)).await
         }
@@ -561,9 +575,10 @@ mod tests {
             aliases_version: 1,
             origin: IndexOrigin::Empty,
             shards: vec![shard],
+            rollover_info: BTreeMap::new(),
         };
         let (index, allocation_id, session) = (Arc::new(index), AllocationId("a".into()), session.map(SessionId));
-        Desired { index, shard: 0, allocation_id, session, role, others_in_sync: BTreeSet::new() }
+        Desired { index, shard: 0, allocation_id, session, role, others_in_sync: BTreeSet::new(), forced_empty: false }
     }
 
     fn activate(primary_term: u64, role: Role) -> Step {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tandem_common::{Action, Result};
 use tandem_node::action::IndicesOptions;
 use tandem_node::action::monitor::nodes::{NodeDescription, host_of};
-use tandem_node::action::monitor::recovery::{self, SNAPSHOT, ShardRecovery};
+use tandem_node::action::monitor::recovery::{self, ShardRecovery};
 
 const COLUMNS: &[Column] = &[
     text("index", &["i", "idx"], "index name"),
@@ -70,7 +70,7 @@ fn row(index: &str, recovery: &ShardRecovery) -> Vec<Cell> {
     let host = |node: Option<&NodeDescription>| node.map_or("n/a".into(), |node| Cell::Text(host_of(&node.transport_address)));
     let name = |node: Option<&NodeDescription>| node.map_or("n/a".into(), |node| node.name.as_str().into());
     let repository = recovery.source.repository();
-    let snapshot = if repository.is_some() { SNAPSHOT.into() } else { "n/a".into() };
+    let snapshot = recovery.source.snapshot().unwrap_or("n/a").into();
     let stopped = (numbers.end_time > 0).then_some(numbers.end_time);
     vec![
         index.into(),

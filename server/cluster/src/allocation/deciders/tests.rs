@@ -50,6 +50,7 @@ fn state(cluster: &[(&str, &str)], index: &[(&str, &str)]) -> ClusterState {
         aliases: BTreeMap::new(),
         aliases_version: 1,
         origin: IndexOrigin::Empty,
+        rollover_info: Default::default(),
         shards: vec![ShardMetadata { primary_term: PrimaryTerm(1), in_sync, history: HistoryId("h".into()) }],
     };
     let started = |name: &str, primary: bool| {

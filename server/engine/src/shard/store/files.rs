@@ -10,6 +10,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use tandem_common::env::clock::Instant;
 use tandem_common::env::fs::{self, File};
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking};
 
@@ -78,6 +79,14 @@ impl CommitLease {
         let mut bytes = vec![0; length];
         File::open_read(&self.root.join(name))?.read_exact_at(&mut bytes, offset)?;
         Ok(bytes.into())
+    }
+
+    /// Checks one of the files against its own checksum, so that a damaged file is not passed on. Blocking.
+    ///
+    /// # Errors
+    /// [`Error::Corrupt`].
+    pub fn verify(&self, name: &str) -> Result<()> {
+        if name == META { Ok(()) } else { checksum::verify(&self.root.join(name)) }
     }
 
     /// Returns the commit metadata that is sent with the files.
@@ -157,6 +166,20 @@ impl IndexShard {
         let files = self.inner.with_engine(|_, engine| Ok(engine.lease())).await?;
         let files = files.ok_or_else(|| Error::internal("there is no durable commit"))?;
         blocking::run(move || CommitLease::new(root, files)).await
+    }
+
+    /// Like [`Self::acquire_commit`], for a commit that holds every acknowledged write. A new primary first waits until its global
+    /// checkpoint covers the operations that it took over.
+    ///
+    /// # Errors
+    /// The error of a failed or closed shard; [`Error::Timeout`] if the other copies do not respond by the deadline.
+    #[tandem_common::boxed]
+    pub async fn acquire_acknowledged_commit(&self, deadline: Instant) -> Result<CommitLease> {
+        self.inner.wait(deadline, "its copies", |progress| progress.global >= progress.promoted).await?;
+        let acknowledged = self.inner.global();
+        let commit = self.acquire_commit().await?;
+        // A shard that is closing does not flush.
+        if commit.checkpoint < acknowledged { Err(self.inner.closed()) } else { Ok(commit) }
     }
 
     /// Creates a store from files that were copied into `open.path.join("index")`.

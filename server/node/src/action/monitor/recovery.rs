@@ -4,6 +4,7 @@ use super::nodes::{self, NodeDescription};
 use crate::action::ask::{FIGURES_LIMIT, ask};
 use crate::action::questions::{NodeAnswer, NodeQuestion, nodes_of};
 use crate::action::resolve::{self, Purpose};
+use crate::action::snapshots::origin_of;
 use crate::action::{IndexNames, Services};
 use crate::indices::ShardKey;
 use crate::indices::recovery::progress::Numbers;
@@ -11,6 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_cluster::IndexMetadata;
 use tandem_cluster::state::health::Health;
+use tandem_cluster::state::snapshots::SnapshotSource;
 use tandem_cluster::state::{DiscoveryNode, IndexOrigin, IndexState, ShardRouting};
 use tandem_common::env::clock;
 use tandem_common::{Context, IndexUuid, NodeId, Result};
@@ -33,6 +35,10 @@ pub enum RecoverySource {
         /// The UUID of the follower index.
         copy: IndexUuid,
     },
+    /// A restore from a snapshot.
+    Snapshot(Box<SnapshotSource>),
+    /// A shrink, split or clone of another index.
+    LocalShards,
 }
 
 /// The snapshot name reported for the bootstrap of a follower.
@@ -45,14 +51,25 @@ impl RecoverySource {
             RecoverySource::EmptyStore => "EMPTY_STORE",
             RecoverySource::ExistingStore => "EXISTING_STORE",
             RecoverySource::Peer => "PEER",
-            RecoverySource::Leader { .. } => "SNAPSHOT",
+            RecoverySource::Leader { .. } | RecoverySource::Snapshot(_) => "SNAPSHOT",
+            RecoverySource::LocalShards => "LOCAL_SHARDS",
         }
     }
 
-    /// Returns the snapshot repository name reported for a leader cluster.
+    /// Returns the name of the repository, or the one reported for a leader cluster.
     pub fn repository(&self) -> Option<String> {
         match self {
             RecoverySource::Leader { alias, .. } => Some(format!("replication-remote-repo-{alias}")),
+            RecoverySource::Snapshot(source) => Some(source.repository.clone()),
+            _ => None,
+        }
+    }
+
+    /// Returns the name of the snapshot, or the one reported for a leader cluster.
+    pub fn snapshot(&self) -> Option<&str> {
+        match self {
+            RecoverySource::Leader { .. } => Some(SNAPSHOT),
+            RecoverySource::Snapshot(source) => Some(&source.snapshot),
             _ => None,
         }
     }
@@ -99,6 +116,13 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
                 let progress = numbers.get(&(target.id.clone(), (index.uuid.clone(), shard))).copied();
                 let of_primary = copy.primary || copy.source_in(copies).is_some_and(|source| source.primary);
                 let (source, numbers) = source_of(services, &index, copy, progress.unwrap_or_default());
+                let origin =
+                    if numbers.has_origin { origin_of(services, context, &target.id, (index.uuid.clone(), shard)).await } else { None };
+                let source = match origin {
+                    Some(IndexOrigin::Snapshot(snapshot)) => RecoverySource::Snapshot(snapshot),
+                    Some(IndexOrigin::Resize { .. }) => RecoverySource::LocalShards,
+                    _ => source,
+                };
                 recoveries.push(ShardRecovery {
                     shard,
                     primary: of_primary,

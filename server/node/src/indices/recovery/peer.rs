@@ -119,7 +119,12 @@ async fn attempt(cluster: &ClusterService, replica: &Replica<'_>, own: &mut Opti
     let not_yet = || Error::ShardNotReady { reason: format!("[{}][{}] primary shard is not active", replica.index.name, replica.shard) };
     let address = node.map(|node| node.transport_address.clone()).ok_or_else(not_yet)?;
     let calls = cluster.peers().history(&address)?;
-    let shard = ShardRef { index: replica.index.name.clone(), index_uuid: replica.index.uuid.to_string(), shard: replica.shard };
+    let shard = ShardRef {
+        index: replica.index.name.clone(),
+        index_uuid: replica.index.uuid.to_string(),
+        shard: replica.shard,
+        role: String::new(),
+    };
     if let Some(left) = own {
         let history = left.shard.history();
         let request = wire::PlanRecoveryRequest {

@@ -3,12 +3,15 @@
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
+use tandem_cluster::state::IndexOrigin;
 use tandem_common::env::clock;
 
 /// The progress of one copy.
 #[derive(Debug, Default)]
 pub struct RecoveryProgress {
     inner: Mutex<Numbers>,
+    /// The snapshot or index that the copy is filled from. The cluster state forgets it once the index is whole.
+    origin: Mutex<Option<IndexOrigin>>,
 }
 
 /// Its numbers.
@@ -31,6 +34,9 @@ pub struct Numbers {
     /// Whether it comes from another cluster.
     #[serde(default)]
     pub from_leader: bool,
+    /// Whether it has a [`RecoveryProgress::origin`].
+    #[serde(default)]
+    pub has_origin: bool,
 }
 
 impl Numbers {
@@ -59,7 +65,18 @@ pub fn time_left(bytes: u64, rate: u64) -> Option<Duration> {
 impl RecoveryProgress {
     /// The numbers now.
     pub fn get(&self) -> Numbers {
-        *self.inner.lock()
+        let has_origin = self.origin.lock().is_some();
+        Numbers { has_origin, ..*self.inner.lock() }
+    }
+
+    /// Returns the snapshot or index that the copy is filled from.
+    pub fn origin(&self) -> Option<IndexOrigin> {
+        self.origin.lock().clone()
+    }
+
+    /// Records the snapshot or index that the copy is filled from.
+    pub fn comes_from(&self, origin: &IndexOrigin) {
+        *self.origin.lock() = Some(origin.clone());
     }
 
     /// Starts or restarts the recovery.

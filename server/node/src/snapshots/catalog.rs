@@ -1,0 +1,209 @@
+//! Which snapshots a repository has, and the steps that add and remove one.
+
+use super::Repository;
+use super::layout::{self, CATALOG, CATALOG_LIST, Manifest, Marker, PROBES};
+use bytes::Bytes;
+use futures::stream::{self, StreamExt};
+use serde::de::DeserializeOwned;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tandem_common::env::clock;
+use tandem_common::ids::random_text_id;
+use tandem_common::{Error, Result};
+
+/// How many small objects are read or removed at once.
+pub(super) const REQUESTS_MAX: usize = 8;
+/// A writer whose marker is older than this gives up, in milliseconds.
+const WRITER_SILENCE_MAX: i64 = 3 * 3_600_000;
+/// A sweep removes a snapshot whose marker is older than this. The margin to [`WRITER_SILENCE_MAX`] covers clocks that differ.
+pub(super) const ABANDONED_AFTER: i64 = 2 * WRITER_SILENCE_MAX;
+/// The marker of another cluster reserves its name for this long after a renewal, in milliseconds.
+const NAME_RESERVED: i64 = 5 * 60_000;
+/// How often the list for `url` repositories is rewritten when the catalog changes meanwhile.
+const PUBLISH_ATTEMPTS: usize = 5;
+
+/// The snapshots of a repository, by UUID. A tombstone overrides a manifest, and a manifest overrides a marker.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Catalog {
+    pub(crate) finished: BTreeSet<String>,
+    pub(crate) running: BTreeSet<String>,
+    /// With the time of the latest deletion.
+    pub(super) deleted: BTreeMap<String, i64>,
+    /// All keys, the overridden ones too.
+    pub(super) keys: Vec<String>,
+}
+
+impl Catalog {
+    fn of(keys: Vec<String>) -> Self {
+        let mut catalog = Catalog::default();
+        for (uuid, kind) in keys.iter().filter_map(|key| key.strip_prefix(CATALOG)?.split_once('.')) {
+            if kind == "manifest" {
+                catalog.finished.insert(uuid.to_owned());
+            } else if kind == "running" {
+                catalog.running.insert(uuid.to_owned());
+            } else if let Some(millis) = kind.strip_prefix("deleted-").and_then(|millis| millis.parse::<i64>().ok()) {
+                let latest = catalog.deleted.entry(uuid.to_owned()).or_insert(millis);
+                *latest = millis.max(*latest);
+            }
+        }
+        catalog.running.retain(|uuid| !catalog.finished.contains(uuid) && !catalog.deleted.contains_key(uuid));
+        catalog.finished.retain(|uuid| !catalog.deleted.contains_key(uuid));
+        Catalog { keys, ..catalog }
+    }
+}
+
+impl Repository {
+    /// Lists the catalog.
+    pub(crate) async fn catalog(&self) -> Result<Catalog> {
+        Ok(Catalog::of(self.list(CATALOG).await?.into_iter().map(|(key, _)| key).collect()))
+    }
+
+    /// Returns the finished snapshots, oldest first. One whose manifest is damaged is left out, so that the others stay usable.
+    pub(crate) async fn manifests(&self, catalog: &Catalog) -> Result<Vec<Arc<Manifest>>> {
+        let reads: Vec<_> = catalog.finished.iter().map(|uuid| self.manifest(uuid)).collect();
+        let read: Vec<Result<Option<Arc<Manifest>>>> = stream::iter(reads).buffer_unordered(REQUESTS_MAX).collect().await;
+        let mut manifests = Vec::new();
+        for manifest in read {
+            match manifest {
+                Ok(manifest) => manifests.extend(manifest),
+                Err(error @ Error::Corrupt { .. }) => tracing::warn!(repository = self.name, %error, "a snapshot cannot be read"),
+                Err(error) => return Err(error),
+            }
+        }
+        manifests.sort_by_cached_key(|manifest| (manifest.header.start_millis, manifest.header.name.clone()));
+        Ok(manifests)
+    }
+
+    /// Lists the catalog and returns its finished snapshots, oldest first.
+    pub(crate) async fn snapshots(&self) -> Result<Vec<Arc<Manifest>>> {
+        self.manifests(&self.catalog().await?).await
+    }
+
+    /// Reads a manifest, whether or not it has a tombstone.
+    pub(crate) async fn manifest(&self, uuid: &str) -> Result<Option<Arc<Manifest>>> {
+        let cached = self.manifests.lock().get(uuid).cloned();
+        if cached.is_some() {
+            return Ok(cached);
+        }
+        let Some(manifest) = self.read::<Manifest>(&layout::manifest_key(uuid)).await?.map(Arc::new) else { return Ok(None) };
+        if manifest.header.uuid != uuid {
+            return Err(Error::Corrupt { reason: format!("the manifest of [{uuid}] describes [{}]", manifest.header.uuid) });
+        }
+        self.manifests.lock().put(uuid.to_owned(), Arc::clone(&manifest));
+        Ok(Some(manifest))
+    }
+
+    /// Writes the marker of a new snapshot, and returns the catalog after that. The bases that it lists as finished are safe to reuse.
+    pub(crate) async fn begin(&self, uuid: &str, marker: &Marker) -> Result<Catalog> {
+        self.put(&layout::marker_key(uuid), layout::encode(marker)?).await?;
+        self.catalog().await
+    }
+
+    /// Removes the marker of a snapshot that has a manifest or was never started.
+    pub(crate) async fn release(&self, uuid: &str) -> Result<()> {
+        self.remove(&layout::marker_key(uuid)).await
+    }
+
+    /// Renews a marker. Fails if a sweep may have taken it for abandoned.
+    pub(crate) async fn renew(&self, uuid: &str) -> Result<()> {
+        let (key, now) = (layout::marker_key(uuid), clock::wall_millis());
+        let marker = self.read::<Marker>(&key).await?.filter(|marker| now.saturating_sub(marker.renewed_millis) < WRITER_SILENCE_MAX);
+        let marker = marker.ok_or_else(|| self.failure("the snapshot was interrupted for too long, or its marker was removed"))?;
+        self.put(&key, layout::encode(&Marker { renewed_millis: now, ..marker })?).await
+    }
+
+    /// Whether another cluster is writing a snapshot of this name. Among those of `cluster_uuid`, the cluster state decides.
+    pub(crate) async fn is_reserved(&self, catalog: &Catalog, name: &str, cluster_uuid: &str) -> Result<bool> {
+        for uuid in &catalog.running {
+            let marker = match self.read::<Marker>(&layout::marker_key(uuid)).await {
+                Err(Error::Corrupt { .. }) => None,
+                read => read?,
+            };
+            let is_fresh = |marker: &Marker| clock::wall_millis().saturating_sub(marker.renewed_millis) < NAME_RESERVED;
+            if marker.is_some_and(|marker| marker.name == name && marker.cluster_uuid != cluster_uuid && is_fresh(&marker)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Writes a manifest, which makes its snapshot exist. Everything that the snapshot needs must be durable.
+    pub(crate) async fn commit(&self, manifest: &Manifest) -> Result<()> {
+        self.put(&layout::manifest_key(&manifest.header.uuid), layout::encode(manifest)?).await
+    }
+
+    /// Deletes a snapshot, finished or not, except for its data. The tombstone outlives a manifest that a paused process writes later.
+    pub(crate) async fn bury(&self, uuid: &str) -> Result<()> {
+        self.put(&layout::tombstone_key(uuid, clock::wall_millis()), Bytes::new()).await?;
+        self.remove(&layout::manifest_key(uuid)).await?;
+        self.remove(&layout::marker_key(uuid)).await
+    }
+
+    /// Rewrites the list of manifests that `url` repositories read. It checks afterwards, because another writer may have come between.
+    pub(crate) async fn publish(&self) -> Result<()> {
+        let mut finished = self.catalog().await?.finished;
+        for _ in 0..PUBLISH_ATTEMPTS {
+            let keys: Vec<String> = finished.iter().map(|uuid| layout::manifest_key(uuid)).collect();
+            self.put(CATALOG_LIST, layout::encode(&keys)?).await?;
+            let after = self.catalog().await?.finished;
+            if after == finished {
+                break;
+            }
+            finished = after;
+        }
+        Ok(())
+    }
+
+    /// Writes an object for other nodes to find, and returns its key.
+    pub(crate) async fn write_probe(&self) -> Result<String> {
+        let key = format!("{PROBES}{}-{}", clock::wall_millis(), random_text_id());
+        self.put(&key, Bytes::from(key.clone())).await?;
+        Ok(key)
+    }
+
+    /// Checks that this node sees the probe and can write next to it.
+    pub(crate) async fn check_probe(&self, key: &str) -> Result<()> {
+        if self.get(key).await?.is_none_or(|found| found != key.as_bytes()) {
+            return Err(self.failure("a file that another node wrote is not visible here; the store must be shared by all nodes"));
+        }
+        let own = self.write_probe().await?;
+        self.remove(&own).await
+    }
+
+    /// Reads a record; `None` if there is no such object.
+    pub(crate) async fn read<T: DeserializeOwned>(&self, key: &str) -> Result<Option<T>> {
+        self.get(key).await?.map(|bytes| layout::decode(key, &bytes)).transpose()
+    }
+
+    /// Reads a record that a snapshot needs.
+    pub(crate) async fn require<T: DeserializeOwned>(&self, key: &str) -> Result<T> {
+        self.read(key).await?.ok_or_else(|| self.failure(format!("[{key}] is missing; its snapshot may have been deleted")))
+    }
+
+    async fn get(&self, key: &str) -> Result<Option<Bytes>> {
+        layout::check_key(key)?;
+        self.store.get(key).await.map_err(|error| self.failure(error))
+    }
+
+    /// Writes an object, atomically and durably.
+    pub(crate) async fn put(&self, key: &str, bytes: Bytes) -> Result<()> {
+        layout::check_key(key)?;
+        self.require_writable("cannot write to a readonly repository")?;
+        self.store.put(key, bytes).await.map_err(|error| self.failure(error))
+    }
+
+    /// Removes an object, if it exists.
+    pub(crate) async fn remove(&self, key: &str) -> Result<()> {
+        layout::check_key(key)?;
+        self.require_writable("cannot delete from a readonly repository")?;
+        self.store.remove(key).await.map_err(|error| self.failure(error))
+    }
+
+    /// Lists the objects below a folder with their lengths, sorted by key. Files that others have put there are left out.
+    pub(super) async fn list(&self, folder: &str) -> Result<Vec<(String, u64)>> {
+        let mut objects = self.store.list(folder).await.map_err(|error| self.failure(error))?;
+        objects.retain(|(key, _)| key.starts_with(folder) && layout::check_key(key).is_ok());
+        objects.sort();
+        Ok(objects)
+    }
+}

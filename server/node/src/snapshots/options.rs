@@ -1,0 +1,41 @@
+//! The settings that repositories of every type have.
+
+use tandem_cluster::state::snapshots::RepositoryMetadata;
+use tandem_common::settings::parse_bool;
+use tandem_common::units::parse_bytes;
+use tandem_common::{Error, Result, Settings};
+
+/// Settings with these endings would put a credential into the cluster state.
+const SECRETS: [&str; 5] = ["access_key", "secret_key", "session_token", "password", "secret"];
+
+/// The parsed settings. Rates are bytes per second on each node; 0 is unlimited.
+pub(super) struct Options {
+    pub(super) readonly: bool,
+    pub(super) snapshot_rate: u64,
+    pub(super) restore_rate: u64,
+}
+
+impl Options {
+    pub(super) fn parse(metadata: &RepositoryMetadata) -> Result<Self> {
+        let settings = &metadata.settings;
+        if let Some((key, _)) = settings.iter().find(|(key, _)| SECRETS.iter().any(|secret| key.ends_with(secret))) {
+            return Err(Error::illegal_argument(format!(
+                "setting [{key}] is a credential and cannot be stored in the cluster state; give it to each node through its environment or \
+                 [s3.client.<name>.credentials_file]"
+            )));
+        }
+        let rate = |key: &str, default: &str| -> Result<u64> {
+            Ok(u64::try_from(parse_bytes(settings.text(key).unwrap_or(default), key)?).unwrap_or(0))
+        };
+        Ok(Self {
+            readonly: metadata.kind == "url" || flag(settings, "readonly")?.unwrap_or(false),
+            snapshot_rate: rate("max_snapshot_bytes_per_sec", "40mb")?,
+            restore_rate: rate("max_restore_bytes_per_sec", "0")?,
+        })
+    }
+}
+
+/// Reads a boolean setting of a repository.
+pub(super) fn flag(settings: &Settings, key: &str) -> Result<Option<bool>> {
+    settings.text(key).map(parse_bool).transpose()
+}

@@ -1,0 +1,213 @@
+//! The store of an `fs` repository: a folder inside `path.repo` that all nodes share.
+//!
+//! Every access resolves links anew and refuses a path that leaves `path.repo`, so a link that appears later leads nowhere either.
+
+use super::{RECORD_BYTES_MAX, Source, Store};
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use std::io::ErrorKind;
+use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
+use tandem_common::env::fs::{self, File};
+use tandem_common::ids::random_text_id;
+use tandem_common::settings::catalogue::REPOSITORY_PATHS;
+use tandem_common::{Error, Result, Settings, blocking};
+
+/// The bytes of one write of an upload.
+const WRITE_BYTES: u64 = 4 << 20;
+/// How many levels of folders a listing descends. The layout has one below `data`.
+const DEPTH_MAX: usize = 1;
+
+/// A folder inside one of the allowed ones.
+#[derive(Clone)]
+pub(super) struct Folder {
+    root: PathBuf,
+    /// The entry of `path.repo` that holds it, resolved.
+    allowed: PathBuf,
+}
+
+impl Folder {
+    /// Finds `location` in `path.repo`. A relative location is relative to the first entry. Blocking.
+    pub(super) fn open(location: &Path, node: &Settings) -> Result<Self> {
+        let paths = REPOSITORY_PATHS.get(node);
+        for path in paths.iter().filter(|path| !path.is_empty()) {
+            let Ok(allowed) = resolved(Path::new(path)) else { continue };
+            if let Some(root) = resolved(&allowed.join(location)).ok().filter(|root| root.starts_with(&allowed)) {
+                return Ok(Self { root, allowed });
+            }
+        }
+        let hint = if paths.is_empty() { " because this setting is empty" } else { "" };
+        let location = location.display();
+        Err(Error::illegal_argument(format!("location [{location}] doesn't match any of the locations specified by path.repo{hint}")))
+    }
+
+    /// Runs `work` on the resolved path of `key`, on a thread that may block.
+    fn at<T: Send + 'static>(&self, key: &str, work: impl FnOnce(PathBuf) -> Result<T> + Send + 'static) -> BoxFuture<'static, Result<T>> {
+        let (folder, key) = (self.clone(), key.to_owned());
+        Box::pin(blocking::run(move || work(folder.path(&key)?)))
+    }
+
+    fn path(&self, key: &str) -> Result<PathBuf> {
+        let path = resolved(&self.root.join(key))?;
+        if path.starts_with(&self.allowed) {
+            return Ok(path);
+        }
+        Err(Error::illegal_argument(format!("[{key}] is a link that leads out of path.repo")))
+    }
+}
+
+/// Returns the absolute path without links and `..`. Its last components need not exist.
+fn resolved(path: &Path) -> Result<PathBuf> {
+    let mut found = PathBuf::new();
+    for component in std::path::absolute(path)?.components() {
+        match component {
+            Component::ParentDir => {
+                found.pop();
+            }
+            Component::CurDir => {}
+            other => found.push(other),
+        }
+        // This fails for a link to nothing, through which a write could create a file anywhere.
+        if found.is_symlink() {
+            found = fs::canonicalize(&found)?;
+        }
+    }
+    Ok(found)
+}
+
+fn parent_of(path: &Path) -> &Path {
+    path.parent().unwrap_or(path)
+}
+
+fn length_of(path: &Path) -> Result<Option<u64>> {
+    match fs::file_len(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        length => Ok(Some(length?)),
+    }
+}
+
+/// Adds the files below `path` to `found`. Links are not followed.
+fn walk(path: &Path, prefix: &str, depth: usize, found: &mut Vec<(String, u64)>) -> Result<()> {
+    for name in fs::list(path)? {
+        let child = path.join(&name);
+        if child.is_symlink() {
+            continue;
+        }
+        if !child.is_dir() {
+            found.extend(length_of(&child)?.map(|length| (format!("{prefix}{name}"), length)));
+        } else if depth < DEPTH_MAX {
+            walk(&child, &format!("{prefix}{name}/"), depth + 1, found)?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes a file under a name of its own and renames it, since two processes may write the same key at once.
+fn replace(path: &Path, bytes: &[u8]) -> Result<()> {
+    fs::create_folders(parent_of(path))?;
+    let temporary = path.with_added_extension(format!("part-{}", random_text_id()));
+    let written = File::create_new(&temporary).and_then(|mut file| {
+        file.write_all(bytes)?;
+        file.sync_data()?;
+        fs::rename(&temporary, path)
+    });
+    if written.is_err() {
+        fs::remove_file_if_exists(&temporary)?;
+    }
+    written?;
+    Ok(fs::sync_folder(parent_of(path))?)
+}
+
+impl Store for Folder {
+    fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>> {
+        self.at(key, |path| {
+            if length_of(&path)?.is_some_and(|length| length > RECORD_BYTES_MAX) {
+                return Err(Error::illegal_argument(format!("[{}] is too large for a record", path.display())));
+            }
+            Ok(fs::read_if_exists(&path)?.map(Bytes::from))
+        })
+    }
+
+    fn read<'a>(&'a self, key: &'a str, offset: u64, length: u64) -> BoxFuture<'a, Result<Bytes>> {
+        self.at(key, move |path| {
+            let mut bytes = vec![0; length as usize];
+            File::open_read(&path)?.read_exact_at(&mut bytes, offset)?;
+            Ok(Bytes::from(bytes))
+        })
+    }
+
+    fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<(String, u64)>>> {
+        let prefix = folder.to_owned();
+        self.at(folder, move |path| {
+            let mut found = Vec::new();
+            walk(&path, &prefix, 0, &mut found)?;
+            Ok(found)
+        })
+    }
+
+    fn length<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<u64>>> {
+        self.at(key, |path| length_of(&path))
+    }
+
+    fn put<'a>(&'a self, key: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
+        self.at(key, move |path| replace(&path, &bytes))
+    }
+
+    fn upload<'a>(&'a self, key: &'a str, length: u64, source: &'a dyn Source) -> BoxFuture<'a, Result<()>> {
+        let create = |path: PathBuf| -> Result<Arc<File>> {
+            fs::create_folders(parent_of(&path))?;
+            Ok(Arc::new(File::create_new(&path)?))
+        };
+        Box::pin(async move {
+            let file = self.at(key, create).await?;
+            for offset in (0..length).step_by(WRITE_BYTES as usize) {
+                let bytes = source.read(offset, WRITE_BYTES.min(length - offset)).await?;
+                let file = Arc::clone(&file);
+                blocking::run(move || Ok(file.write_all_at(&bytes, offset)?)).await?;
+            }
+            blocking::run(move || {
+                file.sync_data()?;
+                Ok(fs::sync_folder(parent_of(file.path()))?)
+            })
+            .await
+        })
+    }
+
+    fn remove<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<()>> {
+        // Only the folder is resolved: a link is removed itself, not what it points to.
+        let (folder, name) = key.rsplit_once('/').unwrap_or(("", key));
+        let name = name.to_owned();
+        self.at(folder, move |path| Ok(fs::remove_file_if_exists(&path.join(name))?))
+    }
+
+    fn prune<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<()>> {
+        self.at(folder, |path| if fs::list(&path)?.is_empty() { Ok(fs::remove_folder(&path)?) } else { Ok(()) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::symlink;
+
+    #[test]
+    fn no_location_and_no_key_leads_out_of_the_allowed_folder() {
+        let top = tempfile::tempdir().unwrap();
+        let (allowed, outside) = (top.path().join("repo"), top.path().join("repository"));
+        [&allowed, &outside].into_iter().for_each(|folder| fs::create_folders(folder).unwrap());
+        symlink(&outside, allowed.join("link")).unwrap();
+        symlink(outside.join("nothing"), allowed.join("dangling")).unwrap();
+        let mut node = Settings::new();
+        node.set(REPOSITORY_PATHS.key, allowed.to_str().unwrap());
+        let opens = |location: &str| Folder::open(Path::new(location), &node).is_ok();
+        for location in ["a", "a/b/../c", ".", "../repo/a", allowed.join("b").to_str().unwrap()] {
+            assert!(opens(location), "{location}");
+        }
+        for location in ["..", "a/../../x", "../repository", "link", "link/a", "a/../link", "dangling", outside.to_str().unwrap()] {
+            assert!(!opens(location), "{location}");
+        }
+        let folder = Folder::open(Path::new("."), &node).unwrap();
+        assert!(folder.path("tandem/a").is_ok() && folder.path("link/a").is_err() && folder.path("dangling").is_err());
+        assert!(Folder::open(Path::new("a"), &Settings::new()).is_err());
+    }
+}
