@@ -1,0 +1,40 @@
+//! Snapshots and cross-cluster replication.
+
+use super::{LIMIT, Store, create_index, restore, snapshot, write};
+use serde_json::json;
+use tandem_cluster_tests::process::{assert_same, eventually, follow, level, replication_status};
+
+#[test]
+fn the_follower_of_a_restored_leader_pauses_and_comes_back_by_delta() {
+    let store = Store::folder();
+    let (leader, follower) = (store.node("snapshot-leader"), store.node("snapshot-follower"));
+    [&leader, &follower].into_iter().for_each(|node| store.register(node, json!({})));
+    create_index(&leader, "a", 1, 0);
+    write(&leader, "a", 0..100, 100);
+    snapshot(&leader, "s", "a");
+    follow(&leader, &follower, "a", "f");
+    // Over the closed index, which keeps its UUID, and after deleting it.
+    for (method, target) in [("POST", "/a/_close"), ("DELETE", "/a")] {
+        write(&leader, "a", 100..110, 100);
+        eventually(LIMIT, "the follower is ahead of the snapshot", || follower.documents("f") == leader.documents("a"));
+        leader.must(200, method, target, None);
+        assert_eq!(restore(&leader, "s", "a"), 0);
+        write(&leader, "a", 200..203, 100);
+        eventually(LIMIT, "the follower pauses", || replication_status(&follower, "f")["status"] == "PAUSED");
+        assert!(follower.documents("f").len() >= 110, "it keeps what the leader has lost");
+        let refusal = follower.must(400, "POST", "/_plugins/_replication/f/_resume", Some(&json!({})));
+        assert!(refusal["error"]["reason"].as_str().unwrap().contains("restored from a snapshot"), "{refusal}");
+        let uuid = || follower.must(200, "GET", "/f/_settings", None)["f"]["settings"]["index"]["uuid"].take();
+        let before = uuid();
+        follower.must(200, "POST", "/_plugins/_replication/f/_resume", Some(&json!({"force_resume": true})));
+        level(&follower, "f", 102);
+        assert_same(&follower.documents("f"), &leader.documents("a"));
+        assert_eq!(uuid(), before, "it was not bootstrapped again");
+    }
+
+    snapshot(&follower, "of-follower", "f");
+    assert_eq!(restore(&follower, "of-follower", "regular"), 0);
+    assert_same(&follower.documents("regular"), &leader.documents("a"));
+    write(&follower, "regular", 300..301, 100);
+    assert!(follower.must(200, "GET", "/regular/_settings", None)["regular"]["settings"]["index"]["plugins"].is_null());
+}
