@@ -167,6 +167,30 @@ fn a_snapshot_that_is_called_successful_restores_whole_whichever_node_fails() {
         }
         node.must(200, "DELETE", "/copy,again?ignore_unavailable=true", None);
     }
+    restore_over_closed_copies(&mut cluster);
     cluster.any().must(200, "DELETE", "/_snapshot/r/*", None);
     assert!(store.shard_files().is_empty());
+}
+
+/// Every node has a store with a document and a field that the snapshot lacks. None may show afterwards, whichever copy is the primary.
+fn restore_over_closed_copies(cluster: &mut TestCluster) {
+    let node = cluster.any();
+    create_index(node, "over", 1, 2);
+    write(node, "over", 0..5, 16);
+    snapshot(node, "over", "over");
+    cluster.wait_for_green();
+    node.must(201, "PUT", "/over/_doc/5", Some(&json!({"id": "5", "later": 5})));
+    node.must(200, "POST", "/over/_close", None);
+    assert_eq!(restore(node, "over", "over"), 0);
+    cluster.wait_for_green();
+    node.must(201, "PUT", "/over/_doc/6", Some(&json!({"id": "6", "later": "now a text"})));
+    let primary = cluster.primary_of("over", 0);
+    cluster.nodes[primary].kill();
+    cluster.wait_for_nodes(2);
+    let node = cluster.any();
+    node.must(201, "PUT", "/over/_doc/7?refresh=true", Some(&json!({"id": "7", "later": "more text"})));
+    for node in cluster.running() {
+        assert_eq!(node.must(200, "GET", "/over/_count?preference=_only_local", None)["count"], 7);
+        assert_eq!(node.must(200, "GET", "/over/_count?preference=_only_local&q=later:text", None)["count"], 2);
+    }
 }

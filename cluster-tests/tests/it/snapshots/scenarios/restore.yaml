@@ -2,6 +2,10 @@ about: Restoring snapshots. The node needs a `path.repo`.
 
 indices: [snapshots-a, snapshots-copy]
 
+differences:
+  - name: backing-names
+    why: Tandem tells the stream of a backing index from its name, so a renamed stream keeps the generation at the end.
+
 before:
   - {do: PUT /_snapshot/snapshots-back, body: {type: fs, settings: {location: snapshots-restored}}, status: 200}
   - {do: DELETE /_snapshot/snapshots-back/*, status: 200}
@@ -40,7 +44,7 @@ scenarios:
       - {do: POST /snapshots-stream/_rollover, status: 200}
       - {do: PUT /_snapshot/snapshots-back/stream?wait_for_completion=true, body: {indices: snapshots-stream}, status: 200, match: {snapshot.data_streams: [snapshots-stream]}}
       - {do: POST /_snapshot/snapshots-back/stream/_restore?wait_for_completion=true, body: {indices: snapshots-stream, rename_pattern: '(.+)', rename_replacement: '$1-old'}, status: 200, match: {snapshot.shards.successful: 2}}
-      - {do: GET /_data_stream/snapshots-stream-old, status: 200, match: {data_streams.0.generation: 2, data_streams.0.indices.0.index_name: .ds-snapshots-stream-old-000001}}
+      - {do: GET /_data_stream/snapshots-stream-old, status: 200, match: {data_streams.0.generation: 2}, differs: {name: backing-names, opensearch: {match: {data_streams.0.indices.0.index_name: .ds-snapshots-stream-000001-old}}, tandem: {match: {data_streams.0.indices.0.index_name: .ds-snapshots-stream-old-000001}}}}
       - {do: GET /snapshots-stream-old/_count, status: 200, match: {count: 1}}
       - {do: DELETE /_data_stream/snapshots-stream*, status: 200}
       - {do: DELETE /_index_template/snapshots-streams, status: 200}

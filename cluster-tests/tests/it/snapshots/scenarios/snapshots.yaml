@@ -36,6 +36,7 @@ scenarios:
       - {do: 'GET /_cat/snapshots/snapshots-r?h=id,status,indices,successful_shards,total_shards', status: 200, text: "one SUCCESS 2 3 3\ntwo SUCCESS 1 1 1\n"}
       - {do: 'DELETE /_snapshot/snapshots-r/one,t*', status: 200}
       - {do: DELETE /_snapshot/snapshots-r/one, status: 404}
+      - {do: PUT /_snapshot/snapshots-r/%3Cdaily-%7Bnow%2Fd%7D%3E?wait_for_completion=true, body: {indices: snapshots-b}, status: 200, regex: {snapshot.snapshot: '^daily-\d{4}\.\d\d\.\d\d$'}}
 
   - name: a second snapshot copies nothing that the first has
     steps:

@@ -14,6 +14,7 @@ use super::progress::RecoveryProgress;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_cluster::state::IndexOrigin;
 use tandem_cluster::{ClusterService, IndexMetadata};
 use tandem_common::env::{clock, fs};
 use tandem_common::json::to_bytes;
@@ -104,12 +105,28 @@ async fn open_own(replica: &Replica<'_>) -> Result<Option<Left>> {
         return Ok(None);
     }
     match IndexShard::open(open).await {
+        Ok(shard) if predates_restore(replica, &shard) => {
+            if let Err(error) = shard.close().await {
+                tracing::debug!(%error, "a store from before a restore did not close cleanly");
+            }
+            Ok(None)
+        }
         Ok(shard) => Ok(Some(Left { shard, deltas: 0 })),
         Err(error) => {
             tracing::info!(index = replica.index.name, shard = replica.shard, %error, "what is left of an earlier copy is not used");
             Ok(None)
         }
     }
+}
+
+/// Whether a store is from before a snapshot was restored over its index. It may have fields that the restored mapping lacks.
+fn predates_restore(replica: &Replica<'_>, store: &IndexShard) -> bool {
+    let index = replica.index;
+    // The store of a follower has its leader's history.
+    let follows = matches!(index.origin, IndexOrigin::Leader { .. });
+    index.is_restored()
+        && !follows
+        && index.shards.get(replica.shard as usize).is_some_and(|shard| shard.history != store.history().history)
 }
 
 async fn attempt(cluster: &ClusterService, replica: &Replica<'_>, own: &mut Option<Left>) -> Result<Arc<IndexShard>> {

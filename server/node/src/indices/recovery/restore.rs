@@ -1,5 +1,5 @@
-//! Restores a primary from a snapshot. The shard keeps the snapshot's lineage and forks a new history from it, so that followers and old
-//! replicas can tell what they still share with it.
+//! Restores a primary from a snapshot. The shard keeps the snapshot's lineage and forks a new history from it, so that followers can
+//! tell what they still share with it.
 
 use super::progress::RecoveryProgress;
 use crate::indices::IndicesService;
@@ -21,8 +21,13 @@ pub(in crate::indices) async fn fill(
     history: HistoryId,
     progress: &RecoveryProgress,
 ) -> Result<Arc<IndexShard>> {
+    let folder = open.path.clone();
     let restored = attempt(indices, source, open, history, progress).await;
     if restored.is_err() {
+        // The next attempt may go to another node.
+        if let Err(error) = blocking::run(move || Ok(fs::remove_folder(&folder)?)).await {
+            tracing::warn!(%error, "the files of a failed restore were not removed");
+        }
         clock::sleep(FAILURE_PAUSE).await;
     }
     restored
