@@ -6,7 +6,7 @@
 #   scripts/snapshots-s3.sh
 #   TANDEM_ROUNDS=full scripts/snapshots-s3.sh snapshots::faults
 #
-# MOTO_PORT is the server's port (25900). MOTO_VENV is a virtual environment that has moto or gets it (target/moto). TANDEM_TESTS is a test
+# MOTO_PORT is the server's port (25900). MOTO_VENV is a virtual environment that has moto or gets it (target/moto). TEST_PROGRAM is a test
 # program to run in place of `cargo test`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -27,12 +27,12 @@ until port_in_use "$port"; do
   kill -0 $moto 2>/dev/null || die "moto did not start"
   sleep 0.2
 done
-export TANDEM_S3_ENDPOINT=http://127.0.0.1:$port AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=test
+export S3_TEST_ENDPOINT=http://127.0.0.1:$port AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=test
 unset AWS_SESSION_TOKEN AWS_SHARED_CREDENTIALS_FILE
-curl --silent --show-error --fail --noproxy '*' --output /dev/null --request PUT "$TANDEM_S3_ENDPOINT/tandem"
+curl --silent --show-error --fail --noproxy '*' --output /dev/null --request PUT "$S3_TEST_ENDPOINT/tandem"
 
-if [[ -n ${TANDEM_TESTS:-} ]]; then
-  "$TANDEM_TESTS" "${1:-snapshots::}" --test-threads=1
+if [[ -n ${TEST_PROGRAM:-} ]]; then
+  "$TEST_PROGRAM" "${1:-snapshots::}" --test-threads=1
 else
   cargo test --locked --package tandem-cluster-tests --test it -- "${1:-snapshots::}" --test-threads=1
 fi

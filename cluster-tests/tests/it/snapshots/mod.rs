@@ -1,4 +1,4 @@
-//! Snapshots and restores with real processes. With `TANDEM_S3_ENDPOINT`, which `scripts/snapshots-s3.sh` sets, they go to an S3 server.
+//! Snapshots and restores with real processes. With `S3_TEST_ENDPOINT`, which `scripts/snapshots-s3.sh` sets, they go to an S3 server.
 
 mod api;
 mod faults;
@@ -23,7 +23,7 @@ struct Store {
 impl Store {
     /// The S3 server if there is one, or else a folder.
     fn new() -> Self {
-        Self { s3_endpoint: std::env::var("TANDEM_S3_ENDPOINT").ok(), ..Self::folder() }
+        Self { s3_endpoint: std::env::var("S3_TEST_ENDPOINT").ok(), ..Self::folder() }
     }
 
     fn folder() -> Self {

@@ -7,10 +7,12 @@ use crate::snapshots::options::flag;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use reqwest::{Client, Method, Url};
-use rusty_s3::S3Action;
 use rusty_s3::actions::{CreateMultipartUpload, ListObjectsV2};
+use rusty_s3::signing::sign;
+use rusty_s3::{Credentials, S3Action};
 use std::time::Duration;
-use tandem_common::env::fs;
+use tandem_common::env::{clock, fs};
+use tandem_common::units::iso_time;
 use tandem_common::{Error, Result, Settings};
 
 /// How long a signature is valid. It covers all attempts of a request.
@@ -22,7 +24,7 @@ const PARTS_MAX: u64 = 10_000;
 /// The most objects in one listing.
 const LISTED_MAX: usize = 20_000_000;
 
-/// The settings of a repository that become headers of each new object.
+/// The settings of a repository that become headers of each new object, sorted by header as the signature needs them.
 const HEADERS: [(&str, &str); 4] = [
     ("canned_acl", "x-amz-acl"),
     ("server_side_encryption_type", "x-amz-server-side-encryption"),
@@ -56,11 +58,23 @@ impl S3 {
     }
 
     /// Signs a request that creates an object.
-    fn sign_new<'a>(&'a self, mut action: impl S3Action<'a>) -> Url {
-        for (name, value) in &self.object_headers {
-            action.headers_mut().insert(*name, value.as_str());
-        }
-        action.sign(SIGNED_FOR)
+    fn sign_new(&self, method: rusty_s3::Method, credentials: &Credentials, object: &str, query: Option<(&str, &str)>) -> Result<Url> {
+        // Parsed from text, because the library has its own version of jiff.
+        let now = iso_time(clock::wall_millis()).parse().map_err(|_| Error::internal("the clock is out of range"))?;
+        let (bucket, headers) = (&self.client.bucket, self.object_headers.iter().map(|(name, value)| (*name, value.as_str())));
+        let (key, secret, token) = (credentials.key(), credentials.secret(), credentials.token());
+        Ok(sign(
+            &now,
+            method,
+            bucket.object_url(object),
+            key,
+            secret,
+            token,
+            bucket.region(),
+            SIGNED_FOR.as_secs(),
+            query.into_iter(),
+            headers,
+        ))
     }
 
     async fn get_request<'a>(&self, key: &'a str) -> Result<Request<'a>> {
@@ -70,7 +84,8 @@ impl S3 {
 
     async fn upload_in_parts(&self, key: &str, length: u64, source: &dyn Source) -> Result<()> {
         let (credentials, object) = (self.client.credentials().await?, self.object(key));
-        let url = self.sign_new(self.client.bucket.create_multipart_upload(Some(&credentials), &object));
+        // The library's own action sends `uploads=1`, which not every server understands.
+        let url = self.sign_new(rusty_s3::Method::Post, &credentials, &object, Some(("uploads", "")))?;
         let request = Request { headers: &self.object_headers, ..Request::new(Method::POST, url, key) };
         let response = request.succeed(&self.http).await?;
         let begun = CreateMultipartUpload::parse_response(&String::from_utf8_lossy(&response.body))
@@ -186,7 +201,7 @@ impl Store for S3 {
     fn put<'a>(&'a self, key: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let (credentials, object) = (self.client.credentials().await?, self.object(key));
-            let url = self.sign_new(self.client.bucket.put_object(Some(&credentials), &object));
+            let url = self.sign_new(rusty_s3::Method::Put, &credentials, &object, None)?;
             let request = Request { headers: &self.object_headers, body: bytes, ..Request::new(Method::PUT, url, key) };
             request.succeed(&self.http).await.map(drop)
         })
