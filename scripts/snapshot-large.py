@@ -74,8 +74,9 @@ class Cluster:
 
 def write(cluster, first, count, size):
     lines = (b'{"index":{"_id":"%d"}}\n{"noise":"%s"}\n' % (n, base64.b64encode(os.urandom(size))) for n in range(first, first + count))
-    if cluster.call("POST", "/large/_bulk", b"".join(lines))["errors"]:
-        raise RuntimeError("a write failed")
+    for item in cluster.call("POST", "/large/_bulk", b"".join(lines))["items"]:
+        if "error" in item["index"]:
+            raise RuntimeError(f"a write failed: {item['index']['error']}")
 
 
 def documents(cluster, shard):
@@ -98,7 +99,7 @@ def snapshot(cluster, name):
 
 def run(cluster, megabytes):
     cluster.start()
-    mappings = {"properties": {"noise": {"type": "keyword", "index": False, "doc_values": False}}}
+    mappings = {"enabled": False}
     cluster.call("PUT", "/large", {"settings": {"number_of_shards": SHARDS, "number_of_replicas": 0}, "mappings": mappings})
     written = 0
     while written * DOCUMENT_BYTES < megabytes << 20:

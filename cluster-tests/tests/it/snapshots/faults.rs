@@ -75,7 +75,11 @@ fn strike(cluster: &mut TestCluster, fault: Fault, (victim, witness): (usize, us
         Fault::Pause => cluster.nodes[victim].resume(),
         Fault::CutOff => cluster.network.as_ref().unwrap().heal().unwrap(),
     }
-    cluster.wait_for_nodes(3);
+    // After a silent cut, old connections must time out first. On a busy machine that takes longer than a cluster needs to form.
+    let is_whole = |node: &TestNode| {
+        node.client().json("GET", "/_cluster/health?wait_for_nodes=3&timeout=1s", None).is_ok_and(|(status, _)| status == 200)
+    };
+    eventually(LIMIT, "the node is back", || cluster.running().all(is_whole));
     cluster.wait_for_green();
 }
 
