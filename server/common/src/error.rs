@@ -434,6 +434,18 @@ pub enum Error {
         /// The other errors (`suppressed`).
         suppressed: Vec<Error>,
     },
+    /// An error in the definition of a pipeline. It is rendered as `error`, with the place where it was found.
+    #[error("{error}")]
+    InProcessor {
+        /// What is wrong.
+        error: Box<Error>,
+        /// The type of the processor.
+        processor_type: Option<String>,
+        /// Its tag.
+        tag: Option<String>,
+        /// The option that is wrong.
+        property: Option<String>,
+    },
     /// No such retention lease.
     #[error("retention lease with ID [{id}] not found{}", ended.as_ref().map(|why| format!(": {why}")).unwrap_or_default())]
     RetentionLeaseNotFound {
@@ -757,7 +769,7 @@ impl Error {
             Error::ConnectTransport { .. } => "connect_transport_exception",
             Error::Connect { cause: Some(_), .. } => "annotated_connect_exception",
             Error::Connect { cause: None, .. } => "connect_exception",
-            Error::Several { first, .. } => first.type_name(),
+            Error::Several { first, .. } | Error::InProcessor { error: first, .. } => first.type_name(),
             Error::RetentionLeaseNotFound { .. } => "retention_lease_not_found_exception",
             Error::RetentionLeaseAlreadyExists { .. } => "retention_lease_already_exists_exception",
             Error::RetentionLeaseInvalid { .. } => "retention_lease_invalid_retaining_seq_no_exception",
@@ -838,7 +850,9 @@ impl Error {
             Error::ContentTooLong { .. } => 413,
             Error::Rejected { .. } | Error::CircuitBreaking { .. } | Error::DiskFull { .. } => 429,
             Error::ClusterBlock { status, .. } | Error::Named { status, .. } => *status,
-            Error::SearchPhaseFailed { cause, .. } | Error::Several { first: cause, .. } => cause.status(),
+            Error::SearchPhaseFailed { cause, .. } | Error::Several { first: cause, .. } | Error::InProcessor { error: cause, .. } => {
+                cause.status()
+            }
             Error::SearchPhaseExecution { failures, .. } => failures.iter().map(|f| f.reason.status()).max().unwrap_or(503),
             Error::ShardNotReady { .. }
             | Error::NoShardAvailable { .. }
@@ -916,7 +930,7 @@ impl Error {
             | Error::DateTimeParse { cause, .. }
             | Error::AggregationExecution { cause, .. }
             | Error::QueryShard { cause, .. } => cause.as_deref(),
-            Error::Several { first, .. } => first.cause(),
+            Error::Several { first, .. } | Error::InProcessor { error: first, .. } => first.cause(),
             Error::ScriptFailed(failure) => Some(&failure.cause),
             Error::Script { cause, .. } | Error::SearchPhaseFailed { cause, .. } | Error::FollowRuleExists { cause } => Some(cause),
             _ => None,
@@ -983,6 +997,11 @@ impl Error {
                 vec![("bytes_wanted", (*bytes_wanted).into()), ("bytes_limit", (*bytes_limit).into()), ("durability", "TRANSIENT".into())]
             }
             Error::Several { first, .. } => first.details(),
+            Error::InProcessor { error, processor_type, tag, property } => {
+                let place = [("processor_type", processor_type), ("processor_tag", tag), ("property_name", property)];
+                let known = place.into_iter().filter_map(|(key, value)| Some((key, serde_json::Value::from(value.as_deref()?))));
+                known.chain(error.details()).collect()
+            }
             Error::Parsing { position: Some((line, column)), .. } => vec![("line", (*line).into()), ("col", (*column).into())],
             _ => Vec::new(),
         }

@@ -48,7 +48,8 @@ async fn bulk(app: App, mut call: Call) -> Result<Answer> {
     let items: Vec<ItemJson<'_>> = written.items.iter().map(ItemJson::of).collect::<Result<_>>()?;
     let errors = written.items.iter().any(|item| item.outcome.is_err());
     let took = u64::try_from(written.took.as_millis()).unwrap_or(u64::MAX);
-    let answer = Answer::ok(&BulkJson { took, errors, items })?;
+    let ingest_took = written.ingest_took.map(|took| u64::try_from(took.as_millis()).unwrap_or(u64::MAX));
+    let answer = Answer::ok(&BulkJson { took, ingest_took, errors, items })?;
     Ok(with_checkpoints(answer, written.items.iter().filter_map(|item| item.outcome.as_ref().ok())))
 }
 
@@ -56,6 +57,8 @@ async fn bulk(app: App, mut call: Call) -> Result<Answer> {
 #[derive(Serialize)]
 struct BulkJson<'a> {
     took: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ingest_took: Option<u64>,
     errors: bool,
     items: Vec<ItemJson<'a>>,
 }

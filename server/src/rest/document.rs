@@ -54,7 +54,6 @@ async fn create(app: App, call: Call) -> Result<Answer> {
 
 async fn index(app: App, call: Call, creates: bool) -> Result<Answer> {
     let source = call.required_body()?;
-    call.refuse_pipeline()?;
     // Without an id, `op_type` defaults to `create`.
     let creates = creates || (!call.values.contains_key("id") && call.params.get("op_type").is_none());
     send(app, call, if creates { DocumentAction::Create { source } } else { DocumentAction::Index { source } }).await
@@ -73,7 +72,7 @@ pub(super) async fn send(app: App, call: Call, action: DocumentAction) -> Result
         routing: call.params.owned("routing"),
         versioning: versioning(&call)?,
         require_alias: call.params.bool("require_alias", false)?,
-        pipeline: None,
+        pipeline: call.params.owned("pipeline"),
     };
     let routing = write.routing.clone();
     let request = SingleWriteRequest { write, refresh: call.refresh()?, wait_for_active_shards: call.active_shards()? };
@@ -160,7 +159,7 @@ impl<'a> WrittenJson<'a> {
                 let source = found.source.as_ref().map(super::get::raw).transpose()?;
                 Some(UpdatedJson { _seq_no: Some(found.seq_no.0), _primary_term: Some(found.primary_term.0), found: true, _source: source })
             }
-            None => (!is_sequenced).then(UpdatedJson::default),
+            None => (!is_sequenced && !written.is_dropped()).then(UpdatedJson::default),
         };
         Ok(Self {
             _index: &written.index,

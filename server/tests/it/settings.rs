@@ -65,11 +65,10 @@ async fn every_other_setting_is_refused_or_stored_as_its_definition_says() {
 }
 
 #[tokio::test]
-async fn each_way_to_set_a_pipeline_warns_that_it_does_not_run() {
+async fn each_way_to_set_a_limit_warns_that_it_is_not_enforced() {
     let door = TestDoor::open().await;
-    let settings = json!({"default_pipeline": "p"});
-    let expected = "299 OpenSearch-3.1.0-unknown \"setting [index.default_pipeline] has no effect. There are no ingest pipelines: \
-                    documents are indexed as they are sent.\"";
+    let settings = json!({"query.max_nested_depth": 5});
+    let expected = "299 OpenSearch-3.1.0-unknown \"setting [index.query.max_nested_depth] has no effect. This limit is not enforced.\"";
     for (path, body) in [
         ("/a", json!({"settings": settings})),
         ("/a/_settings", settings.clone()),
@@ -79,8 +78,8 @@ async fn each_way_to_set_a_pipeline_warns_that_it_does_not_run() {
     ] {
         assert_eq!(warnings(&door.with("PUT", path, body).await), [expected], "{path}");
     }
-    for reset in [Value::Null, json!("_none")] {
-        let got = door.with("PUT", "/a/_settings", json!({"default_pipeline": reset})).await;
+    for reset in [Value::Null, json!("20")] {
+        let got = door.with("PUT", "/a/_settings", json!({"query.max_nested_depth": reset})).await;
         assert_eq!((got.status, warnings(&got).len()), (200, 0));
     }
     door.node.stop().await;

@@ -26,6 +26,7 @@ mod word_files;
 
 pub use analyze::{AnalyzeDetail, AnalyzeOutcome, AnalyzeRequest, ComponentRef, FieldAnalysis, StageTokens};
 pub use analyzer::Analyzer;
+pub use char_filters::strip_html;
 pub use registry::AnalyzerRegistry;
 pub use scoring::{Model, WordStatistics};
 pub use similarity::{Similarities, Similarity};

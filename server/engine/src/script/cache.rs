@@ -14,9 +14,18 @@ struct Cache {
     /// By language, context name and source.
     programs: LruCache<(Language, &'static str, String), Arc<Program>>,
     bytes: usize,
+    compilations: u64,
+    evictions: u64,
 }
 
-static CACHE: LazyLock<Mutex<Cache>> = LazyLock::new(|| Mutex::new(Cache { programs: LruCache::unbounded(), bytes: 0 }));
+static CACHE: LazyLock<Mutex<Cache>> =
+    LazyLock::new(|| Mutex::new(Cache { programs: LruCache::unbounded(), bytes: 0, compilations: 0, evictions: 0 }));
+
+/// Returns the numbers of compilations and of cache evictions in this process.
+pub fn cache_stats() -> (u64, u64) {
+    let cache = CACHE.lock();
+    (cache.compilations, cache.evictions)
+}
 
 /// Compiles a source, unless it is cached.
 pub(super) fn program(source: &str, language: Language, context: &'static ScriptContext) -> Flow<Arc<Program>> {
@@ -26,6 +35,7 @@ pub(super) fn program(source: &str, language: Language, context: &'static Script
     }
     let program = Arc::new(compiler::compile(source, language, context)?);
     let mut cache = CACHE.lock();
+    cache.compilations += 1;
     if cache.programs.put(key, Arc::clone(&program)).is_none() {
         cache.bytes += program.estimated_bytes();
     }
@@ -33,6 +43,7 @@ pub(super) fn program(source: &str, language: Language, context: &'static Script
         && let Some((_, oldest)) = cache.programs.pop_lru()
     {
         cache.bytes -= oldest.estimated_bytes();
+        cache.evictions += 1;
     }
     Ok(program)
 }

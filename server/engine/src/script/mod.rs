@@ -23,13 +23,16 @@ mod request;
 mod runner;
 mod signature;
 pub(crate) mod smoothing;
+mod text_pattern;
 mod value;
 
+pub use cache::cache_stats;
 pub use contexts::ScriptContext;
 pub use document::{Document, NoDocument};
 pub(crate) use library::TokenView;
 pub use request::{EXPRESSION_CONTEXTS, Script};
 pub use runner::{Compiled, Runner};
+pub use text_pattern::TextPattern;
 pub use value::{Value, WireValue};
 
 use compiler::Language;

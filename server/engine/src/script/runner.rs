@@ -5,7 +5,8 @@ use super::fault::{Fault, Flow};
 use super::machine::formula::Number;
 use super::machine::{Machine, State};
 use super::program::Program;
-use super::{Document, Script, Value};
+use super::value::ReadOnly;
+use super::{Document, NoDocument, Script, Value};
 use std::fmt;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
@@ -115,6 +116,15 @@ impl Runner {
             return Ok(flag);
         }
         self.execute(document).and_then(|value| value.boolean()).map_err(|fault| self.compiled.failure(*fault))
+    }
+
+    /// Runs a script that returns a boolean and may not change its variables.
+    ///
+    /// # Errors
+    /// A `script_exception`.
+    pub fn run_condition(&mut self) -> Result<bool> {
+        let _read_only = ReadOnly::begin();
+        self.run_bool(&mut NoDocument)
     }
 
     fn machine<'r>(&'r mut self, document: &'r mut dyn Document) -> Machine<'r> {

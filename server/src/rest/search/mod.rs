@@ -10,7 +10,7 @@ mod response;
 pub(super) use contexts::pit_ids;
 pub(super) use count::count_source;
 pub(super) use msearch::{MSEARCH, msearch_with};
-pub(super) use request::{SEARCH, add_query};
+pub(super) use request::{SEARCH, add_query, parse as parse_search};
 
 use super::respond::Answer;
 use super::routes::Route;

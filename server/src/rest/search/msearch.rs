@@ -102,7 +102,7 @@ fn parse(app: &App, call: &mut Call, prepare: Option<Prepare<'_>>) -> Result<Vec
 /// Returns the call without its body, with the indices and parameters that a header line overrides.
 fn with_header(call: &Call, line: &[u8]) -> Result<Call> {
     let (values, params, context) = (call.values.clone(), call.params.clone(), call.context.clone());
-    let mut item = Call { values, params, context, body: Bytes::new(), accept: None, permit: call.permit.split() };
+    let mut item = Call { values, params, context, body: Bytes::new(), accept: None, scope: None, permit: call.permit.split() };
     if line.trim_ascii().is_empty() {
         return Ok(item);
     }

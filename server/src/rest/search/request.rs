@@ -52,7 +52,7 @@ pub(in crate::rest) const SEARCH: &[&[&str]] = &[
 /// The default for `wait_for_checkpoint_timeout`.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(30);
 
-pub(super) fn parse(call: &Call) -> Result<SearchRequest> {
+pub(in crate::rest) fn parse(call: &Call) -> Result<SearchRequest> {
     let params = &call.params;
     let source = source(call)?;
     at_least(params, "max_concurrent_shard_requests", 1, "maxConcurrentShardRequests must be >= 1")?;

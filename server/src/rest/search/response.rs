@@ -57,6 +57,8 @@ pub(super) struct Rendered<'a> {
     suggest: BTreeMap<String, Suggestion<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     profile: Option<Value>,
+    #[serde(skip_serializing_if = "<[Value]>::is_empty")]
+    processor_results: &'a [Value],
     #[serde(skip_serializing_if = "Option::is_none")]
     tandem: Option<Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -91,6 +93,7 @@ impl<'a> Rendered<'a> {
             aggregations: found.aggregations.as_deref().map(|part| RenderedAggregations { part, typed_keys: format.typed_keys }),
             suggest: found.suggestions.iter().map(|entry| (key(entry), Suggestion::of(entry, hit_format))).collect(),
             profile: profile_json(&found.profiles),
+            processor_results: &found.processor_results,
             tandem: checkpoints_json(&found.checkpoints),
             status: None,
         }

@@ -1,3 +1,20 @@
 //! Settings of ingest pipelines.
 
-pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];
+use super::int;
+use crate::settings::SettingKind::Text;
+
+settings! {
+    OF_INDEX in IndexDynamic;
+    /// The ingest pipeline of a write that names none.
+    DEFAULT_PIPELINE: String = "index.default_pipeline", "_none", Text;
+    /// The ingest pipeline that runs last on every write.
+    FINAL_PIPELINE: String = "index.final_pipeline", "_none", Text;
+}
+
+settings! {
+    OF_CLUSTER in ClusterDynamic;
+    /// The most processors of an ingest pipeline, checked when it is stored or simulated.
+    MAX_INGEST_PROCESSORS: usize = "cluster.ingest.max_number_processors", "2147483647", int(1);
+}
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[OF_INDEX, OF_CLUSTER];

@@ -53,6 +53,11 @@ pub(super) trait CharFilter: Send + Sync + std::fmt::Debug {
     fn apply(&self, text: &str) -> Filtered;
 }
 
+/// Removes the tags of a text and decodes its entities, as the filter `html_strip` does.
+pub fn strip_html(text: &str) -> String {
+    html_strip::HtmlStrip::new(Vec::new()).apply(text).text
+}
+
 /// The filter that a section of settings describes; `None` for a type that does not exist.
 ///
 /// # Errors

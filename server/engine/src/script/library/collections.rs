@@ -146,7 +146,7 @@ fn remove_if(collection: &Value, test: &mut dyn FnMut(&Value) -> Flow<bool>) -> 
         if test(&item)? { removed.push(item) } else { kept.push(item) }
     }
     if let Value::Set(set) = collection {
-        set.clear();
+        set.clear()?;
         add_all(collection, kept)?;
     } else {
         collection.row()?.replace(kept)?;

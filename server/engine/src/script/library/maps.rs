@@ -21,7 +21,7 @@ pub(super) const MEMBERS: Members =
         (MAP, "remove/2", |call| {
             Ok((call.args[1].equals(&current(call)?.into())? && call.this.map()?.remove(&call.args[0])?.is_some()).into())
         }),
-        (MAP, "clear/0", |call| void(call.this.map().map(|map| map.clear()))),
+        (MAP, "clear/0", |call| void(call.this.map().and_then(|map| map.clear()))),
         (MAP, "clone/0", |call| Map::of(call.this.map()?.order, call.this.map()?.entries()?).map(Value::Map)),
         (MAP, "keySet/0", |call| view(call.this.map()?, ListKind::Keys)),
         (MAP, "values/0", |call| view(call.this.map()?, ListKind::Values)),

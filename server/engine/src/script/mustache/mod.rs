@@ -81,6 +81,25 @@ impl Template {
         Ok(Self { escape, ..Self::compile(resolved.source.as_deref().unwrap_or_default())? })
     }
 
+    /// Returns the names that the template looks up, so that a caller can leave other parameters out.
+    pub fn names(&self) -> Vec<&str> {
+        let (mut names, mut pending) = (Vec::new(), Vec::from_iter(&self.parts));
+        while let Some(part) = pending.pop() {
+            match part {
+                Part::Text(_) => {}
+                Part::Variable(name) | Part::RawVariable(name) | Part::ToJson(name) | Part::Join { name, .. } => names.push(name.as_str()),
+                Part::Section(name, parts) | Part::InvertedSection(name, parts) => {
+                    names.push(name.as_str());
+                    pending.extend(parts);
+                }
+                Part::Url(parts) => pending.extend(parts),
+            }
+        }
+        names.sort_unstable();
+        names.dedup();
+        names
+    }
+
     /// Renders the template. Missing variables render as nothing.
     ///
     /// # Errors

@@ -48,7 +48,7 @@ impl ListKind {
     /// Makes a value whose changes go to a map.
     pub(crate) fn view(self, items: Vec<Value>, origin: Weak<Map>) -> Flow<Value> {
         budget::values(items.capacity() + 4)?;
-        let depth = Depth::default();
+        let depth = Depth::new(0);
         items.iter().try_for_each(|item| depth.adopt(item))?;
         Ok(Value::List(Arc::new(List { kind: self, depth, version: AtomicUsize::new(0), items: RwLock::new(items), origin })))
     }
@@ -84,6 +84,7 @@ impl List {
         if self.kind == ListKind::DocValues {
             throw!(UnsupportedOperation, "doc values are unmodifiable");
         }
+        self.depth.check_writable()?;
         self.version.store(self.version() + 1, Relaxed);
         Ok(self.items.write())
     }

@@ -96,8 +96,10 @@ impl Map {
         self.version.load(Relaxed)
     }
 
-    fn touch(&self) {
+    fn touch(&self) -> Flow<()> {
+        self.depth.check_writable()?;
         self.version.store(self.version() + 1, Relaxed);
+        Ok(())
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -120,7 +122,7 @@ impl Map {
     pub(crate) fn insert(&self, key: &Key, value: Value) -> Flow<Option<Value>> {
         self.depth.adopt(&key.value)?;
         self.depth.adopt(&value)?;
-        self.touch();
+        self.touch()?;
         let mut entries = self.entries.write();
         if let Some(known) = entries.get_mut(key) {
             return Ok(Some(std::mem::replace(known, value)));
@@ -134,13 +136,14 @@ impl Map {
         let key = Key::new(key.clone())?;
         let Some(index) = self.entries.read().get_index_of(&key) else { return Ok(None) };
         budget::steps((self.len() - index) / 2)?;
-        self.touch();
+        self.touch()?;
         Ok(self.entries.write().shift_remove_index(index).map(|(_, value)| value))
     }
 
-    pub(crate) fn clear(&self) {
-        self.touch();
+    pub(crate) fn clear(&self) -> Flow<()> {
+        self.touch()?;
         *self.entries.write() = IndexMap::default();
+        Ok(())
     }
 
     /// Visits every key and value.

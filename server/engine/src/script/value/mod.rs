@@ -1,6 +1,7 @@
 //! The values of Painless, with Java's rules for casts, equality and text.
 
 mod compare;
+mod edit;
 mod json;
 mod list;
 mod map;
@@ -14,6 +15,7 @@ mod wire;
 pub(super) use compare::{compare_text, sorted};
 pub(super) use list::{List, ListKind};
 pub(super) use map::{Key, Map, Order};
+pub(super) use nesting::ReadOnly;
 pub(super) use numbers::{Comparison, Operator, Unary};
 pub(super) use text::push;
 pub(super) use time::{NANOS, Time, TimeKind, Zone};

@@ -1,4 +1,4 @@
-//! Keeps containers free of cycles and bounds their nesting.
+//! Guards changes of containers: it keeps them free of cycles, bounds their nesting, and protects a document from its conditions.
 //!
 //! Every container has a depth, which is greater than that of each container that holds it. An insertion pushes the depths below it down
 //! as far as necessary, usually not at all. A cycle shows as the holder itself being pushed.
@@ -6,17 +6,47 @@
 use super::Value;
 use crate::script::budget;
 use crate::script::fault::{Flow, throw};
+use std::cell::Cell;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// The deepest document, and a few levels around it.
 const DEPTH_MAX: usize = tandem_common::json::DEPTH_MAX + 24;
 
-#[derive(Debug, Default)]
-pub(super) struct Depth(AtomicUsize);
+thread_local! {
+    static IS_READ_ONLY: Cell<bool> = const { Cell::new(false) };
+}
+
+/// While it lives, this thread can change only the containers that it has made since.
+pub(crate) struct ReadOnly(bool);
+
+impl ReadOnly {
+    pub(crate) fn begin() -> ReadOnly {
+        ReadOnly(IS_READ_ONLY.replace(true))
+    }
+}
+
+impl Drop for ReadOnly {
+    fn drop(&mut self) {
+        IS_READ_ONLY.set(self.0);
+    }
+}
+
+/// The depth of a container, and whether it was made under [`ReadOnly`].
+#[derive(Debug)]
+pub(super) struct Depth(AtomicUsize, bool);
 
 impl Depth {
     pub(super) fn new(depth: usize) -> Depth {
-        Depth(AtomicUsize::new(depth))
+        Depth(AtomicUsize::new(depth), IS_READ_ONLY.get())
+    }
+
+    /// Fails if the container may not be changed now.
+    #[inline]
+    pub(super) fn check_writable(&self) -> Flow<()> {
+        if !self.1 && IS_READ_ONLY.get() {
+            throw!(UnsupportedOperation, "Mutating ingest documents in conditionals is not supported");
+        }
+        Ok(())
     }
 
     /// Prepares `child` for being put into the container with this depth.

@@ -1,27 +1,31 @@
-//! `cluster:admin/search/pipeline/*`: search pipelines. Only phase results processors are supported, which fuse the scores of `hybrid`.
+//! `cluster:admin/search/pipeline/*`: stores search pipelines, and applies them to searches.
 
 use super::Acknowledged;
 use super::publish::publish;
 use crate::action::Services;
+use crate::action::read::search::{SearchRequest, SearchResponse};
+use crate::action::resolve::{self, Purpose};
+use crate::ingest::search::{SearchPipeline, SearchRun};
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use tandem_cluster::command::{DeleteSearchPipelines, PutSearchPipeline};
 use tandem_cluster::{ClusterState, Command, IndexMetadata};
 use tandem_common::settings::catalogue::DEFAULT_SEARCH_PIPELINE;
 use tandem_common::{Context, Error, Result, pattern};
-use tandem_engine::search::Fusion;
 
 /// The id that means no pipeline.
 const NONE: &str = "_none";
-const PHASE_RESULTS: &str = "phase_results_processors";
 
 /// Stores a pipeline.
 ///
 /// # Errors
-/// An invalid definition, an unsupported processor, or a read-only cluster.
+/// An invalid definition, or a read-only cluster.
 #[tandem_common::boxed]
 pub async fn put(services: &Services, context: &Context, id: String, definition: Value) -> Result<Acknowledged> {
-    parse(&id, &definition)?;
+    let state = services.cluster.state();
+    if SearchPipeline::compile(&id, &definition, Some(&*state.scripts))?.has_processors() {
+        state.require_feature_level(4, "request and response processors")?;
+    }
     publish(services, context, Command::PutSearchPipeline(PutSearchPipeline { id, definition })).await
 }
 
@@ -31,7 +35,9 @@ pub async fn put(services: &Services, context: &Context, id: String, definition:
 /// No such pipeline, or a read-only cluster.
 #[tandem_common::boxed]
 pub async fn delete(services: &Services, context: &Context, pattern: String) -> Result<Acknowledged> {
-    publish(services, context, Command::DeleteSearchPipelines(DeleteSearchPipelines { pattern })).await
+    let deleted = publish(services, context, Command::DeleteSearchPipelines(DeleteSearchPipelines { pattern })).await?;
+    services.ingest.forget_deleted(&services.cluster.state());
+    Ok(deleted)
 }
 
 /// Returns the definitions of the pipelines that match any pattern; all of them if there is none.
@@ -40,30 +46,56 @@ pub fn get(state: &ClusterState, patterns: &[String]) -> Map<String, Value> {
     state.search_pipelines.iter().filter(|(id, _)| is_wanted(id)).map(|(id, definition)| (id.clone(), Value::clone(definition))).collect()
 }
 
-/// Returns the fusion of a search's pipeline. The parameter overrides an id in the body, which overrides the default of the indices.
+/// Runs the request processors of a search's pipeline, and returns what [`finish`] needs. The parameter overrides an id in the body, which
+/// overrides the default of the indices.
 ///
 /// # Errors
-/// An unknown id, an invalid inline pipeline, or both an id and an inline pipeline.
-pub fn resolve(
-    state: &ClusterState,
-    parameter: Option<&str>,
-    in_body: Option<&Value>,
-    indices: &[Arc<IndexMetadata>],
-) -> Result<Option<Fusion>> {
-    let id = match (parameter, in_body) {
+/// An unknown id, an invalid inline pipeline, both an id and an inline pipeline, or a processor that fails.
+#[tandem_common::boxed]
+pub async fn begin(services: &Services, request: &mut SearchRequest) -> Result<Option<SearchRun>> {
+    let Some(mut run) = choose(services, request)? else { return Ok(None) };
+    if !run.has_processors() {
+        return run.change_request(&mut request.source).map(|()| None);
+    }
+    let mut source = std::mem::take(&mut request.source);
+    let (run, source) = services.ingest.in_turn(move || run.change_request(&mut source).map(|()| (run, source))).await?;
+    request.source = source;
+    request.validate()?;
+    Ok(Some(run))
+}
+
+/// Runs the response processors.
+///
+/// # Errors
+/// A processor fails.
+#[tandem_common::boxed]
+pub async fn finish(run: Option<SearchRun>, response: SearchResponse) -> Result<SearchResponse> {
+    let Some(run) = run else { return Ok(response) };
+    let mut response = response;
+    let (service, mut hits) = (run.service(), std::mem::take(&mut response.hits));
+    let (processor_results, hits) = service.in_turn(move || run.change_hits(&mut hits).map(|results| (results, hits))).await?;
+    Ok(SearchResponse { hits, processor_results, ..response })
+}
+
+fn choose(services: &Services, request: &SearchRequest) -> Result<Option<SearchRun>> {
+    let state = services.cluster.state();
+    let indices;
+    let id = match (request.pipeline.as_deref(), &request.source.search_pipeline) {
         (Some(_), Some(Value::Object(_))) => {
             let reason = "Both named and inline search pipeline were specified. Please only specify one or the other.";
             return Err(Error::illegal_argument(reason));
         }
         (Some(id), _) => id,
-        (None, Some(Value::String(id))) => id,
-        (None, Some(inline)) => return parse("_ad_hoc_pipeline", inline),
-        (None, None) => default_of(indices),
+        (None, Some(Value::String(id))) => id.as_str(),
+        (None, Some(inline)) => return SearchRun::inline(&services.ingest, &state, inline).map(Some),
+        (None, None) if state.search_pipelines.is_empty() || request.source.pit.is_some() => NONE,
+        (None, None) => {
+            // Only local indices that are searched by name contribute a default. The search itself reports a missing one.
+            indices = resolve::indices(&state, &request.indices, Purpose::Open).unwrap_or_default();
+            default_of(&indices)
+        }
     };
-    if id == NONE {
-        return Ok(None);
-    }
-    parse(id, state.search_pipelines.get(id).ok_or_else(|| Error::illegal_argument(format!("Pipeline {id} is not defined")))?)
+    if id == NONE { Ok(None) } else { SearchRun::stored(&services.ingest, &state, id).map(Some) }
 }
 
 /// A default applies only if the indices that have one agree.
@@ -71,34 +103,4 @@ fn default_of(indices: &[Arc<IndexMetadata>]) -> &str {
     let mut defaults = indices.iter().filter_map(|index| DEFAULT_SEARCH_PIPELINE.explicit_text(&index.settings));
     let first = defaults.next().unwrap_or(NONE);
     if defaults.all(|other| other == first) { first } else { NONE }
-}
-
-fn parse(id: &str, definition: &Value) -> Result<Option<Fusion>> {
-    let fields = definition.as_object().ok_or_else(|| Error::parse(format!("pipeline [{id}] must be an object")))?;
-    let mut fusion = None;
-    for (key, value) in fields.iter().filter(|(_, value)| !value.is_null()) {
-        match key.as_str() {
-            "description" if value.is_string() => {}
-            "description" => return Err(Error::parse("[description] property isn't a string")),
-            "version" => {
-                let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-                text.parse::<i32>().map_err(|_| Error::parse(format!("[version] property cannot be converted to an int [{text}]")))?;
-            }
-            "request_processors" | "response_processors" | PHASE_RESULTS => match value.as_array().map(Vec::as_slice) {
-                None => return Err(Error::parse(format!("[{key}] property isn't a list"))),
-                Some([]) => {}
-                Some(_) if key == PHASE_RESULTS => fusion = Some(Fusion::parse(value)?),
-                Some([processor, ..]) => return Err(unsupported(key, processor)),
-            },
-            _ => {
-                return Err(Error::parse(format!("pipeline [{id}] doesn't support one or more provided configuration parameters [{key}]")));
-            }
-        }
-    }
-    Ok(fusion)
-}
-
-fn unsupported(list: &str, processor: &Value) -> Error {
-    let name = processor.as_object().and_then(|fields| fields.keys().next()).map_or("", String::as_str);
-    Error::illegal_argument(format!("processor [{name}] in [{list}] is not supported; a search pipeline can only have [{PHASE_RESULTS}]"))
 }

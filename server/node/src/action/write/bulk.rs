@@ -1,17 +1,15 @@
 //! `indices:data/write/bulk`: writes many documents, each of which succeeds or fails independently.
 //!
-//! Resolves index names, auto-creates each missing index once, and groups the items by shard in request order. The groups run concurrently.
-//! Results, including item failures, are returned in request order.
+//! Checks permissions, runs ingest pipelines, auto-creates each missing index once, and groups the items by shard in request order. The
+//! groups run concurrently. Results, including item failures, are returned in request order.
 
-use super::route;
+use super::permissions::Permissions;
 use super::shard_bulk::{ShardBulk, ShardItem};
 use super::validation::validate;
 use super::versioning::VersionType;
-use super::{DocumentAction, DocumentWrite, WriteResponse};
-use crate::action::admin::create_index::{self, CreateIndexRequest};
-use crate::action::resolve;
-use crate::action::{RefreshPolicy, Services};
-use std::collections::BTreeMap;
+use super::{DocumentAction, DocumentWrite, WriteResponse, pipelines, route};
+use crate::action::{RefreshPolicy, Services, access, resolve, streams};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::state::IndexState;
@@ -35,8 +33,10 @@ pub struct BulkRequest {
 /// One outcome per document, in the order of the request.
 #[derive(Clone, Debug)]
 pub struct BulkResponse {
-    /// How long it took.
+    /// How long it took, without the pipelines.
     pub took: Duration,
+    /// How long the ingest pipelines took, if any ran.
+    pub ingest_took: Option<Duration>,
     /// The outcomes.
     pub items: Vec<BulkItemResponse>,
 }
@@ -60,20 +60,63 @@ pub struct BulkItemResponse {
 /// The request as a whole is invalid (`action_request_validation_exception`), or the cluster is read-only.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: BulkRequest) -> Result<BulkResponse> {
+    run(services, context, request, Origin::Bulk).await
+}
+
+/// How the items have arrived. It decides what the pipelines of an update see, as in OpenSearch.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// Pipelines see the `upsert` of an update.
+    Bulk,
+    /// Pipelines see the result of an update.
+    Single,
+}
+
+/// The items of a request on their way to the shards.
+pub(super) struct Batch {
+    pub(super) writes: Vec<DocumentWrite>,
+    /// One for each write.
+    pub(super) conditions: Vec<Condition>,
+    /// The outcomes of the items that go to no shard, by position.
+    pub(super) settled: BTreeMap<usize, Result<WriteResponse>>,
+}
+
+#[tandem_common::boxed]
+pub(super) async fn run(services: &Services, context: &Context, request: BulkRequest, origin: Origin) -> Result<BulkResponse> {
     let began = clock::now();
     let conditions = validate(&services.cluster.state(), &request.items)?;
     resolve::refuse_read_only(&services.cluster.state())?;
-    let missing = create_missing(services, context, &request.items).await;
+    let mut batch = Batch { writes: request.items, conditions, settled: BTreeMap::new() };
+    let mut permissions = Permissions::new(services, context);
+    permissions.check(&mut batch);
+    let ingested = pipelines::run(services, context, &mut batch, origin).await;
+    let ingest_took = ingested.as_ref().map(|ingested| ingested.took);
+    if ingested.is_some() {
+        // A pipeline may have chosen another index.
+        permissions.check(&mut batch);
+    }
+    // The timeout is for the wait for shards.
+    let context = &Context { deadline: context.deadline + ingest_took.unwrap_or_default(), ..context.clone() };
+    let missing = create_missing(services, context, &batch).await;
     let state = services.cluster.state();
-    let mut items: Vec<BulkItemResponse> = Vec::with_capacity(request.items.len());
+    let mut items: Vec<BulkItemResponse> = Vec::with_capacity(batch.writes.len());
     let mut groups: BTreeMap<(String, u32), ShardBulk> = BTreeMap::new();
-    for (position, (write, condition)) in request.items.into_iter().zip(conditions).enumerate() {
+    for (position, (write, condition)) in batch.writes.into_iter().zip(batch.conditions).enumerate() {
         let action = write.action.name();
+        if let Some(outcome) = batch.settled.remove(&position) {
+            items.push(BulkItemResponse { action, index: write.index, id: write.id, outcome });
+            continue;
+        }
         let asked = (write.index.clone(), write.id.clone());
-        match route_item(&state, &missing, write, condition) {
+        let routed = route_item(&state, &missing, write, condition);
+        match routed.and_then(|routed| permissions.check_restrictions(&routed.0, &routed.2.action).map(|()| routed)) {
             Ok((index, shard, item)) => {
                 items.push(BulkItemResponse { action, index: index.name.clone(), id: Some(item.id.clone()), outcome: Err(unanswered()) });
-                let group = groups.entry((index.name.clone(), shard)).or_insert_with(|| ShardBulk::new(index, shard, request.refresh));
+                let group = groups.entry((index.name.clone(), shard)).or_insert_with(|| ShardBulk {
+                    pipes_updates: origin == Origin::Single,
+                    ..ShardBulk::new(index, shard, request.refresh)
+                });
+                group.fixed_mapping |= !permissions.may_add_fields(&asked.0);
                 group.items.push((position, item));
             }
             Err(error) => items.push(BulkItemResponse { action, index: asked.0, id: asked.1, outcome: Err(error) }),
@@ -83,34 +126,33 @@ pub async fn execute(services: &Services, context: &Context, request: BulkReques
     let running = groups.into_values().map(|group| route::execute(services, context, group, wanted));
     for (position, outcome) in futures::future::join_all(running).await.into_iter().flatten() {
         if let Some(item) = items.get_mut(position) {
-            item.outcome = outcome;
+            item.outcome = outcome.map_err(|error| permissions.explain(&item.index, error));
         }
     }
     services.requests.count_writes(&items);
-    Ok(BulkResponse { took: clock::now().saturating_duration_since(began), items })
+    let took = clock::now().saturating_duration_since(began).saturating_sub(ingest_took.unwrap_or_default());
+    Ok(BulkResponse { took, ingest_took, items })
 }
 
 fn unanswered() -> Error {
     Error::internal("the document was not answered for")
 }
 
-/// Auto-creates missing indices. Returns the error for each index that could not be created.
-async fn create_missing(services: &Services, context: &Context, items: &[DocumentWrite]) -> BTreeMap<String, Error> {
+/// Auto-creates missing indices and data streams. Returns the error for each that could not be created.
+async fn create_missing(services: &Services, context: &Context, batch: &Batch) -> BTreeMap<String, Error> {
     let state = services.cluster.state();
     let mut missing: BTreeMap<String, Error> = BTreeMap::new();
-    let mut wanted: Vec<&str> = Vec::new();
-    for item in items {
-        let known = state.indices.contains_key(&item.index) || !state.alias(&item.index).is_empty();
+    let mut seen: BTreeSet<&str> = BTreeSet::new();
+    for (position, item) in batch.writes.iter().enumerate() {
         // A delete creates an index only with external versioning, because its version must be recorded.
         let versioned = item.versioning.version_type != VersionType::Internal;
         let creates = !matches!(item.action, DocumentAction::Delete) || versioned;
-        if !known && creates && item.check_pipeline().is_ok() && !item.require_alias && !wanted.contains(&item.index.as_str()) {
-            wanted.push(&item.index);
-        }
-    }
-    for name in wanted {
-        if let Err(error) = auto_create(services, context, name).await {
-            missing.insert(name.to_owned(), error);
+        let is_first = creates && !item.require_alias && !batch.settled.contains_key(&position) && seen.insert(&item.index);
+        if is_first
+            && !index_names::exists(&state, &item.index)
+            && let Err(error) = auto_create(services, context, &item.index).await
+        {
+            missing.insert(item.index.clone(), error);
         }
     }
     missing
@@ -121,11 +163,8 @@ async fn auto_create(services: &Services, context: &Context, name: &str) -> Resu
     if !auto_create_allowed(AUTO_CREATE_INDEX.text(&services.cluster_settings()), name) {
         return Err(Error::IndexNotFoundForWrite { index: name.to_owned() });
     }
-    let request = CreateIndexRequest { index: name.to_owned(), ..CreateIndexRequest::default() };
-    match create_index::execute(services, context, request).await {
-        Ok(_) | Err(Error::ResourceAlreadyExists { .. }) => Ok(()),
-        Err(error) => Err(error),
-    }
+    access::require_index(services, context, &["indices:admin/create"], name)?;
+    streams::auto_create(services, context, name).await
 }
 
 /// Whether `action.auto_create_index` lets a write make this index: a boolean, or patterns with `+` and `-`.
@@ -154,7 +193,6 @@ fn route_item(
     write: DocumentWrite,
     condition: Condition,
 ) -> Result<(Arc<IndexMetadata>, u32, ShardItem)> {
-    write.check_pipeline()?;
     if let Some(error) = missing.get(&write.index) {
         return Err(error.clone());
     }
@@ -162,6 +200,7 @@ fn route_item(
         let detail = format!("[require_alias] request flag is [true] and [{}] is not an alias", write.index);
         return Err(Error::IndexNotFoundBecause { index: write.index, detail });
     }
+    streams::check_write(state, &write)?;
     let index = index_names::write_index(state, &write.index).map_err(|error| match error {
         Error::IndexNotFound { index } => Error::IndexNotFoundForWrite { index },
         other => other,

@@ -2,6 +2,8 @@
 
 pub mod bulk;
 mod partial_document;
+mod permissions;
+mod pipelines;
 pub(in crate::action) mod refresh;
 pub mod route;
 mod shard_bulk;
@@ -14,7 +16,7 @@ pub mod versioning;
 pub(in crate::action) mod wire;
 
 use bytes::Bytes;
-use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
+use tandem_common::{HistoryId, PrimaryTerm, SeqNo};
 use versioning::Versioning;
 
 /// What to do with one document.
@@ -74,22 +76,8 @@ pub struct DocumentWrite {
     pub versioning: Versioning,
     /// The name must be an alias.
     pub require_alias: bool,
-    /// The requested ingest pipeline.
+    /// The ingest pipeline to run instead of the default of the index; `_none` for none.
     pub pipeline: Option<String>,
-}
-
-impl DocumentWrite {
-    /// Rejects an index or create operation that names an ingest pipeline, since none exist. Updates and deletes ignore pipelines.
-    ///
-    /// # Errors
-    /// `pipeline with id [x] does not exist`
-    pub fn check_pipeline(&self) -> Result<()> {
-        let whole = matches!(self.action, DocumentAction::Index { .. } | DocumentAction::Create { .. });
-        match self.pipeline.as_deref().filter(|name| whole && *name != "_none") {
-            Some(name) => Err(Error::illegal_argument(format!("pipeline with id [{name}] does not exist"))),
-            None => Ok(()),
-        }
-    }
 }
 
 /// The response to a document write.
@@ -115,6 +103,33 @@ pub struct WriteResponse {
     pub get: Option<Box<super::read::get::GetResponse>>,
     /// The history that contains the operation. Set only on a request's last operation per shard, whose checkpoint covers the earlier ones.
     pub history: Option<HistoryId>,
+}
+
+/// The versions that OpenSearch gives a write without one: any version, and that of a deleted document for a `create`.
+const ANY_VERSION: i64 = -3;
+const CREATE_VERSION: i64 = -4;
+
+impl WriteResponse {
+    /// The response for a document that a pipeline has dropped.
+    fn dropped(index: &str, id: Option<&str>, version: i64) -> Self {
+        Self {
+            index: index.to_owned(),
+            id: id.unwrap_or("auto-generated").to_owned(),
+            version,
+            result: WriteResult::Noop,
+            forced_refresh: false,
+            shards: super::ShardsHeader::default(),
+            seq_no: SeqNo::UNASSIGNED,
+            primary_term: PrimaryTerm(0),
+            get: None,
+            history: None,
+        }
+    }
+
+    /// Whether a pipeline has dropped the document.
+    pub fn is_dropped(&self) -> bool {
+        self.version <= ANY_VERSION
+    }
 }
 
 /// The `result` of a write.

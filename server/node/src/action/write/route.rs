@@ -129,6 +129,8 @@ async fn send(services: &Services, context: &Context, bulk: &ShardBulk, address:
         refresh: wire::refresh_to_wire(bulk.refresh),
         wait_for_active_shards: wait_for.map(str::to_owned),
         first_operation_id: bulk.first_operation_id,
+        fixed_mapping: bulk.fixed_mapping,
+        pipes_updates: bulk.pipes_updates,
     };
     let answer = services.cluster.peers().shards(address).write(request, context.remaining()).await?;
     let outcomes: Vec<Outcome> =
@@ -155,6 +157,8 @@ pub async fn answer(services: &Services, context: &Context, request: message::Wr
         shard: request.shard,
         refresh: wire::refresh_from_wire(request.refresh)?,
         first_operation_id: request.first_operation_id,
+        fixed_mapping: request.fixed_mapping,
+        pipes_updates: request.pipes_updates,
         items: request.items.into_iter().map(wire::item_from_wire).collect::<Result<_>>()?,
     };
     let outcomes = shard_bulk::execute(services, context, bulk, request.wait_for_active_shards.as_deref()).await;

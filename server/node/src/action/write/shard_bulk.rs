@@ -3,12 +3,14 @@
 //! Items apply in order, in batches called runs. A run is sequenced together and waits for one translog sync. An update reads its document
 //! first, so it starts a new run if the current run already writes that document.
 
-use super::refresh;
 use super::update::{Planned, Planner};
 use super::update_script::UpdateScripts;
-use super::{DocumentAction, WriteResponse, WriteResult};
+use super::{ANY_VERSION, DocumentAction, WriteResponse, WriteResult};
+use super::{permissions, pipelines, refresh};
 use crate::action::admin::put_mapping;
+use crate::action::monitor::slow_log::SlowWrites;
 use crate::action::read::get::{FoundDocument, GetResponse};
+use crate::action::streams::block;
 use crate::action::{RefreshPolicy, Services, ShardsHeader};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -33,6 +35,10 @@ pub(super) struct ShardBulk {
     pub(super) refresh: RefreshPolicy,
     /// The operation id of the item at position 0; the others follow.
     pub(super) first_operation_id: u64,
+    /// The client may not add fields to the mapping.
+    pub(super) fixed_mapping: bool,
+    /// The results of updates go through the pipelines of the index.
+    pub(super) pipes_updates: bool,
     /// (position in the request, document).
     pub(super) items: Vec<(usize, ShardItem)>,
 }
@@ -51,7 +57,7 @@ pub(super) type Outcome = (usize, Result<WriteResponse>);
 
 impl ShardBulk {
     pub(super) fn new(index: Arc<IndexMetadata>, shard: u32, refresh: RefreshPolicy) -> Self {
-        Self { index, shard, refresh, first_operation_id: 0, items: Vec::new() }
+        Self { index, shard, refresh, first_operation_id: 0, fixed_mapping: false, pipes_updates: false, items: Vec::new() }
     }
 }
 
@@ -69,6 +75,10 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
         Ok(shard) => shard,
         Err(error) => return refuse(error),
     };
+    let _permit = match block::admit_write(services, &shard).await {
+        Ok(permit) => permit,
+        Err(error) => return refuse(error),
+    };
     if let Err(error) = enough_in_sync(&shard, &bulk.index, bulk.shard) {
         return refuse(error);
     }
@@ -81,6 +91,8 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
         number: bulk.shard,
         copies,
         first_operation_id: bulk.first_operation_id,
+        fixed_mapping: bulk.fixed_mapping,
+        pipes_updates: bulk.pipes_updates,
         scripts: UpdateScripts::new(services.cluster.state(), context.deadline),
         highest: SeqNo::NONE,
         done: Vec::new(),
@@ -155,6 +167,8 @@ struct Writer<'a> {
     copies: u32,
     /// The operation id of the item at position 0; the others follow.
     first_operation_id: u64,
+    fixed_mapping: bool,
+    pipes_updates: bool,
     scripts: UpdateScripts,
     highest: SeqNo,
     done: Vec<Outcome>,
@@ -210,7 +224,12 @@ impl Writer<'_> {
         let planner = Planner { index: &self.index, shard: self.number, item: &item, scripts: &self.scripts };
         match planner.plan(body, found).await.map_err(failed)? {
             Planned::Noop { found, shown } => Err(Box::new((position, Ok(self.noop(&item, found, shown))))),
-            Planned::Write { kind, condition, routing, shown } => {
+            Planned::Write { mut kind, condition, routing, shown } => {
+                if let (true, WriteKind::Index { source } | WriteKind::Create { source }) = (self.pipes_updates, &mut kind) {
+                    let piped = pipelines::of_update(self.services, &self.index, &item.id, routing.clone(), source.clone()).await;
+                    let dropped = || Box::new((position, Ok(WriteResponse::dropped(&self.index.name, Some(&item.id), ANY_VERSION))));
+                    *source = piped.map_err(failed)?.ok_or_else(dropped)?;
+                }
                 let operation = WriteOperation { id: item.id.clone(), routing, kind, condition, operation_id: 0 };
                 let again = (tried < body.retry_on_conflict).then_some((item, tried + 1));
                 Ok(Ready { position, operation, update: Some(Box::new(PlannedUpdate { shown, again })) })
@@ -253,7 +272,15 @@ impl Writer<'_> {
             operations.push(WriteOperation { operation_id, ..item.operation });
             rest.push((item.position, item.update));
         }
-        let parsed = parse(self.services, self.context, &self.shard, &self.index, operations).await;
+        let slow = SlowWrites::begin(&self.index, self.number, &operations);
+        let _running = self.shard.running_writes(&operations);
+        let mut parsed = parse_all(&self.shard, operations).await;
+        if self.fixed_mapping {
+            for outcome in parsed.iter_mut().filter(|outcome| outcome.as_ref().is_ok_and(|parsed| parsed.dynamic_update().is_some())) {
+                *outcome = Err(permissions::mapping_refusal());
+            }
+        }
+        let parsed = map_fields(self.services, self.context, &self.shard, &self.index, parsed).await;
         let (mut sequenced, mut waiting) = (Vec::new(), Vec::new());
         for (parsed, rest) in parsed.into_iter().zip(rest) {
             match parsed {
@@ -269,6 +296,9 @@ impl Writer<'_> {
         }
         // Check the node lease and the in-sync copies again after the write, before acknowledging it.
         let written = self.shard.write(sequenced, self.context.deadline).await;
+        if let Some(slow) = slow {
+            slow.end();
+        }
         let may_acknowledge = || {
             self.services.cluster.check_lease()?;
             enough_in_sync(&self.shard, &self.index, self.number)
@@ -365,15 +395,14 @@ fn plan(position: usize, item: ShardItem) -> Result<Ready, Box<ShardItem>> {
     Ok(Ready { position, operation, update: None })
 }
 
-/// Parses operations. If a document has new fields, commits a dynamic mapping update and parses the document again.
-async fn parse(
+/// For each document that has new fields, commits a dynamic mapping update and parses the document again.
+async fn map_fields(
     services: &Services,
     context: &Context,
     shard: &Arc<IndexShard>,
     index: &IndexMetadata,
-    operations: Vec<WriteOperation>,
+    mut parsed: Vec<Result<ParsedOperation>>,
 ) -> Vec<Result<ParsedOperation>> {
-    let mut parsed = parse_all(shard, operations).await;
     for _ in 0..MAPPING_ROUNDS_MAX {
         let mut again = Vec::new();
         let mut bodies: Vec<serde_json::Value> = Vec::new();

@@ -1,6 +1,6 @@
 //! `indices:data/write/{index,delete,update}`: one document, by the same path as a bulk of one.
 
-use super::bulk::{self, BulkRequest};
+use super::bulk::{self, BulkRequest, Origin};
 use super::{DocumentWrite, WriteResponse, WriteResult};
 use crate::action::{RefreshPolicy, Services, ShardsHeader};
 use tandem_common::{Context, Error, Result};
@@ -23,7 +23,7 @@ pub struct SingleWriteRequest {
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: SingleWriteRequest) -> Result<WriteResponse> {
     let bulk = BulkRequest { items: vec![request.write], refresh: request.refresh, wait_for_active_shards: request.wait_for_active_shards };
-    let mut answer = bulk::execute(services, context, bulk).await?;
+    let mut answer = bulk::run(services, context, bulk, Origin::Single).await?;
     match answer.items.pop() {
         Some(item) => item.outcome.map(|mut response| {
             // On its own, unlike in a bulk, a noop counts no copies.

@@ -21,6 +21,13 @@ pub(super) fn validate(state: &ClusterState, items: &[DocumentWrite]) -> Result<
     if reasons.is_empty() { Ok(conditions) } else { Err(Error::ActionRequestValidation { reasons }) }
 }
 
+/// Returns the condition of an item that a pipeline has changed.
+pub(super) fn validate_again(state: &ClusterState, item: &DocumentWrite) -> Result<Condition> {
+    let mut reasons = Vec::new();
+    let condition = validate_item(state, item, &mut reasons)?;
+    if reasons.is_empty() { Ok(condition) } else { Err(Error::ActionRequestValidation { reasons }) }
+}
+
 fn validate_item(state: &ClusterState, item: &DocumentWrite, reasons: &mut Vec<String>) -> Result<Condition> {
     let id = item.id.as_deref().unwrap_or_default();
     if item.index.is_empty() {

@@ -49,6 +49,15 @@ impl VersionType {
         }
     }
 
+    /// The value of the parameter.
+    pub(super) fn parameter(self) -> &'static str {
+        match self {
+            VersionType::Internal => "internal",
+            VersionType::External => "external",
+            VersionType::ExternalOrEqual => "external_gte",
+        }
+    }
+
     fn name(self) -> &'static str {
         match self {
             VersionType::Internal => "INTERNAL",

@@ -1,0 +1,87 @@
+//! The permissions of the items of a write request. Each question is asked once per request.
+
+use super::DocumentAction;
+use super::bulk::Batch;
+use crate::action::{Services, access};
+use std::collections::BTreeMap;
+use tandem_cluster::IndexMetadata;
+use tandem_common::{Context, Error, Result, Subject};
+
+const PUT_MAPPING: &str = "indices:admin/mapping/put";
+
+/// Checks items, and remembers the answers.
+pub(super) struct Permissions<'a> {
+    services: &'a Services,
+    context: &'a Context,
+    /// By action, then by name.
+    required: BTreeMap<&'static str, BTreeMap<String, Result<()>>>,
+    may_add_fields: BTreeMap<String, bool>,
+    may_update: BTreeMap<String, Result<()>>,
+}
+
+impl<'a> Permissions<'a> {
+    pub(super) fn new(services: &'a Services, context: &'a Context) -> Self {
+        Self { services, context, required: BTreeMap::new(), may_add_fields: BTreeMap::new(), may_update: BTreeMap::new() }
+    }
+
+    /// Fails the items that the client may not write. A refusal replaces any other outcome, which could tell something about the index.
+    pub(super) fn check(&mut self, batch: &mut Batch) {
+        if self.is_unchecked() {
+            return;
+        }
+        for (position, write) in batch.writes.iter().enumerate() {
+            let action = match write.action {
+                DocumentAction::Index { .. } | DocumentAction::Create { .. } => "indices:data/write/index",
+                DocumentAction::Update(_) => "indices:data/write/update",
+                DocumentAction::Delete => "indices:data/write/delete",
+            };
+            if let Err(error) = self.require(action, &write.index) {
+                batch.settled.insert(position, Err(error));
+            }
+        }
+    }
+
+    /// Refuses an update by a user who sees only a part of the index: its outcome would show the rest.
+    pub(super) fn check_restrictions(&mut self, index: &IndexMetadata, action: &DocumentAction) -> Result<()> {
+        if self.is_unchecked() || !matches!(action, DocumentAction::Update(_)) {
+            return Ok(());
+        }
+        let (services, context) = (self.services, self.context);
+        remembered(&mut self.may_update, &index.name, || match access::restrictions(services, context, index)? {
+            Some(_) => Err(Error::named("security_exception", 500, "Update is not supported when FLS or DLS or Fieldmasking is activated")),
+            None => Ok(()),
+        })
+    }
+
+    /// Whether the documents that are written to `name` may add fields to its mapping.
+    pub(super) fn may_add_fields(&mut self, name: &str) -> bool {
+        let (services, context) = (self.services, self.context);
+        self.is_unchecked() || remembered(&mut self.may_add_fields, name, || access::allows_index(services, context, &[PUT_MAPPING], name))
+    }
+
+    /// Replaces a primary's [`mapping_refusal`] by the refusal that names the user and is audited.
+    pub(super) fn explain(&mut self, index: &str, error: Error) -> Error {
+        if error.status() == 403 && error == mapping_refusal() { self.require(PUT_MAPPING, index).err().unwrap_or(error) } else { error }
+    }
+
+    fn require(&mut self, action: &'static str, name: &str) -> Result<()> {
+        let (services, context) = (self.services, self.context);
+        remembered(self.required.entry(action).or_default(), name, || access::require_index(services, context, &[action], name))
+    }
+
+    fn is_unchecked(&self) -> bool {
+        matches!(self.context.subject, Subject::Everyone | Subject::Node)
+    }
+}
+
+/// What a primary, which does not know the user, answers for a document with new fields that the user may not add.
+pub(super) fn mapping_refusal() -> Error {
+    Error::named("security_exception", 403, format!("no permissions for [{PUT_MAPPING}]"))
+}
+
+fn remembered<T: Clone>(answers: &mut BTreeMap<String, T>, name: &str, ask: impl FnOnce() -> T) -> T {
+    if let Some(known) = answers.get(name) {
+        return known.clone();
+    }
+    answers.entry(name.to_owned()).or_insert_with(ask).clone()
+}
