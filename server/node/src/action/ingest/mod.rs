@@ -28,7 +28,7 @@ pub async fn put(services: &Services, context: &Context, id: String, definition:
     let (scripts, processors_max) =
         (Arc::clone(&services.cluster.state().scripts), MAX_INGEST_PROCESSORS.get(&services.cluster_settings()));
     let checked = move || validate(&id, &definition, &scripts, processors_max).map(|()| IngestCommand::Put { id, definition });
-    publish(services, context, Command::Ingest(services.ingest.in_turn(checked).await?)).await
+    publish(services, context, Command::Ingest(Box::new(services.ingest.in_turn(checked).await?))).await
 }
 
 /// Deletes the pipelines that match an id or pattern.
@@ -37,7 +37,7 @@ pub async fn put(services: &Services, context: &Context, id: String, definition:
 /// No such pipeline, or a read-only cluster.
 #[tandem_common::boxed]
 pub async fn delete(services: &Services, context: &Context, pattern: String) -> Result<Acknowledged> {
-    let deleted = publish(services, context, Command::Ingest(IngestCommand::Delete { pattern })).await?;
+    let deleted = publish(services, context, Command::Ingest(Box::new(IngestCommand::Delete { pattern }))).await?;
     services.ingest.forget_deleted(&services.cluster.state());
     Ok(deleted)
 }
