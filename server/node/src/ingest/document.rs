@@ -174,12 +174,13 @@ impl Document {
     /// # Errors
     /// Something on the way is no map, or the document has grown too much.
     pub fn set(&mut self, path: &str, value: Value) -> Result<()> {
-        self.charge(path.len() + value.estimated_bytes()?)?;
+        self.charge(value.estimated_bytes()?)?;
         self.put(path, value)
     }
 
-    /// As [`Document::set`], for a value that has been a part of the document.
+    /// As [`Document::set`], for a value that has been charged or has been a part of the document.
     pub(super) fn put(&mut self, path: &str, value: Value) -> Result<()> {
+        self.charge(path.len())?;
         let (mut parent, parents, last) = self.locate(path)?;
         for key in parents {
             if parent.is_map() && parent.get(key).is_none() {

@@ -22,6 +22,13 @@ impl Template {
         Ok(Template::Mustache(template, names))
     }
 
+    /// For an option with many templates, whose texts are all held at once.
+    pub(super) fn render_charged(&self, document: &mut Document) -> Result<String> {
+        let text = self.render(document)?;
+        document.charge(text.len())?;
+        Ok(text)
+    }
+
     pub(super) fn render(&self, document: &Document) -> Result<String> {
         let (template, names) = match self {
             Template::Constant(text) => return Ok(text.clone()),
@@ -83,22 +90,15 @@ impl ValueTemplate {
     pub(super) fn render(&self, document: &mut Document) -> Result<Value> {
         match self {
             ValueTemplate::Scalar(value) => Ok(value.clone()),
-            ValueTemplate::Text(template) => rendered(template, document).map(Value::from),
+            ValueTemplate::Text(template) => template.render_charged(document).map(Value::from),
             ValueTemplate::List(items) => Value::list(items.iter().map(|item| item.render(document)).collect::<Result<_>>()?),
             ValueTemplate::Map(entries) => {
                 let map = Value::new_map();
                 for (key, value) in entries {
-                    map.set_entry(&rendered(key, document)?, value.render(document)?)?;
+                    map.set_entry(&key.render_charged(document)?, value.render(document)?)?;
                 }
                 Ok(map)
             }
         }
     }
-}
-
-/// Charges each text at once: a value can have many templates.
-fn rendered(template: &Template, document: &mut Document) -> Result<String> {
-    let text = template.render(document)?;
-    document.charge(text.len())?;
-    Ok(text)
 }

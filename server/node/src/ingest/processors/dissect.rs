@@ -5,6 +5,9 @@ use crate::ingest::config::Config;
 use indexmap::IndexMap;
 use tandem_common::{Error, Result};
 
+/// The most keys of a pattern.
+const KEYS_MAX: usize = 1_000;
+
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
     let (field, text, separator) = (Field::read(config)?, config.text("pattern")?, config.text_or("append_separator", "")?);
     let pattern = Pattern::parse(&text)?;
@@ -13,6 +16,7 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
         let mismatch =
             || Error::named("find_match", 500, format!("Unable to find match for dissect pattern: {text} against source: {line}"));
         let values = pattern.cut(&line).ok_or_else(mismatch)?;
+        document.charge(separator.len() * values.len())?;
         pattern.fields(&values, &separator).into_iter().try_for_each(|(name, value)| document.set(name, value.into()))
     })
 }
@@ -57,6 +61,9 @@ impl Pattern {
         }
         if keys.is_empty() {
             return Err(invalid("Unable to find any keys or delimiters."));
+        }
+        if keys.len() > KEYS_MAX {
+            return Err(invalid(&format!("It has more than [{KEYS_MAX}] keys.")));
         }
         let count = |role: Role, name: &str| keys.iter().filter(|key| key.role == role && key.name == name).count();
         let is_unpaired = |key: &&Key| count(Role::Name, &key.name) != 1 || count(Role::Value, &key.name) != 1;

@@ -44,7 +44,7 @@ pub(super) fn remove(config: &mut Config<'_>) -> Result<Change> {
         if !excludes {
             return fields.iter().try_for_each(|field| remove_one(document, field, ignore_missing));
         }
-        let mut kept: Vec<String> = fields.iter().map(|field| field.render(document)).collect::<Result<_>>()?;
+        let mut kept: Vec<String> = fields.iter().map(|field| field.render_charged(document)).collect::<Result<_>>()?;
         kept.retain(|name| !name.is_empty());
         if !kept.is_empty() {
             remove_where(document, &|key| kept.iter().all(|name| name != key));

@@ -10,6 +10,7 @@ use super::service::Entry;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
 use tandem_cluster::ClusterState;
+use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
@@ -17,6 +18,13 @@ use tandem_engine::search::{Fusion, Hit, HitFormat, RenderedHit, SearchSource};
 
 /// The hits of a response, each with its index.
 pub type Hits = Vec<(String, Hit)>;
+
+/// The most processors in one list. Any search may bring its own pipeline.
+const PROCESSORS_MAX: usize = 100;
+/// What the processors of one search may add to its response.
+const ADDED_BYTES_MAX: usize = 256 << 20;
+/// The estimated memory of a JSON value, per byte of its text.
+const VALUE_BYTES_PER_BYTE: usize = 8;
 
 type Step<T> = Box<dyn Fn(&mut T, &mut Shared) -> Result<()> + Send + Sync>;
 type Catalogue<T> = [(&'static str, fn(&mut Config<'_>) -> Result<Step<T>>)];
@@ -29,6 +37,19 @@ struct Shared {
     scripts: Arc<StoredScripts>,
     /// The field that the search itself collapses on.
     collapsed: Option<String>,
+    added_bytes: usize,
+}
+
+impl Shared {
+    fn charge(&mut self, bytes: usize) -> Result<()> {
+        self.added_bytes = self.added_bytes.saturating_add(bytes);
+        if self.added_bytes > ADDED_BYTES_MAX {
+            return Err(Error::illegal_argument(format!(
+                "the search pipeline has exceeded its limit of [{ADDED_BYTES_MAX}] bytes of memory"
+            )));
+        }
+        Ok(())
+    }
 }
 
 struct Processor<T> {
@@ -80,6 +101,9 @@ fn processors<T>(items: &[Value], catalogue: &Catalogue<T>, scripts: Option<&Sto
     let mut processors = Vec::new();
     for item in items {
         for (name, options) in item.as_object().ok_or_else(|| not_a_map(item))? {
+            if processors.len() == PROCESSORS_MAX {
+                return Err(Error::illegal_argument(format!("a search pipeline has at most [{PROCESSORS_MAX}] processors in one list")));
+            }
             let known = catalogue.iter().find(|(kind, _)| *kind == name.as_str());
             let (kind, build) = *known.ok_or_else(|| Error::illegal_argument(format!("Invalid processor type {name}")))?;
             let mut config = Config::new(options.as_object().ok_or_else(|| not_a_map(options))?, scripts);
@@ -187,11 +211,16 @@ impl SearchRun {
         }
         let metrics = [&self.service.search_totals[phase], &self.metrics[phase]];
         let _running = metrics.map(|metric| metric.begin());
+        let deadline = clock::now() + DEFAULT_TIMEOUT;
         for processor in processors {
+            if clock::now() > deadline {
+                return Err(Error::Timeout { reason: "the search pipeline has timed out".to_owned() });
+            }
             let (began, input) = (clock::now(), self.results.as_ref().map(|_| show(subject)));
             let running = processor.metric.begin();
             let outcome = (processor.step)(subject, &mut self.shared).inspect_err(|_| processor.metric.fail());
             drop(running);
+            self.shared.charge(0)?;
             if let Some(results) = &mut self.results {
                 let millis = u64::try_from(clock::now().saturating_duration_since(began).as_millis()).unwrap_or(u64::MAX);
                 let mut result = json!({"processor_name": processor.kind, "duration_millis": millis, "status": "success"});
@@ -204,6 +233,7 @@ impl SearchRun {
                 }
                 result["input_data"] = input.unwrap_or_default();
                 result["output_data"] = if outcome.is_ok() { show(subject) } else { Value::Null };
+                self.shared.charge(result.to_string().len() * VALUE_BYTES_PER_BYTE)?;
                 results.push(result);
             } else if outcome.is_err() && !processor.ignore_failure {
                 metrics.iter().for_each(|metric| metric.fail());

@@ -3,7 +3,6 @@
 use super::{Catalogue, Hits, Shared, Step, original_size};
 use crate::ingest::config::Config;
 use serde_json::value::RawValue;
-use serde_json::{Map, Value as Json};
 use std::collections::BTreeSet;
 use tandem_common::{Error, Result, json};
 use tandem_engine::script::Value;
@@ -50,17 +49,19 @@ fn collapse(config: &mut Config<'_>) -> Result<Step<Hits>> {
 
 fn rename_field(config: &mut Config<'_>) -> Result<Step<Hits>> {
     let (field, target, ignore_missing) = (config.text("field")?, config.text("target_field")?, config.flag("ignore_missing")?);
-    Ok(Box::new(move |hits: &mut Hits, _: &mut Shared| {
+    Ok(Box::new(move |hits: &mut Hits, shared: &mut Shared| {
         // As in OpenSearch, only a field that no hit so far has had is missing.
         let mut is_found = ignore_missing;
         for (_, hit) in hits.iter_mut() {
             if let Some(fields) = &mut hit.fields
                 && let Some(values) = fields.shift_remove(&field)
             {
+                shared.charge(target.len())?;
                 fields.insert(target.clone(), values);
                 is_found = true;
             }
-            is_found |= edit_source(hit, &|source| source.remove_entry(&field).map(|value| source.set_entry(&target, value)).transpose())?;
+            is_found |=
+                edit_source(hit, shared, &|source| source.remove_entry(&field).map(|value| source.set_entry(&target, value)).transpose())?;
             if !is_found {
                 return Err(Error::illegal_argument(format!("Document with id {} is missing field {field}", hit.id)));
             }
@@ -75,7 +76,7 @@ fn sort(config: &mut Config<'_>) -> Result<Step<Hits>> {
     if order != "asc" && order != "desc" {
         return Err(config.refuse("order", &format!("Sort direction [{order}] not recognized. Valid values are: [asc, desc]")));
     }
-    Ok(Box::new(move |hits: &mut Hits, _: &mut Shared| {
+    Ok(Box::new(move |hits: &mut Hits, shared: &mut Shared| {
         let sorted = |list: &Value| -> Result<Option<Value>> {
             if list.list_length().is_none() {
                 return Ok(None);
@@ -88,14 +89,14 @@ fn sort(config: &mut Config<'_>) -> Result<Step<Hits>> {
             }
             Value::list(items).map(Some)
         };
-        hits.iter_mut().try_for_each(|(_, hit)| derive(hit, [&field, &target], &sorted, &sorted))
+        hits.iter_mut().try_for_each(|(_, hit)| derive(hit, shared, [&field, &target], &sorted, &sorted))
     }))
 }
 
 fn split(config: &mut Config<'_>) -> Result<Step<Hits>> {
     let (field, separator) = (config.text("field")?, config.pattern("separator")?);
     let (target, limit) = (config.text_or("target_field", &field)?, if config.flag("preserve_trailing")? { -1 } else { 0 });
-    Ok(Box::new(move |hits: &mut Hits, _: &mut Shared| {
+    Ok(Box::new(move |hits: &mut Hits, shared: &mut Shared| {
         let parts = |value: &Value| -> Result<Option<Value>> {
             let Some(text) = value.as_str() else { return Ok(None) };
             Value::list(separator.split(text, limit)?.into_iter().map(Value::from).collect()).map(Some)
@@ -104,7 +105,7 @@ fn split(config: &mut Config<'_>) -> Result<Step<Hits>> {
             None => Err(Error::illegal_argument(format!("field [{field}] is not a string, cannot split"))),
             some => Ok(some),
         };
-        hits.iter_mut().try_for_each(|(_, hit)| derive(hit, [&field, &target], &of_first, &parts))
+        hits.iter_mut().try_for_each(|(_, hit)| derive(hit, shared, [&field, &target], &of_first, &parts))
     }))
 }
 
@@ -112,18 +113,22 @@ fn split(config: &mut Config<'_>) -> Result<Step<Hits>> {
 type Derivation<'a> = &'a dyn Fn(&Value) -> Result<Option<Value>>;
 
 /// Sets a target from a field, in `fields` and in `_source`.
-fn derive(hit: &mut Hit, [field, target]: [&String; 2], of_fields: Derivation<'_>, of_source: Derivation<'_>) -> Result<()> {
-    let fields: Option<&mut Map<String, Json>> = hit.fields.as_deref_mut();
-    if let Some(fields) = fields
+fn derive(
+    hit: &mut Hit,
+    shared: &mut Shared,
+    [field, target]: [&String; 2],
+    of_fields: Derivation<'_>,
+    of_source: Derivation<'_>,
+) -> Result<()> {
+    if let Some(fields) = &mut hit.fields
         && let Some(values) = fields.get(field).map(Value::from_json)
         && let Some(derived) = of_fields(&values)?
     {
+        shared.charge(target.len() + derived.estimated_bytes()?)?;
         fields.insert(target.clone(), derived.to_json()?);
     }
-    edit_source(hit, &|source| {
-        of_source(&source.get(field).unwrap_or_default())?.map(|value| source.set_entry(target, value)).transpose()
-    })?;
-    Ok(())
+    let set = |source: &Value| of_source(&source.get(field).unwrap_or_default())?.map(|value| source.set_entry(target, value)).transpose();
+    edit_source(hit, shared, &set).map(|_| ())
 }
 
 fn source_of(hit: &Hit) -> Result<Option<Value>> {
@@ -131,7 +136,7 @@ fn source_of(hit: &Hit) -> Result<Option<Value>> {
 }
 
 /// Writes the source back if `edit` returns `Some`, and returns whether it did.
-fn edit_source(hit: &mut Hit, edit: &dyn Fn(&Value) -> Result<Option<()>>) -> Result<bool> {
+fn edit_source(hit: &mut Hit, shared: &mut Shared, edit: &dyn Fn(&Value) -> Result<Option<()>>) -> Result<bool> {
     let Some(text) = hit.source.as_ref().map(|source| source.get().to_owned()) else { return Ok(false) };
     let original = json::parse_tree(text.as_bytes())?;
     let source = Value::from_node(&original);
@@ -140,6 +145,7 @@ fn edit_source(hit: &mut Hit, edit: &dyn Fn(&Value) -> Result<Option<()>>) -> Re
     }
     let changed: Box<RawValue> =
         serde_json::from_slice(&source.to_source(Some(&original))?).map_err(|error| Error::internal(error.to_string()))?;
+    shared.charge(changed.get().len().saturating_sub(text.len()))?;
     hit.source = Some(changed);
     Ok(true)
 }

@@ -78,7 +78,7 @@ impl Grok {
         let mut values = Vec::with_capacity(self.fields.len());
         for (field, groups) in &self.fields {
             if let Some((part, kind)) = groups.iter().find_map(|(group, kind)| Some((found.get(*group)?.as_str(), *kind))) {
-                document.charge(field.len() + part.len())?;
+                document.charge(part.len())?;
                 values.push((field, converted(part, kind).ok_or_else(|| Error::NumberFormat { input: part.to_owned() })?));
             }
         }
