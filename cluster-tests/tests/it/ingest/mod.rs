@@ -43,7 +43,10 @@ fn a_document_that_exceeds_a_limit_fails_alone_and_no_handler_hides_that() {
     let copies = json!([{"foreach": {"field": "list", "processor": copy}}]);
     assert!(refusal(copies, json!({"text": "x".repeat(1 << 20), "list": vec![0; 300]})).contains("bytes of memory"));
 
-    let nested = (0..60).fold(json!({"pipeline": {"name": "deep"}}), |inner, _| json!({"fail": {"message": "m", "on_failure": [inner]}}));
-    node.must(200, "PUT", "/_ingest/pipeline/deep", Some(&json!({"processors": [nested]})));
-    assert!(refusal(json!([nested]), json!({})).contains("levels deep"));
+    let nested =
+        |next: &str| (0..34).fold(json!({"pipeline": {"name": next}}), |inner, _| json!({"fail": {"message": "m", "on_failure": [inner]}}));
+    for (id, next) in [("second", "third"), ("third", "none")] {
+        node.must(200, "PUT", &format!("/_ingest/pipeline/{id}"), Some(&json!({"processors": [nested(next)]})));
+    }
+    assert!(refusal(json!([nested("second")]), json!({})).contains("levels deep"));
 }

@@ -22,7 +22,7 @@ pub(crate) enum JavaRegex {
 
 /// Where a match and its groups lie, in bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Groups(Vec<Option<(usize, usize)>>);
+pub(crate) struct Groups(pub(super) Vec<Option<(usize, usize)>>);
 
 impl Groups {
     /// The bytes of a group; 0 is the whole match.

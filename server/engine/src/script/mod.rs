@@ -25,6 +25,7 @@ mod signature;
 pub(crate) mod smoothing;
 mod text_pattern;
 mod value;
+pub mod watchdog;
 
 pub use cache::cache_stats;
 pub use contexts::ScriptContext;

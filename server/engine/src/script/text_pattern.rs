@@ -1,10 +1,15 @@
 //! Splitting and replacing by a regular expression, with Java's rules, for callers outside scripts.
 
 use super::java_regex::{Groups, JavaRegex};
+use super::watchdog::watched_search;
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result};
 
 /// The longest result of a replacement.
 const REPLACED_BYTES_MAX: usize = 100 << 20;
+/// The time for all matches in one text.
+const TIME_MAX: Duration = Duration::from_secs(10);
 /// The most parts of a split.
 const PARTS_MAX: usize = 1_000_000;
 
@@ -24,11 +29,12 @@ impl TextPattern {
     /// Java's `replaceAll`.
     ///
     /// # Errors
-    /// The expression backtracks too much, or the result is too long.
+    /// The expression takes too long, or the result is too long.
     pub fn replace_all(&self, text: &str, replacement: &str) -> Result<String> {
         let (mut out, mut copied, mut at) = (String::new(), 0, 0);
+        let deadline = clock::now() + TIME_MAX;
         let references = replacement.matches('$').count();
-        while let Some((groups, (start, end))) = self.next(text, at)? {
+        while let Some((groups, (start, end))) = self.next(text, at, deadline)? {
             let longest = (0..groups.len()).filter_map(|group| groups.get(group)).map(|(from, to)| to - from).max().unwrap_or(0);
             if out.len() + replacement.len() + references.saturating_mul(longest) > REPLACED_BYTES_MAX {
                 return Err(Error::illegal_argument(format!("the replaced text exceeds the limit of [{REPLACED_BYTES_MAX}] bytes")));
@@ -44,12 +50,13 @@ impl TextPattern {
     /// Java's `split`: a positive `limit` is the most parts, and 0 drops the empty parts at the end.
     ///
     /// # Errors
-    /// The expression backtracks too much, or there are too many parts.
+    /// The expression takes too long, or there are too many parts.
     pub fn split<'t>(&self, text: &'t str, limit: i32) -> Result<Vec<&'t str>> {
         let wanted = usize::try_from(limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
         let (mut parts, mut begin, mut at) = (Vec::new(), 0, 0);
+        let deadline = clock::now() + TIME_MAX;
         while parts.len() + 1 < wanted
-            && let Some((_, (start, end))) = self.next(text, at)?
+            && let Some((_, (start, end))) = self.next(text, at, deadline)?
         {
             if parts.len() >= PARTS_MAX {
                 return Err(Error::illegal_argument(format!("the text splits into more than [{PARTS_MAX}] parts")));
@@ -67,8 +74,13 @@ impl TextPattern {
         Ok(parts)
     }
 
-    fn next(&self, text: &str, at: usize) -> Result<Option<(Groups, (usize, usize))>> {
-        let found = self.0.try_groups_at(text, at).ok_or_else(|| Error::illegal_argument("the regular expression backtracks too much"))?;
+    fn next(&self, text: &str, at: usize, deadline: Instant) -> Result<Option<(Groups, (usize, usize))>> {
+        let found = match &self.0 {
+            _ if clock::now() > deadline => None,
+            JavaRegex::Backtracking(regex) if at <= text.len() => watched_search(regex, text, at).ok().map(|spans| spans.map(Groups)),
+            regex => regex.try_groups_at(text, at),
+        };
+        let found = found.ok_or_else(|| Error::illegal_argument("the regular expression takes too long on this text"))?;
         Ok(found.and_then(|groups| groups.get(0).map(|whole| (groups, whole))))
     }
 }

@@ -13,9 +13,8 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use tandem_common::{Error, Result};
 use tandem_engine::script::Value;
+use tandem_engine::script::watchdog::{SEARCH_TIME_MAX, watched_search};
 
-/// The limit on backtracking steps in one text.
-const BACKTRACK_STEPS_MAX: usize = 1_000_000;
 /// The largest compiled part of an expression, in bytes.
 const SIZE_BYTES_MAX: usize = 10 << 20;
 
@@ -58,7 +57,8 @@ impl Grok {
     fn new(patterns: &[String], own: &BTreeMap<String, String>) -> Result<Grok, String> {
         let Expanded { expression, captures, alternatives } = expand::expand(patterns, own, grok_patterns())?;
         let mut builder = RegexBuilder::new(&expression);
-        builder.oniguruma_mode(true).multi_line(true).backtrack_limit(BACKTRACK_STEPS_MAX).delegate_size_limit(SIZE_BYTES_MAX);
+        // Time limits a search, not steps.
+        builder.oniguruma_mode(true).multi_line(true).backtrack_limit(usize::MAX).delegate_size_limit(SIZE_BYTES_MAX);
         let regex = builder.build().map_err(|error| error.to_string())?;
         let mut fields: indexmap::IndexMap<String, Vec<(usize, Kind)>> = indexmap::IndexMap::new();
         for capture in captures {
@@ -69,21 +69,21 @@ impl Grok {
 
     /// Sets the fields, and returns the position of the pattern that has matched.
     fn extract(&self, text: &str, document: &mut Document) -> Result<usize> {
-        let stopped =
-            |_| Error::named("runtime_exception", 500, format!("grok pattern matching was stopped after [{BACKTRACK_STEPS_MAX}] steps"));
-        let Some(found) = self.regex.captures(text).map_err(stopped)? else {
+        let reason = || format!("grok pattern matching was interrupted after [{}] ms", SEARCH_TIME_MAX.as_millis());
+        let Some(spans) = watched_search(&self.regex, text, 0).map_err(|_| Error::named("runtime_exception", 500, reason()))? else {
             return fail(format!("Provided Grok expressions do not match field value: [{text}]"));
         };
+        let part_of = |group: usize| spans.get(group).copied().flatten().and_then(|(start, end)| text.get(start..end));
         // Converted first, so that a failure leaves the document as it was.
         let mut values = Vec::with_capacity(self.fields.len());
         for (field, groups) in &self.fields {
-            if let Some((part, kind)) = groups.iter().find_map(|(group, kind)| Some((found.get(*group)?.as_str(), *kind))) {
+            if let Some((part, kind)) = groups.iter().find_map(|(group, kind)| Some((part_of(*group)?, *kind))) {
                 document.charge(part.len())?;
                 values.push((field, converted(part, kind).ok_or_else(|| Error::NumberFormat { input: part.to_owned() })?));
             }
         }
         values.into_iter().try_for_each(|(field, value)| document.put(field, value))?;
-        Ok(self.alternatives.iter().position(|group| found.get(*group).is_some()).unwrap_or(0))
+        Ok(self.alternatives.iter().position(|group| part_of(*group).is_some()).unwrap_or(0))
     }
 }
 
