@@ -15,6 +15,8 @@ use tandem_common::{Error, Result};
 use tandem_engine::script::Value;
 use tandem_engine::script::watchdog::{SEARCH_TIME_MAX, watched_search};
 
+/// The watchdog usually ends a search first, but it does not see steps that read no text.
+const BACKTRACK_STEPS_MAX: usize = 50_000_000;
 /// The largest compiled part of an expression, in bytes.
 const SIZE_BYTES_MAX: usize = 10 << 20;
 
@@ -57,8 +59,7 @@ impl Grok {
     fn new(patterns: &[String], own: &BTreeMap<String, String>) -> Result<Grok, String> {
         let Expanded { expression, captures, alternatives } = expand::expand(patterns, own, grok_patterns())?;
         let mut builder = RegexBuilder::new(&expression);
-        // Time limits a search, not steps.
-        builder.oniguruma_mode(true).multi_line(true).backtrack_limit(usize::MAX).delegate_size_limit(SIZE_BYTES_MAX);
+        builder.oniguruma_mode(true).multi_line(true).backtrack_limit(BACKTRACK_STEPS_MAX).delegate_size_limit(SIZE_BYTES_MAX);
         let regex = builder.build().map_err(|error| error.to_string())?;
         let mut fields: indexmap::IndexMap<String, Vec<(usize, Kind)>> = indexmap::IndexMap::new();
         for capture in captures {
