@@ -1,4 +1,4 @@
-"""The checks of scripts/shippers.sh, which prepares the shippers and the clusters: shippers.py SHIPPERS CLUSTERS BINARY."""
+"""The checks of scripts/shippers.sh, which prepares the shippers and the clusters: shippers.py SHIPPERS CLUSTERS BINARY LINES."""
 
 import contextlib
 import json
@@ -20,7 +20,7 @@ SYSLOG_NG = ROOT / "usr/lib/syslog-ng"
 ENVIRONMENT = os.environ | {"LD_LIBRARY_PATH": f"{LIBRARIES}:{ROOT / 'lib' / LIBRARIES.name}:{SYSLOG_NG}", "NODE_PATH": str(HOME / "js/node_modules")}
 PORT = int((FOLDER / "port").read_text())
 LEADER, FOLLOWER = [PORT, PORT + 1, PORT + 2], [PORT + 10, PORT + 11, PORT + 12]
-LINES = 2_000
+LINES = int(sys.argv[4])
 WAIT_SECONDS = 180
 
 PIPELINE = {
@@ -236,13 +236,13 @@ def check_failover():
 
     def write():
         nonlocal written
-        while not is_over.wait(0.05):
+        while not is_over.wait(100 / LINES):
             for work in works:
                 append(work, range(written, written + 10))
             written += 10
 
     def flows(port, index):
-        wanted = written + 50
+        wanted = written + 20
         until(f"the lines reach {index}", lambda: count(port, index) >= wanted)
 
     with rsyslog(works[0], balancers[0].port, names[0]), rsyslog(works[1], balancers[1].port, names[1]):
@@ -262,7 +262,7 @@ def check_failover():
         flows(FOLLOWER[0], "planned")
 
         # Replication is asynchronous: what the leader has acknowledged after this line may be lost with it.
-        replicated = max(0, count(FOLLOWER[0], "abrupt") - 1_000)
+        replicated = max(0, count(FOLLOWER[0], "abrupt") - LINES // 2)
         for number in 1, 2, 3:
             stop_node(f"leader-{number}", signal.SIGKILL)
         call(FOLLOWER[0], "POST", "/_plugins/_replication/_promote", {"indices": ["abrupt"]})

@@ -2,7 +2,9 @@
 # Sends logs with rsyslog, syslog-ng and winston-opensearch, unchanged from their registries, and compares what is stored with what was
 # sent. Then rsyslog goes on through a rolling restart, a planned failover and the loss of the leader cluster.
 #
-#   scripts/shippers.sh [--binary FILE] [--port PORT]
+#   scripts/shippers.sh [--binary FILE] [--port PORT] [--lines COUNT]
+#
+# Each shipper sends COUNT lines (2000), and during the failovers a tenth of that each second.
 #
 # Needs Debian 12, Python 3 and npm. The shippers are unpacked once, into target/shippers; nothing is installed on the machine. Starts two
 # clusters with scripts/dev-cluster.sh in a folder of its own, and removes them. Ends with 0 only when every line has arrived once.
@@ -10,11 +12,12 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 
-binary='' port=free
+binary='' port=free lines=2000
 while [[ $# -gt 0 ]]; do
   case $1 in
     --binary) binary=${2:?--binary needs a file}; shift 2 ;;
     --port) port=${2:?--port needs a port}; shift 2 ;;
+    --lines) lines=${2:?--lines needs a number}; shift 2 ;;
     *) usage scripts/shippers.sh ;;
   esac
 done
@@ -40,4 +43,4 @@ finish() {
 }
 trap finish EXIT
 scripts/dev-cluster.sh start --folder "$folder" --binary "$binary" --port "$port"
-python3 -B scripts/shippers.py "$home" "$folder" "$binary"
+python3 -B scripts/shippers.py "$home" "$folder" "$binary" "$lines"

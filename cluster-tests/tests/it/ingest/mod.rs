@@ -1,5 +1,7 @@
 //! Ingest pipelines on a cluster, and the limits of one document.
 
+mod permissions;
+
 use crate::NODE;
 use serde_json::{Value, json};
 use tandem_cluster_tests::cluster::TestCluster;
