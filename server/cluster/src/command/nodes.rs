@@ -1,6 +1,6 @@
 //! Nodes join and leave. When a restarted node joins, its previous process is treated as lost.
 
-use super::{Facts, replicas};
+use super::{Facts, ingest, replicas};
 use crate::allocation::{Scope, allocate};
 use crate::state::{ClusterState, DiscoveryNode, FEATURE_LEVEL, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
@@ -46,7 +46,11 @@ impl NodeJoined {
             unassign_all(state, &self.node.id, UnassignedReason::NodeRestarting, "a new process of the node has joined", facts);
         }
         state.nodes.insert(self.node.id.clone(), self.node.clone());
+        let level_before = state.feature_level;
         state.feature_level = state.nodes.values().map(|node| node.feature_level).min().unwrap_or(FEATURE_LEVEL);
+        if level_before < 4 && state.feature_level >= 4 {
+            ingest::await_named_pipelines(state);
+        }
         if self.full_restart {
             state.transient = Settings::new();
         }

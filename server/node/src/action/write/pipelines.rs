@@ -50,7 +50,8 @@ impl Plan {
         if state.feature_level < 4 {
             return Plan::default();
         }
-        Plan { first: named(DEFAULT_PIPELINE.text(settings)), last: named(FINAL_PIPELINE.text(settings)) }
+        let obeyed = |id: &str| named(id).filter(|_| !state.awaited_pipelines.contains(id));
+        Plan { first: obeyed(DEFAULT_PIPELINE.text(settings)), last: obeyed(FINAL_PIPELINE.text(settings)) }
     }
 
     /// The pipelines of the index that a write to `name` goes to or creates.
