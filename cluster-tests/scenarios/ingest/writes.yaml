@@ -86,6 +86,12 @@ scenarios:
       - {do: GET /ingest-one/_source/3, status: 200, match: {? '' : {b: 1, ran: [default, final]}}}
       - {do: 'DELETE /_ingest/pipeline/ingest-w-*', status: 200}
 
+  - name: a short timeout does not keep a write from creating its index
+    steps:
+      - {do: POST /ingest-two/_bulk?timeout=1ms, lines: [{index: {}}, {}], status: 200}
+      - {do: GET /ingest-two/_count, status: 200}
+      - {do: 'DELETE /_ingest/pipeline/ingest-w-*', status: 200}
+
   - name: a nested pipeline hands its failure outwards, and cannot call itself
     steps:
       - {do: PUT /_ingest/pipeline/ingest-w-inner, body: {processors: [{fail: {if: ctx.fails, message: m}}, {pipeline: {name: ingest-w-outer}}]}, status: 200}

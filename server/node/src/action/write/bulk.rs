@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::state::IndexState;
 use tandem_cluster::{ClusterState, IndexMetadata, index_names};
+use tandem_common::context::ACKNOWLEDGE_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::AUTO_CREATE_INDEX;
 use tandem_common::{Context, Error, Result, ids, pattern};
@@ -95,9 +96,9 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
         // A pipeline may have chosen another index.
         permissions.check(&mut batch);
     }
-    // The timeout is for the wait for shards.
-    let context = &Context { deadline: context.deadline + ingest_took.unwrap_or_default(), ..context.clone() };
     let missing = create_missing(services, context, &batch).await;
+    // As in OpenSearch, the timeout is for the wait for shards. Shippers choose short ones.
+    let context = &Context { deadline: context.deadline + clock::now().saturating_duration_since(began), ..context.clone() };
     let state = services.cluster.state();
     let mut items: Vec<BulkItemResponse> = Vec::with_capacity(batch.writes.len());
     let mut groups: BTreeMap<(String, u32), ShardBulk> = BTreeMap::new();
@@ -164,7 +165,10 @@ async fn auto_create(services: &Services, context: &Context, name: &str) -> Resu
         return Err(Error::IndexNotFoundForWrite { index: name.to_owned() });
     }
     access::require_index(services, context, &["indices:admin/create"], name)?;
-    streams::auto_create(services, context, name).await
+    // The timeout of the write bounds only the wait for a cluster manager.
+    let granted = if services.cluster.check_lease().is_ok() { ACKNOWLEDGE_TIMEOUT } else { Duration::ZERO };
+    let context = Context { deadline: context.deadline.max(clock::now() + granted), ..context.clone() };
+    streams::auto_create(services, &context, name).await
 }
 
 /// Whether `action.auto_create_index` lets a write make this index: a boolean, or patterns with `+` and `-`.
