@@ -70,7 +70,8 @@ WINSTON = """
 const winston = require('winston');
 const { OpensearchTransport } = require('winston-opensearch');
 const [node, file] = process.argv.slice(1);
-const transport = new OpensearchTransport({ dataStream: true, clientOpts: { node } });
+// The interval is also the timeout of its bulks, and it does not notice failed items.
+const transport = new OpensearchTransport({ dataStream: true, flushInterval: 30000, clientOpts: { node } });
 transport.on('error', (error) => { console.error(error); process.exit(1); });
 const logger = winston.createLogger({ transports: [transport] });
 require('fs').readFileSync(file, 'utf8').trimEnd().split('\\n').forEach((line, n) => logger.info(line, { n }));
