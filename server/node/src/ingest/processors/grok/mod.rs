@@ -102,12 +102,13 @@ fn converted(text: &str, kind: Kind) -> Option<Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use fancy_regex::internal::{FLAG_ONIGURUMA_MODE, FLAG_UNICODE};
 
     #[test]
     fn every_pattern_of_the_library_expands_to_a_valid_expression() {
         for name in grok_patterns().keys() {
             let expanded = expand::expand(&[format!("%{{{name}}}")], &BTreeMap::new(), grok_patterns()).unwrap();
-            assert!(fancy_regex::Expr::parse_tree(&expanded.expression).is_ok(), "{name}");
+            assert!(fancy_regex::Expr::parse_tree_with_flags(&expanded.expression, FLAG_ONIGURUMA_MODE | FLAG_UNICODE).is_ok(), "{name}");
         }
     }
 
