@@ -165,7 +165,7 @@ async fn reroute(app: App, call: Call) -> Result<Answer> {
         true => metric != "metadata",
         false => all || metrics.iter().any(|named| named == metric),
     };
-    let mut state = view_json(&cluster_state::whole(&app.services, Arc::clone(&done.state)), &wanted, false);
+    let mut state = view_json(&cluster_state::whole(&app.services, &call.context, Arc::clone(&done.state)), &wanted, false);
     if let Value::Object(fields) = &mut state {
         fields.shift_remove("cluster_name");
     }

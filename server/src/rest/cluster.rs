@@ -1,5 +1,7 @@
 //! The cluster: health with its waits, settings, remote clusters.
 
+mod zones;
+
 use super::call::CLUSTER_MANAGER;
 use super::params::Params;
 use super::respond::Answer;
@@ -11,13 +13,13 @@ use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use tandem_cluster::transport::RemoteMode;
 use tandem_common::{Action, Context, Error, Result};
-use tandem_node::action::IndicesOptions;
 use tandem_node::action::admin::{cluster_settings, voting};
 use tandem_node::action::monitor::health::{
     self, Attributes, HealthRequest, HealthResponse, HealthStatus, IndexHealth, NodesOfValue, ShardCounts,
 };
 use tandem_node::action::monitor::pending_tasks::{self, PendingChange};
 use tandem_node::action::monitor::remote_info;
+use tandem_node::action::{IndicesOptions, access};
 
 const HEALTH: &[&[&str]] = &[
     CLUSTER_MANAGER,
@@ -46,7 +48,7 @@ const LENIENT: IndicesOptions =
 /// The routes of this family.
 pub(super) fn routes() -> Vec<Route> {
     let health_action = Action("cluster:monitor/health");
-    vec![
+    let mut routes = vec![
         Route::new(&[Method::GET], "/_cluster/health", health_action, HEALTH, health),
         Route::new(&[Method::GET], "/_cluster/health/{index}", health_action, HEALTH, health),
         Route::new(&[Method::GET], "/_cluster/settings", Action("cluster:monitor/settings"), SETTINGS, get_settings),
@@ -67,7 +69,9 @@ pub(super) fn routes() -> Vec<Route> {
             clear_excluded_voters,
         ),
         Route::new(&[Method::GET], "/_remote/info", Action("cluster:monitor/remote/info"), &[], remote),
-    ]
+    ];
+    routes.extend(zones::routes());
+    routes
 }
 
 /// OpenSearch's default wait; other requests have twice that.
@@ -96,8 +100,13 @@ async fn health(app: App, call: Call) -> Result<Answer> {
         local: call.params.bool("local", false)?,
     };
     let context = with_wait(&call, HEALTH_TIMEOUT);
-    let found = health::execute(&app.services, &context, request).await?;
-    Answer::json(if found.timed_out { 408 } else { 200 }, &health_json(&found, level))
+    let mut found = health::execute(&app.services, &context, request).await?;
+    if matches!(level, Level::Indices | Level::Shards) {
+        found.indices.retain(|name, _| access::sees(&app.services, &context, name));
+    }
+    let mut body = health_json(&found, level);
+    super::certificates::add_health(&app, &call, &mut body).await;
+    Answer::json(if found.timed_out { 408 } else { 200 }, &body)
 }
 
 /// OpenSearch's default timeout for a change of the voting configuration.
@@ -251,6 +260,7 @@ async fn get_settings(app: App, call: Call) -> Result<Answer> {
 async fn put_settings(app: App, call: Call) -> Result<Answer> {
     let body = call.required_json()?;
     let changed = cluster_settings::update(&app.services, &call.context, body).await?;
+    call.context.warnings.extend(crate::logging::warnings(&changed.persistent).chain(crate::logging::warnings(&changed.transient)));
     let flat = call.params.bool("flat_settings", false)?;
     Answer::ok(&json!({
         "acknowledged": true,

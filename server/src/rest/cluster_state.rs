@@ -10,6 +10,7 @@ use super::settings::shown;
 use super::{App, Call, replication};
 use http::Method;
 use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_cluster::state::{DiscoveryNode, IndexState, ShardRouting};
 use tandem_cluster::{ClusterState, IndexMetadata};
@@ -78,6 +79,11 @@ pub(super) fn view_json(view: &ClusterStateView, wanted: &dyn Fn(&str) -> bool, 
     }
     if wanted("routing_nodes") {
         body["routing_nodes"] = routing_nodes_json(view);
+    }
+    if wanted("customs") && view.sees_all {
+        for (name, entries) in super::snapshots::in_progress_json(state) {
+            body[name] = entries;
+        }
     }
     body
 }
@@ -164,7 +170,7 @@ fn metadata_json(view: &ClusterStateView, flat: bool) -> Value {
         if !state.transient.is_empty() {
             body["transient_settings"] = shown(&state.transient, flat);
         }
-        if !state.replications.is_empty() || !state.follow_rules.is_empty() {
+        if view.sees_all && !(state.replications.is_empty() && state.follow_rules.is_empty()) {
             body["replication_metadata"] = replication::state::replications_json(state);
             body["persistent_tasks"] = replication::state::tasks_json(state, view.manager.as_ref());
         }
@@ -174,6 +180,14 @@ fn metadata_json(view: &ClusterStateView, flat: bool) -> Value {
         if !state.search_pipelines.is_empty() {
             let pipelines = state.search_pipelines.iter().map(|(id, definition)| json!({"id": id, "config": definition}));
             body["search_pipeline"] = json!({"pipeline": pipelines.collect::<Value>()});
+        }
+        if !state.ingest_pipelines.is_empty() {
+            let pipelines = state.ingest_pipelines.iter().map(|(id, definition)| json!({"id": id, "config": definition}));
+            body["ingest"] = json!({"pipeline": pipelines.collect::<Value>()});
+        }
+        let repositories = super::snapshots::repositories_json(state);
+        if repositories.as_object().is_some_and(|repositories| !repositories.is_empty()) {
+            body["repositories"] = repositories;
         }
         if !state.templates.components.is_empty() {
             let one = |(name, template): (&String, &std::sync::Arc<_>)| (name.clone(), super::templates::component_json(template));
@@ -187,8 +201,19 @@ fn metadata_json(view: &ClusterStateView, flat: bool) -> Value {
         body["templates"] = json!({});
     }
     body["indices"] = Value::Object(view.indices.iter().map(|index| (index.name.clone(), index_json(index, flat))).collect());
+    let streams = data_streams_json(view);
+    if !streams.is_empty() {
+        body["data_stream"] = json!({"data_stream": streams});
+    }
     body["index-graveyard"] = json!({"tombstones": []});
     body
+}
+
+/// Renders the data streams whose write index is shown.
+fn data_streams_json(view: &ClusterStateView) -> Map<String, Value> {
+    let shown: BTreeSet<&String> = view.indices.iter().map(|index| &index.name).collect();
+    let streams = view.state.data_streams.iter().filter(|(_, stream)| stream.indices.last().is_some_and(|index| shown.contains(index)));
+    streams.map(|(name, stream)| (name.clone(), super::streams::stream_json(&view.state, name, stream))).collect()
 }
 
 fn index_json(index: &IndexMetadata, flat: bool) -> Value {
@@ -209,7 +234,8 @@ fn index_json(index: &IndexMetadata, flat: bool) -> Value {
         "aliases": index.aliases.keys().collect::<Vec<_>>(),
         "primary_terms": by_shard(&|at| json!(shard(at).map(|shard| shard.primary_term.0))),
         "in_sync_allocations": by_shard(&|at| json!(shard(at).map(|shard| shard.in_sync.iter().collect::<Vec<_>>()))),
-        "rollover_info": {}, "system": false,
+        "rollover_info": index.rollover_info.iter().map(|(name, info)| (name.clone(), info.to_json())).collect::<Map<_, _>>(),
+        "system": false,
     })
 }
 
@@ -292,6 +318,7 @@ mod tests {
             only_some: false,
             manager: Some(NodeId("n".into())),
             coordination,
+            sees_all: true,
         };
         let keys = |wanted: &dyn Fn(&str) -> bool| -> Vec<String> {
             view_json(&view, wanted, false).as_object().unwrap().keys().cloned().collect()
@@ -299,7 +326,7 @@ mod tests {
         assert_eq!(keys(&|_| false), ["cluster_name", "cluster_uuid"]);
         assert_eq!(keys(&|metric| metric == "version"), ["cluster_name", "cluster_uuid", "version", "state_uuid"]);
         assert_eq!(keys(&|metric| metric == "cluster_manager_node"), ["cluster_name", "cluster_uuid", "cluster_manager_node"]);
-        assert_eq!(keys(&|_| true).len(), 11);
+        assert_eq!(keys(&|metric| metric != "customs").len(), 11);
     }
 
     #[test]

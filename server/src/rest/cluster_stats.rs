@@ -10,6 +10,7 @@ use super::{App, Call};
 use super::{index_features, stats};
 use http::Method;
 use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
 use tandem_cluster::ClusterState;
 use tandem_common::env::clock;
 use tandem_common::{Action, Error, Result};
@@ -54,7 +55,7 @@ async fn cluster_stats(app: App, call: Call) -> Result<Answer> {
         body["indices"] = only(indices_json(&call, &answers, &indices, &state), &index_metrics);
     }
     if metrics != ["indices"] {
-        body["nodes"] = only(nodes_json(&answers), &metrics);
+        body["nodes"] = only(nodes_json(&answers, &state), &metrics);
     }
     Answer::ok(&body)
 }
@@ -118,7 +119,7 @@ fn shards_json(held: &[Vec<&ShardCopy>]) -> Value {
     })
 }
 
-fn nodes_json(answers: &[NodeStatsResult]) -> Value {
+fn nodes_json(answers: &[NodeStatsResult], state: &ClusterState) -> Value {
     let known: Vec<&NodeFigures> = answers.iter().filter_map(|(_, figures)| figures.as_ref().ok()).collect();
     let sum = |value: &dyn Fn(&NodeFigures) -> u64| known.iter().map(|figures| value(figures)).sum::<u64>();
     let with_role = |role: &str| answers.iter().filter(|(node, _)| node.roles.iter().any(|own| own == role)).count();
@@ -163,8 +164,22 @@ fn nodes_json(answers: &[NodeStatsResult]) -> Value {
         "network_types": {"transport_types": {"netty4": nodes}, "http_types": {"netty4": nodes}},
         "discovery_types": {if answers.len() == 1 { "single-node" } else { "zen" }: nodes},
         "packaging_types": [{"type": "tar", "count": nodes}],
-        "ingest": {"number_of_pipelines": 0, "processor_stats": {}},
+        "ingest": {"number_of_pipelines": state.ingest_pipelines.len(), "processor_stats": processors_json(&known)},
     })
+}
+
+/// Sums the statistics of ingest processors by their type.
+fn processors_json(nodes: &[&NodeFigures]) -> Value {
+    let pipelines = nodes.iter().filter_map(|figures| figures.ingest["pipelines"].as_object()).flat_map(Map::values);
+    let entries = pipelines.filter_map(|pipeline| pipeline["processors"].as_array()).flatten();
+    let mut sums: BTreeMap<&str, BTreeMap<&str, u64>> = BTreeMap::new();
+    for processor in entries.filter_map(Value::as_object).flat_map(Map::values) {
+        let sum = sums.entry(processor["type"].as_str().unwrap_or_default()).or_default();
+        for name in ["count", "failed", "current", "time_in_millis"] {
+            *sum.entry(name).or_default() += processor["stats"][name].as_u64().unwrap_or(0);
+        }
+    }
+    json!(sums)
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_common::units::format_bytes;
 use tandem_common::{Action, Error, Result};
+use tandem_node::action::access;
 use tandem_node::action::memory::{MemoryUse, OVERHEAD};
 use tandem_node::action::monitor::node_stats::{self, NodeFigures};
 use tandem_node::action::monitor::nodes::{NodeDescription, host_of};
@@ -85,6 +86,9 @@ enum Level {
     Shards,
 }
 
+/// Whether the caller sees an index.
+type Sees<'a> = &'a dyn Fn(&str) -> bool;
+
 fn wanted(call: &Call) -> Result<Wanted> {
     let path = path_of(call);
     let named = split_list(call.value("metric"));
@@ -124,10 +128,11 @@ async fn node_stats(app: App, call: Call) -> Result<Answer> {
     if wanted.level == Level::Shards {
         stores::describe(&app.services, &call.context, &mut indices).await;
     }
-    Answer::ok(&answers_json(&app, &answers, |node, figures| stats_json(node, figures, &indices, &wanted)))
+    let sees = |index: &str| access::sees(&app.services, &call.context, index);
+    Answer::ok(&answers_json(&app, &answers, |node, figures| stats_json(node, figures, &indices, &wanted, &sees)))
 }
 
-fn stats_json(node: &NodeDescription, figures: &NodeFigures, indices: &[IndexStats], wanted: &Wanted) -> Value {
+fn stats_json(node: &NodeDescription, figures: &NodeFigures, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Value {
     let mut body = json!({
         "timestamp": figures.timestamp, "name": node.name, "transport_address": node.transport_address,
         "host": host_of(&node.transport_address), "ip": node.transport_address, "roles": node.roles,
@@ -135,10 +140,10 @@ fn stats_json(node: &NodeDescription, figures: &NodeFigures, indices: &[IndexSta
     body["attributes"] = attributes_json(node).into();
     for metric in &wanted.metrics {
         let (key, part) = match *metric {
-            "indices" => ("indices", indices_json(node, &figures.requests, indices, wanted)),
+            "indices" => ("indices", indices_json(node, &figures.requests, indices, wanted, sees)),
             "caches" => ("caches", caches_json(&sum_on(&node.id, indices))),
             "resource_usage_stats" => (*metric, json!({node.id.as_str(): resource_usage_json(figures)})),
-            "breaker" => ("breakers", breakers_json(figures)),
+            "breaker" => ("breakers", breakers_json(figures, sum_on(&node.id, indices).field_data.values().sum())),
             other => (other, metric_json(other, figures)),
         };
         if !part.is_null() {
@@ -148,11 +153,11 @@ fn stats_json(node: &NodeDescription, figures: &NodeFigures, indices: &[IndexSta
     body
 }
 
-fn indices_json(node: &NodeDescription, requests: &RequestStats, indices: &[IndexStats], wanted: &Wanted) -> Value {
+fn indices_json(node: &NodeDescription, requests: &RequestStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Value {
     let here = |index: &IndexStats| -> Vec<ShardCopy> {
         index.copies.iter().filter(|copy| copy.node.as_ref() == Some(&node.id)).cloned().collect()
     };
-    let held: Vec<(&str, Vec<ShardCopy>)> =
+    let mut held: Vec<(&str, Vec<ShardCopy>)> =
         indices.iter().map(|index| (index.index.as_str(), here(index))).filter(|(_, copies)| !copies.is_empty()).collect();
     let mut body = stats::sum_json(held.iter().flat_map(|(_, copies)| copies), &wanted.asked);
     if let Some(indexing) = body.get_mut("indexing") {
@@ -162,6 +167,7 @@ fn indices_json(node: &NodeDescription, requests: &RequestStats, indices: &[Inde
         let millis = u64::try_from(requests.search_time.as_millis()).unwrap_or(u64::MAX);
         search["request"] = json!({"took": {"time_in_millis": millis, "current": requests.searches_running, "total": requests.searches}});
     }
+    held.retain(|(name, _)| wanted.level != Level::Node && sees(name));
     match wanted.level {
         Level::Node => {}
         Level::Indices => {
@@ -197,6 +203,7 @@ pub(super) fn memory_json(total: u64, free: u64) -> Value {
 fn metric_json(metric: &str, figures: &NodeFigures) -> Value {
     let machine = &figures.machine;
     let now = figures.timestamp;
+    let scripts = || json!({"compilations": figures.scripts.0, "cache_evictions": figures.scripts.1, "compilation_limit_triggered": 0});
     match metric {
         "os" => {
             let [one, five, fifteen] = machine.load_average;
@@ -232,21 +239,24 @@ fn metric_json(metric: &str, figures: &NodeFigures) -> Value {
         }),
         "thread_pool" => thread_pools::stats_json(figures),
         "fs" => fs_json(figures),
-        "transport" => json!({
-            "server_open": 0, "total_outbound_connections": 0, "rx_count": 0, "rx_size_in_bytes": 0, "tx_count": 0, "tx_size_in_bytes": 0,
-        }),
-        "http" => json!({"current_open": figures.connections_open, "total_opened": figures.connections_opened}),
-        "script" => json!({"compilations": 0, "cache_evictions": 0, "compilation_limit_triggered": 0}),
-        "discovery" => json!({
-            "cluster_state_queue": {"total": 0, "pending": 0, "committed": 0},
-            "published_cluster_states": {"full_states": 0, "incompatible_diffs": 0, "compatible_diffs": 0},
-            "cluster_state_stats": {"overall": {"update_count": 0, "total_time_in_millis": 0, "failed_count": 0}},
-        }),
-        "ingest" => json!({"total": {"count": 0, "time_in_millis": 0, "current": 0, "failed": 0}, "pipelines": {}}),
-        "adaptive_selection" => figures.response_times.iter().map(|(node, seen)| (node.clone(), response_times_json(seen))).collect(),
-        "script_cache" => {
-            json!({"sum": {"compilations": 0, "cache_evictions": 0, "compilation_limit_triggered": 0}, "contexts": []})
+        "transport" => {
+            let traffic = figures.traffic;
+            json!({
+                "server_open": traffic.accepted_open, "total_outbound_connections": traffic.connected, "rx_count": traffic.received.0,
+                "rx_size_in_bytes": traffic.received.1, "tx_count": traffic.sent.0, "tx_size_in_bytes": traffic.sent.1,
+            })
         }
+        "http" => json!({"current_open": figures.connections_open, "total_opened": figures.connections_opened}),
+        "script" => scripts(),
+        "discovery" => json!({
+            "cluster_state_queue": {"total": figures.pending_changes, "pending": figures.pending_changes, "committed": 0},
+            "published_cluster_states": {"full_states": 0, "incompatible_diffs": 0, "compatible_diffs": 0},
+            "cluster_state_stats": {"overall": {"update_count": figures.state_version, "total_time_in_millis": 0, "failed_count": 0}},
+        }),
+        "ingest" => figures.ingest.clone(),
+        "search_pipeline" => figures.search_pipelines.clone(),
+        "adaptive_selection" => figures.response_times.iter().map(|(node, seen)| (node.clone(), response_times_json(seen))).collect(),
+        "script_cache" => json!({"sum": scripts(), "contexts": []}),
         "indexing_pressure" => indexing_pressure_json(&figures.writes),
         other => absent_feature_json(other),
     }
@@ -268,10 +278,6 @@ fn absent_feature_json(metric: &str) -> Value {
         "task_cancellation" => {
             let none = json!({"current_count_post_cancel": 0, "total_count_post_cancel": 0});
             json!({"search_task": none, "search_shard_task": none})
-        }
-        "search_pipeline" => {
-            let none = json!({"count": 0, "time_in_millis": 0, "current": 0, "failed": 0});
-            json!({"total_request": none, "total_response": none, "pipelines": {}})
         }
         "segment_replication_backpressure" => json!({"total_rejected_requests": 0}),
         "repositories" => json!([]),
@@ -332,7 +338,7 @@ fn response_times_json(seen: &ResponseStats) -> Value {
     json!({"outgoing_searches": seen.under_way, "avg_response_time_ns": seen.response_nanos as u64, "rank": rank})
 }
 
-fn breakers_json(figures: &NodeFigures) -> Value {
+fn breakers_json(figures: &NodeFigures, field_data: u64) -> Value {
     let breaker = |used: u64, limit: u64, overhead: f64, tripped: u64| {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         json!({
@@ -343,7 +349,7 @@ fn breakers_json(figures: &NodeFigures) -> Value {
     let (bodies, aggregations, resident) = (&figures.in_flight, &figures.aggregations, figures.machine.resident);
     json!({
         "request": breaker(aggregations.used, aggregations.limit, 1.0, aggregations.refused),
-        "fielddata": breaker(0, figures.memory_max, 1.03, 0),
+        "fielddata": breaker(field_data, figures.memory_max, 1.03, 0),
         "in_flight_requests": breaker(bodies.used, bodies.limit, OVERHEAD as f64, bodies.refused),
         "parent": breaker(resident, figures.memory_max, 1.0, 0),
     })

@@ -1,5 +1,8 @@
 //! `_nodes`: node info, hot threads and usage. Clients use node info for sniffing.
 
+mod secure_settings;
+mod usage;
+
 use super::call::Call;
 use super::render::iso_time;
 use super::respond::Answer;
@@ -41,12 +44,14 @@ const AGGREGATIONS: &[(&[&str], &[&str])] = &[
     (
         &[
             "adjacency_matrix",
+            "children",
             "composite",
             "filter",
             "filters",
             "global",
             "matrix_stats",
             "nested",
+            "parent",
             "reverse_nested",
             "sampler",
             "scripted_metric",
@@ -101,7 +106,11 @@ pub(super) fn routes() -> Vec<Route> {
         routes.push(Route::new(&[Method::GET], path, Action("cluster:monitor/nodes/hot_threads"), HOT_THREADS, hot_threads));
     }
     for path in ["/_nodes/usage", "/_nodes/{first}/usage", "/_nodes/usage/{metric}", "/_nodes/{first}/usage/{metric}"] {
-        routes.push(Route::new(&[Method::GET], path, Action("cluster:monitor/nodes/usage"), &[&["timeout"]], usage));
+        routes.push(Route::new(&[Method::GET], path, Action("cluster:monitor/nodes/usage"), &[&["timeout"]], usage::usage));
+    }
+    for path in ["/_nodes/reload_secure_settings", "/_nodes/{first}/reload_secure_settings"] {
+        let action = Action("cluster:admin/nodes/reload_secure_settings");
+        routes.push(Route::new(&[Method::POST], path, action, &[&["timeout"]], secure_settings::reload));
     }
     routes
 }
@@ -196,9 +205,9 @@ fn info_json(node: &NodeDescription, figures: &NodeFigures, content_bytes_max: u
             }),
         ),
         ("plugins", plugins_json()),
-        ("ingest", json!({"processors": []})),
+        ("ingest", tandem_node::ingest::processor_info()),
         ("aggregations", aggregations_json()),
-        ("search_pipelines", json!({"request_processors": [], "response_processors": [], "phase_results_processors": []})),
+        ("search_pipelines", tandem_node::ingest::search::processor_info()),
     ];
     for (metric, part) in parts.into_iter().filter(|(metric, _)| wanted(metric)) {
         body[metric] = part;
@@ -231,16 +240,19 @@ pub(super) fn ephemeral_id(session: SessionId) -> String {
     format!("{:016x}", session.0)
 }
 
-/// The OpenSearch plugins whose features are built in.
-pub(super) const PLUGINS: [(&str, &str); 1] =
-    [("opensearch-cross-cluster-replication", "Replication of indices between clusters, built in")];
+/// The OpenSearch plugins whose features are built in: (name, description, class).
+pub(super) const PLUGINS: [(&str, &str, &str); 3] = [
+    ("opensearch-cross-cluster-replication", "Replication of indices between clusters, built in", "replication.ReplicationPlugin"),
+    ("opensearch-index-management", "Index state management, built in", "indexmanagement.IndexManagementPlugin"),
+    ("opensearch-security", "TLS, users and roles, built in", "security.OpenSearchSecurityPlugin"),
+];
 
 /// Renders `PLUGINS` as the `plugins` section of node info.
 pub(super) fn plugins_json() -> Value {
-    let shown = |(name, description): (&str, &str)| {
+    let shown = |(name, description, class): (&str, &str, &str)| {
         json!({
             "name": name, "version": format!("{VERSION}.0"), "opensearch_version": VERSION, "java_version": "21",
-            "description": description, "classname": "org.opensearch.replication.ReplicationPlugin", "custom_foldername": null,
+            "description": description, "classname": format!("org.opensearch.{class}"), "custom_foldername": null,
             "extended_plugins": [], "has_native_controller": false, "optional_extended_plugins": [],
         })
     };
@@ -275,21 +287,6 @@ async fn hot_threads(app: App, call: Call) -> Result<Answer> {
         text.push('\n');
     }
     Ok(Answer::text(text))
-}
-
-/// Usage is not tracked. The response has OpenSearch's format with empty sections.
-async fn usage(app: App, call: Call) -> Result<Answer> {
-    let answers = node_stats::execute(&app.services, &call.context, call.value("first")).await?;
-    Answer::ok(&answers_json(&app, &answers, |_, figures| {
-        let since = figures.timestamp - i64::try_from(figures.uptime_millis).unwrap_or(0);
-        let mut body = json!({"timestamp": figures.timestamp, "since": since});
-        for metric in ["rest_actions", "aggregations"] {
-            if call.value("metric").split(',').any(|named| ["", "_all", metric].contains(&named)) {
-                body[metric] = json!({});
-            }
-        }
-        body
-    }))
 }
 
 #[cfg(test)]

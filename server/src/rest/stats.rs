@@ -164,16 +164,18 @@ fn figure(metric: &str, stats: &ShardStats, asked: &Asked) -> Value {
         "docs" => json!({"count": stats.docs, "deleted": stats.deleted_docs}),
         "store" => json!({"size_in_bytes": stats.store_bytes, "reserved_in_bytes": 0}),
         "indexing" => json!({
-            "index_total": stats.indexing.count, "index_time_in_millis": stats.indexing.millis, "index_current": 0,
+            "index_total": stats.indexing.count, "index_time_in_millis": stats.indexing.millis,
+            "index_current": stats.activity.indexing,
             "index_failed": stats.rejected_documents + stats.version_conflicts,
-            "delete_total": stats.delete.count, "delete_time_in_millis": stats.delete.millis, "delete_current": 0,
+            "delete_total": stats.delete.count, "delete_time_in_millis": stats.delete.millis, "delete_current": stats.activity.deleting,
             "noop_update_total": stats.noop_updates, "is_throttled": false, "throttle_time_in_millis": 0, "doc_status": {},
         }),
         "get" => get(stats),
         "search" => search(stats, &asked.groups),
         "merge" => json!({
             "current": stats.merges_running, "current_docs": 0, "current_size_in_bytes": 0,
-            "total": stats.merge.count, "total_time_in_millis": stats.merge.millis, "total_docs": 0, "total_size_in_bytes": 0,
+            "total": stats.merge.count, "total_time_in_millis": stats.merge.millis, "total_docs": stats.merged_docs,
+            "total_size_in_bytes": 0,
             "total_stopped_time_in_millis": 0, "total_throttled_time_in_millis": 0, "total_auto_throttle_in_bytes": 0,
             "unreferenced_file_cleanups_performed": 0,
         }),
@@ -230,11 +232,11 @@ fn readable_time(millis: u64) -> String {
 }
 
 fn get(stats: &ShardStats) -> Value {
-    let exists = stats.get.count.saturating_sub(stats.get_missing);
+    let (exists, missing_millis) = (stats.get.count.saturating_sub(stats.get_missing), stats.activity.get_missing_millis);
     json!({
         "total": stats.get.count, "getTime": readable_time(stats.get.millis), "time_in_millis": stats.get.millis,
-        "exists_total": exists, "exists_time_in_millis": stats.get.millis,
-        "missing_total": stats.get_missing, "missing_time_in_millis": 0, "current": 0,
+        "exists_total": exists, "exists_time_in_millis": stats.get.millis.saturating_sub(missing_millis),
+        "missing_total": stats.get_missing, "missing_time_in_millis": missing_millis, "current": stats.activity.gets,
     })
 }
 
@@ -246,6 +248,11 @@ fn search(stats: &ShardStats, groups: &[String]) -> Value {
     }
     if let Value::Object(fields) = &mut body {
         fields.extend(search_totals(SearchTotals { query: stats.query, fetch: stats.fetch }));
+        let activity = stats.activity;
+        fields.insert("query_current".into(), activity.queries.into());
+        fields.insert("fetch_current".into(), activity.fetches.into());
+        fields.insert("suggest_total".into(), activity.suggest.count.into());
+        fields.insert("suggest_time_in_millis".into(), activity.suggest.millis.into());
         for (kind, contexts) in [("scroll", stats.scrolls), ("point_in_time", stats.points_in_time)] {
             fields.insert(format!("{kind}_total"), contexts.freed.count.into());
             fields.insert(format!("{kind}_time_in_millis"), contexts.freed.millis.into());

@@ -93,6 +93,14 @@ async fn cancel(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&Value::Object(body))
 }
 
+/// Renders the tasks of one node in detail, or its failure.
+pub(super) fn detailed_json(found: NodeTasks) -> Value {
+    let found = [found];
+    let mut body = failures(&found);
+    body.insert("nodes".into(), by_node(&found, true));
+    body.into()
+}
+
 /// Renders the failures by node, if there are any.
 fn failures(found: &[NodeTasks]) -> Map<String, Value> {
     let failure = |node: &NodeTasks| {
@@ -179,7 +187,7 @@ pub(super) fn resources_json() -> Value {
     })
 }
 
-/// Inserts the `description` of a task after its `action`.
+/// Inserts the `status` and the `description` of a task after its `action`.
 fn described(body: Value, task: &TaskInfo) -> Value {
     let Value::Object(fields) = body else { return body };
     let mut with = Map::new();
@@ -187,6 +195,7 @@ fn described(body: Value, task: &TaskInfo) -> Value {
         let is_action = name == "action";
         with.insert(name, value);
         if is_action {
+            with.extend(task.status.clone().map(|status| ("status".to_owned(), status)));
             with.insert("description".into(), task.description.as_str().into());
         }
     }
@@ -209,6 +218,8 @@ mod tests {
             cancelled_millis: None,
             opaque_id: Some("me".into()),
             parent: None,
+            user: None,
+            status: None,
         };
         assert_eq!(
             serde_json::to_string(&described(task_json("n", &task, false), &task)).unwrap(),

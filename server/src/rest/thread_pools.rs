@@ -1,7 +1,8 @@
 //! OpenSearch's thread pools, as reported to clients.
 //!
 //! Tandem has one runtime and one pool for blocking work, both sized by the number of processors. OpenSearch's pools are listed with empty
-//! queues, and requests that are refused for lack of memory count as rejected. Only history reads for other clusters have a configured
+//! queues. The requests that a node coordinates count in the pool of their kind, and those refused for lack of memory as rejected.
+//! Only history reads for other clusters have a configured
 //! concurrency and a real queue.
 
 use serde_json::{Map, Value, json};
@@ -105,10 +106,34 @@ impl Use {
                 rejected: readers.refused,
                 completed: readers.completed,
             },
-            "write" => Self { threads, queue_size: pool.queue_size, rejected: figures.writes.refused, ..Self::default() },
-            _ => Self { threads, queue_size: pool.queue_size, ..Self::default() },
+            name => {
+                let rejected = if name == "write" { figures.writes.refused } else { 0 };
+                let mut used = Self { threads, queue_size: pool.queue_size, rejected, ..Self::default() };
+                for (_, usage) in figures.usage.iter().filter(|(action, _)| pool_of(action) == name) {
+                    used.active += usage.running;
+                    used.completed += usage.begun.saturating_sub(usage.running);
+                }
+                used
+            }
         }
     }
+}
+
+/// Returns the pool that does the work of an action in OpenSearch.
+fn pool_of(action: &str) -> &'static str {
+    const STARTS: [(&str, &str); 10] = [
+        ("indices:data/read/get", "get"),
+        ("indices:data/read/mget", "get"),
+        ("indices:data/read/", "search"),
+        ("indices:data/write/", "write"),
+        ("indices:admin/analyze", "analyze"),
+        ("indices:admin/refresh", "refresh"),
+        ("indices:admin/flush", "flush"),
+        ("indices:admin/forcemerge", "force_merge"),
+        ("cluster:admin/snapshot/", "snapshot"),
+        ("cluster:indices/", "replication_follower"),
+    ];
+    STARTS.iter().find(|(start, _)| action.starts_with(start)).map_or("management", |(_, pool)| pool)
 }
 
 /// Renders the pools for nodes info.

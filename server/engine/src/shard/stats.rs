@@ -1,10 +1,12 @@
 //! Shard statistics and progress.
 
 use super::request_cache::RequestCacheStats;
+use super::{IndexShard, WriteKind, WriteOperation};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tandem_common::SeqNo;
@@ -89,6 +91,119 @@ pub struct ShardStats {
     /// Point in time contexts.
     #[serde(default)]
     pub points_in_time: ContextStats,
+    /// The live documents of the merges that were started.
+    #[serde(default)]
+    pub merged_docs: u64,
+    /// The work in progress, and times that are kept apart.
+    #[serde(default)]
+    pub activity: Activity,
+}
+
+/// The work that a shard copy does now, and the totals of two kinds of reads.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Activity {
+    /// Query phases in progress.
+    pub queries: u64,
+    /// Fetch phases in progress.
+    pub fetches: u64,
+    /// Gets in progress.
+    pub gets: u64,
+    /// Documents that are being indexed.
+    pub indexing: u64,
+    /// Documents that are being deleted.
+    pub deleting: u64,
+    /// Searches with suggesters.
+    pub suggest: Total,
+    /// The time of the gets that found no document.
+    pub get_missing_millis: u64,
+}
+
+impl AddAssign for Activity {
+    fn add_assign(&mut self, other: Self) {
+        self.queries += other.queries;
+        self.fetches += other.fetches;
+        self.gets += other.gets;
+        self.indexing += other.indexing;
+        self.deleting += other.deleting;
+        self.suggest += other.suggest;
+        self.get_missing_millis += other.get_missing_millis;
+    }
+}
+
+/// The amount of one kind of work in progress.
+#[derive(Debug, Default)]
+struct Gauge(Arc<AtomicU64>);
+
+/// Counts work as in progress until it is dropped.
+#[derive(Debug)]
+pub struct InProgress(Arc<AtomicU64>, u64);
+
+impl Gauge {
+    fn raise(&self, amount: u64) -> InProgress {
+        self.0.fetch_add(amount, Ordering::Relaxed);
+        InProgress(Arc::clone(&self.0), amount)
+    }
+
+    fn get(&self) -> u64 {
+        self.0.load(Ordering::Relaxed)
+    }
+}
+
+impl Drop for InProgress {
+    fn drop(&mut self) {
+        self.0.fetch_sub(self.1, Ordering::Relaxed);
+    }
+}
+
+impl IndexShard {
+    /// Counts a query phase as in progress.
+    pub fn running_query(&self) -> InProgress {
+        self.inner.counters.queries_running.raise(1)
+    }
+
+    /// Counts a fetch phase as in progress.
+    pub fn running_fetch(&self) -> InProgress {
+        self.inner.counters.fetches_running.raise(1)
+    }
+
+    /// Counts a get as in progress.
+    pub fn running_get(&self) -> InProgress {
+        self.inner.counters.gets_running.raise(1)
+    }
+
+    /// Counts writes as in progress.
+    pub fn running_writes(&self, operations: &[WriteOperation]) -> [InProgress; 2] {
+        let deletes = operations.iter().filter(|operation| matches!(operation.kind, WriteKind::Delete)).count();
+        let counters = &self.inner.counters;
+        [counters.indexing_running.raise((operations.len() - deletes) as u64), counters.deletes_running.raise(deletes as u64)]
+    }
+
+    /// Records the suggesters of one search.
+    pub fn count_suggest(&self, took: Duration) {
+        self.inner.counters.suggest.add(1, took);
+    }
+}
+
+/// Counts the merges that are started.
+#[derive(Debug, Default)]
+pub(super) struct MergeCounts {
+    started: AtomicU64,
+    docs: AtomicU64,
+}
+
+impl MergeCounts {
+    pub(super) fn add(&self, docs: u64) {
+        self.started.fetch_add(1, Ordering::Relaxed);
+        self.docs.fetch_add(docs, Ordering::Relaxed);
+    }
+
+    pub(super) fn started(&self) -> u64 {
+        self.started.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn docs(&self) -> u64 {
+        self.docs.load(Ordering::Relaxed)
+    }
 }
 
 /// The statistics of one kind of reader context.
@@ -109,7 +224,7 @@ impl AddAssign for ContextStats {
 
 /// Counts one kind of reader context. Clones share their counts.
 #[derive(Clone, Debug, Default)]
-pub struct ContextCounter(std::sync::Arc<Mutex<ContextStats>>);
+pub struct ContextCounter(Arc<Mutex<ContextStats>>);
 
 impl ContextCounter {
     /// Records a new context.
@@ -172,6 +287,8 @@ impl AddAssign<&ShardStats> for ShardStats {
         self.flush += other.flush;
         self.periodic_flushes += other.periodic_flushes;
         self.merge += other.merge;
+        self.merged_docs += other.merged_docs;
+        self.activity += other.activity;
         self.merges_running += other.merges_running;
         self.get += other.get;
         self.get_missing += other.get_missing;
@@ -269,6 +386,13 @@ pub(super) struct Counters {
     pub(super) force_merge: Counter,
     pub(super) get: Counter,
     pub(super) get_missing: AtomicU64,
+    pub(super) get_missing_time: Counter,
+    suggest: Counter,
+    queries_running: Gauge,
+    fetches_running: Gauge,
+    gets_running: Gauge,
+    indexing_running: Gauge,
+    deletes_running: Gauge,
 }
 
 /// A search is counted in at most this many of its groups.
@@ -278,6 +402,18 @@ const GROUPS_MAX: usize = 32;
 const GROUPS_KEPT_MAX: usize = 1_000;
 
 impl Counters {
+    pub(super) fn activity(&self) -> Activity {
+        Activity {
+            queries: self.queries_running.get(),
+            fetches: self.fetches_running.get(),
+            gets: self.gets_running.get(),
+            indexing: self.indexing_running.get(),
+            deleting: self.deletes_running.get(),
+            suggest: self.suggest.total(),
+            get_missing_millis: self.get_missing_time.total().millis,
+        }
+    }
+
     fn in_groups(&self, groups: &[String], add: impl Fn(&mut SearchTotals)) {
         if groups.is_empty() {
             return;

@@ -191,17 +191,19 @@ pub(crate) fn nodes_of(services: &Services, uuids: &[IndexUuid]) -> Vec<NodeId> 
 
 async fn answer(services: &Services, context: &Context, question: NodeQuestion) -> Result<NodeAnswer> {
     match question {
-        NodeQuestion::Stream(question) => Ok(NodeAnswer::Stream(Box::new(super::streams::answer(services, context, *question).await?))),
+        NodeQuestion::Stream(question) => {
+            return Ok(NodeAnswer::Stream(Box::new(super::streams::answer(services, context, *question).await?)));
+        }
         NodeQuestion::Certificate(question) => {
-            Ok(NodeAnswer::Certificate(Box::new(super::certificates::answer(services, context, *question).await?)))
+            return Ok(NodeAnswer::Certificate(Box::new(super::certificates::answer(services, context, *question).await?)));
         }
         NodeQuestion::Security(question) => {
-            Ok(NodeAnswer::Security(Box::new(super::security::answer(services, context, *question).await?)))
+            return Ok(NodeAnswer::Security(Box::new(super::security::answer(services, context, *question).await?)));
         }
-        NodeQuestion::Reindex(question) => Ok(NodeAnswer::Reindex(Box::new(super::reindex::answer(services, context, *question).await?))),
         NodeQuestion::Snapshot(question) => {
-            Ok(NodeAnswer::Snapshot(Box::new(super::snapshots::answer(services, context, *question).await?)))
+            return Ok(NodeAnswer::Snapshot(Box::new(super::snapshots::answer(services, context, *question).await?)));
         }
+        NodeQuestion::Reindex(question) => return Ok(NodeAnswer::Reindex(Box::new(super::reindex::answer(services, &question)))),
         NodeQuestion::Refresh(uuid, shard) => {
             services.indices.serving(context, &(uuid, shard)).await?.refresh_acknowledged(context.deadline).await?;
         }

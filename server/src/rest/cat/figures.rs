@@ -86,19 +86,27 @@ pub(super) const REQUEST_CACHE: [Figure; 4] = [
 pub(super) const WORK: [Figure; 28] = [
     figure("flush.total", &["ft", "flushTotal"], "number of flushes", |stats| count(stats.flush.count)),
     figure("flush.total_time", &["ftt", "flushTotalTime"], "time spent in flush", |stats| took(stats.flush)),
-    figure("get.current", &["gc", "getCurrent"], "number of current get ops", no_count),
+    figure("get.current", &["gc", "getCurrent"], "number of current get ops", |stats| count(stats.activity.gets)),
     figure("get.time", &["gti", "getTime"], "time spent in get", |stats| took(stats.get)),
     figure("get.total", &["gto", "getTotal"], "number of get ops", |stats| count(stats.get.count)),
-    figure("get.exists_time", &["geti", "getExistsTime"], "time spent in successful gets", |stats| took(stats.get)),
+    figure("get.exists_time", &["geti", "getExistsTime"], "time spent in successful gets", |stats| {
+        Cell::Time(Duration::from_millis(stats.get.millis.saturating_sub(stats.activity.get_missing_millis)))
+    }),
     figure("get.exists_total", &["geto", "getExistsTotal"], "number of successful gets", |stats| {
         count(stats.get.count.saturating_sub(stats.get_missing))
     }),
-    figure("get.missing_time", &["gmti", "getMissingTime"], "time spent in failed gets", no_time),
+    figure("get.missing_time", &["gmti", "getMissingTime"], "time spent in failed gets", |stats| {
+        Cell::Time(Duration::from_millis(stats.activity.get_missing_millis))
+    }),
     figure("get.missing_total", &["gmto", "getMissingTotal"], "number of failed gets", |stats| count(stats.get_missing)),
-    figure("indexing.delete_current", &["idc", "indexingDeleteCurrent"], "number of current deletions", no_count),
+    figure("indexing.delete_current", &["idc", "indexingDeleteCurrent"], "number of current deletions", |stats| {
+        count(stats.activity.deleting)
+    }),
     figure("indexing.delete_time", &["idti", "indexingDeleteTime"], "time spent in deletions", |stats| took(stats.delete)),
     figure("indexing.delete_total", &["idto", "indexingDeleteTotal"], "number of delete ops", |stats| count(stats.delete.count)),
-    figure("indexing.index_current", &["iic", "indexingIndexCurrent"], "number of current indexing ops", no_count),
+    figure("indexing.index_current", &["iic", "indexingIndexCurrent"], "number of current indexing ops", |stats| {
+        count(stats.activity.indexing)
+    }),
     figure("indexing.index_time", &["iiti", "indexingIndexTime"], "time spent in indexing", |stats| took(stats.indexing)),
     figure("indexing.index_total", &["iito", "indexingIndexTotal"], "number of indexing ops", |stats| count(stats.indexing.count)),
     figure("indexing.index_failed", &["iif", "indexingIndexFailed"], "number of failed indexing ops", |stats| {
@@ -108,7 +116,7 @@ pub(super) const WORK: [Figure; 28] = [
     figure("merges.current_docs", &["mcd", "mergesCurrentDocs"], "number of current merging docs", no_count),
     figure("merges.current_size", &["mcs", "mergesCurrentSize"], "size of current merges", no_bytes),
     figure("merges.total", &["mt", "mergesTotal"], "number of completed merge ops", |stats| count(stats.merge.count)),
-    figure("merges.total_docs", &["mtd", "mergesTotalDocs"], "docs merged", no_count),
+    figure("merges.total_docs", &["mtd", "mergesTotalDocs"], "docs merged", |stats| count(stats.merged_docs)),
     figure("merges.total_size", &["mts", "mergesTotalSize"], "size merged", no_bytes),
     figure("merges.total_time", &["mtt", "mergesTotalTime"], "time spent in merges", |stats| took(stats.merge)),
     figure("refresh.total", &["rto", "refreshTotal"], "total refreshes", |stats| count(stats.refresh.count)),
@@ -118,7 +126,7 @@ pub(super) const WORK: [Figure; 28] = [
     figure("refresh.listeners", &["rli", "refreshListeners"], "number of pending refresh listeners", no_count),
 ];
 
-/// Scripts, which only nodes show.
+/// Scripts, which only nodes show. They belong to no shard, so `_cat/nodes` fills in the first two.
 pub(super) const SCRIPTS: [Figure; 3] = [
     figure("script.compilations", &["scrcc", "scriptCompilations"], "script compilations", no_count),
     figure("script.cache_evictions", &["scrce", "scriptCacheEvictions"], "script cache evictions", no_count),
@@ -132,13 +140,13 @@ pub(super) const SCRIPTS: [Figure; 3] = [
 
 /// Searches.
 pub(super) const SEARCHES: [Figure; 14] = [
-    figure("search.fetch_current", &["sfc", "searchFetchCurrent"], "current fetch phase ops", no_count),
+    figure("search.fetch_current", &["sfc", "searchFetchCurrent"], "current fetch phase ops", |stats| count(stats.activity.fetches)),
     figure("search.fetch_time", &["sfti", "searchFetchTime"], "time spent in fetch phase", |stats| took(stats.fetch)),
     figure("search.fetch_total", &["sfto", "searchFetchTotal"], "total fetch ops", |stats| count(stats.fetch.count)),
     figure("search.open_contexts", &["so", "searchOpenContexts"], "open search contexts", |stats| {
         count(stats.scrolls.current + stats.points_in_time.current)
     }),
-    figure("search.query_current", &["sqc", "searchQueryCurrent"], "current query phase ops", no_count),
+    figure("search.query_current", &["sqc", "searchQueryCurrent"], "current query phase ops", |stats| count(stats.activity.queries)),
     figure("search.query_time", &["sqti", "searchQueryTime"], "time spent in query phase", |stats| took(stats.query)),
     figure("search.query_total", &["sqto", "searchQueryTotal"], "total query phase ops", |stats| count(stats.query.count)),
     figure("search.concurrent_query_current", &["scqc", "searchConcurrentQueryCurrent"], "current concurrent query phase ops", no_count),
@@ -199,8 +207,8 @@ pub(super) const SEGMENTS: [Figure; 5] = [
 /// Suggestions.
 pub(super) const SUGGESTIONS: [Figure; 3] = [
     figure("suggest.current", &["suc", "suggestCurrent"], "number of current suggest ops", no_count),
-    figure("suggest.time", &["suti", "suggestTime"], "time spend in suggest", no_time),
-    figure("suggest.total", &["suto", "suggestTotal"], "number of suggest ops", no_count),
+    figure("suggest.time", &["suti", "suggestTime"], "time spend in suggest", |stats| took(stats.activity.suggest)),
+    figure("suggest.total", &["suto", "suggestTotal"], "number of suggest ops", |stats| count(stats.activity.suggest.count)),
 ];
 
 /// The sequence numbers and checkpoints of a shard copy, which only shards show.

@@ -1,7 +1,7 @@
 //! `_cat/indices`: the indices and how big they are.
 
 use super::figures::{self, Figure};
-use super::{App, Call, Cell, Column, TABLE, Table, number, on_demand, text, wants_help};
+use super::{App, Call, Cell, Column, TABLE, Table, limits, number, on_demand, text, wants_help};
 use crate::rest::call::{INDICES, OPEN_AND_CLOSED};
 use crate::rest::render::iso_time;
 use crate::rest::respond::Answer;
@@ -42,17 +42,19 @@ const FIGURES: [&[Figure]; 9] = [
 static PRIMARY_NAMES: LazyLock<Vec<String>> =
     LazyLock::new(|| FIGURES.into_iter().flatten().map(|figure| format!("pri.{}", figure.column.name)).collect());
 
-static COLUMNS: LazyLock<Vec<Column>> = LazyLock::new(|| {
+pub(super) static COLUMNS: LazyLock<Vec<Column>> = LazyLock::new(|| {
     let named = FIGURES.into_iter().flatten().zip(&*PRIMARY_NAMES);
     let pairs = named.flat_map(|(figure, name)| [figure.column, Column { name, aliases: &[], ..figure.column }]);
     let throttled = on_demand(text("search.throttled", &["sth"], "whether searches of the index are throttled"));
     OF_INDEX.iter().copied().chain(pairs).chain([throttled]).collect()
 });
 
+pub(super) const PARAMETERS: &[&str] = &["health", "pri", "include_unloaded_segments"];
+
 /// The routes of this table.
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("indices:monitor/stats");
-    let params: &[&[&str]] = &[TABLE, INDICES, &["health", "pri", "include_unloaded_segments"]];
+    let params: &[&[&str]] = &[TABLE, INDICES, PARAMETERS];
     ["/_cat/indices", "/_cat/indices/{index}"].into_iter().map(|path| Route::new(&[Method::GET], path, action, params, table)).collect()
 }
 
@@ -60,14 +62,23 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     if wants_help(&call)? {
         return Ok(Table::help(&COLUMNS));
     }
+    let named = call.indices(OPEN_AND_CLOSED)?;
+    if let Some(refusal) = limits::OF_INDICES.refusal(&app, &named)? {
+        return Ok(refusal);
+    }
+    let (_, indices) = stats::execute(&app.services, &call.context, named, false, false).await?;
+    table_of(&call, &indices)?.answer(&call, &[])
+}
+
+/// Returns the rows of the indices whose health is asked for.
+pub(super) fn table_of(call: &Call, indices: &[IndexStats]) -> Result<Table> {
     let health = call.params.text("health").map(str::to_ascii_lowercase);
     if let Some(unknown) = health.as_deref().filter(|word| !["green", "yellow", "red"].contains(word)) {
         return Err(Error::illegal_argument(format!("unknown cluster health status [{unknown}]")));
     }
-    let (_, indices) = stats::execute(&app.services, &call.context, call.indices(OPEN_AND_CLOSED)?, false, false).await?;
     let wanted = |index: &&IndexStats| health.as_deref().is_none_or(|word| word == index.health.as_str());
     let rows = indices.iter().filter(wanted).map(row).collect();
-    Table::new(&COLUMNS, rows).answer(&call, &[])
+    Ok(Table::new(&COLUMNS, rows))
 }
 
 fn row(index: &IndexStats) -> Vec<Cell> {

@@ -1,4 +1,4 @@
-//! The `_cat` API.
+//! The `_cat` and `_list` APIs.
 //!
 //! - *What it is*: one file per table, and the rendering of tables.
 //! - *Types to know*: `Table`, `Column`, `Cell`.
@@ -14,11 +14,14 @@ mod fielddata;
 mod figures;
 mod health;
 mod indices;
+mod limits;
+mod list;
 mod nodeattrs;
 mod nodes;
 mod pending_tasks;
 mod plugins;
 mod recovery;
+mod segment_replication;
 mod segments;
 mod shards;
 mod table;
@@ -32,7 +35,7 @@ use super::{App, Call};
 use http::Method;
 pub(super) use nodes::abbreviated;
 use std::collections::HashMap;
-use table::{Cell, Column, TABLE, Table};
+pub(super) use table::{Cell, Column, TABLE, Table};
 use tandem_common::env::clock;
 use tandem_common::{Action, NodeId, Result};
 use tandem_node::action::monitor::nodes::{self as nodes_action, host_of};
@@ -52,10 +55,12 @@ pub(super) fn routes() -> Vec<Route> {
         allocation::routes,
         cluster_manager::routes,
         fielddata::routes,
+        list::routes,
         nodeattrs::routes,
         pending_tasks::routes,
         plugins::routes,
         recovery::routes,
+        segment_replication::routes,
         tasks::routes,
         thread_pool::routes,
     ] {
@@ -66,9 +71,14 @@ pub(super) fn routes() -> Vec<Route> {
 
 /// Lists the `_cat` endpoints.
 async fn overview(_app: App, _call: Call) -> Result<Answer> {
-    let mut paths: Vec<&str> = routes().iter().map(|route| route.path).filter(|path| *path != "/_cat").collect();
+    Ok(overview_of("=^.^=", "/_cat/"))
+}
+
+/// Lists the endpoints below `prefix` under a face.
+fn overview_of(face: &str, prefix: &str) -> Answer {
+    let mut paths: Vec<&str> = super::routes().iter().map(|route| route.path).filter(|path| path.starts_with(prefix)).collect();
     paths.sort_unstable();
-    Ok(Answer::text(format!("=^.^=\n{}\n", paths.join("\n"))))
+    Answer::text(format!("{face}\n{}\n", paths.join("\n")))
 }
 
 /// Returns the host of each node.
@@ -84,7 +94,7 @@ fn id_cell(call: &Call, id: &str) -> Result<Cell> {
 }
 
 /// Whether the help page is asked for.
-fn wants_help(call: &Call) -> Result<bool> {
+pub(super) fn wants_help(call: &Call) -> Result<bool> {
     call.params.bool("help", false)
 }
 
@@ -95,7 +105,7 @@ fn now_cells() -> [Cell; 2] {
 }
 
 /// Formats epoch seconds as `HH:MM:SS` in UTC.
-fn clock_text(seconds: i64) -> String {
+pub(super) fn clock_text(seconds: i64) -> String {
     let day = seconds.rem_euclid(86_400);
     format!("{:02}:{:02}:{:02}", day / 3600, day / 60 % 60, day % 60)
 }
@@ -108,17 +118,17 @@ const TIMESTAMP: Column =
     Column { name: "timestamp", aliases: &["ts", "hms", "hhmmss"], doc: "time in HH:MM:SS", shown: true, right: false };
 
 /// A column of text.
-const fn text(name: &'static str, aliases: &'static [&'static str], doc: &'static str) -> Column {
+pub(super) const fn text(name: &'static str, aliases: &'static [&'static str], doc: &'static str) -> Column {
     Column { name, aliases, doc, shown: true, right: false }
 }
 
 /// A column of numbers.
-const fn number(name: &'static str, aliases: &'static [&'static str], doc: &'static str) -> Column {
+pub(super) const fn number(name: &'static str, aliases: &'static [&'static str], doc: &'static str) -> Column {
     Column { name, aliases, doc, shown: true, right: true }
 }
 
 /// A column that is shown only when it is asked for.
-const fn on_demand(column: Column) -> Column {
+pub(super) const fn on_demand(column: Column) -> Column {
     Column { shown: false, ..column }
 }
 

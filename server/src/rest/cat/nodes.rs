@@ -83,6 +83,14 @@ async fn table(app: App, call: Call) -> Result<Answer> {
         row.extend(named(&node));
         let done = sums(&node, &indices);
         row.extend(FIGURES.into_iter().flat_map(|list| figures::cells(list, Some(&done))));
+        let (compilations, evictions) = figures.map(|figures| figures.scripts).unwrap_or_default();
+        for (column, cell) in COLUMNS.iter().zip(&mut row) {
+            match column.name {
+                "script.compilations" => *cell = count(compilations),
+                "script.cache_evictions" => *cell = count(evictions),
+                _ => {}
+            }
+        }
         rows.push(row);
     }
     Table::new(&COLUMNS, rows).answer(&call, &[])

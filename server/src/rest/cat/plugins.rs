@@ -28,7 +28,7 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     }
     let mut rows = Vec::new();
     for node in nodes::pick(&app.services, "") {
-        for (name, description) in PLUGINS {
+        for (name, description, _) in PLUGINS {
             let version = Cell::Text(format!("{VERSION}.0"));
             rows.push(vec![node.id.as_str().into(), node.name.as_str().into(), name.into(), version, description.into()]);
         }

@@ -1,6 +1,6 @@
 //! `_cat/segments` and `_cat/pit_segments`: the segments of each shard copy, now or at a point in time.
 
-use super::{App, Call, Cell, Column, TABLE, Table, hosts, number, on_demand, text, wants_help};
+use super::{App, Call, Cell, Column, TABLE, Table, hosts, limits, number, on_demand, text, wants_help};
 use crate::rest::call::INDICES;
 use crate::rest::respond::Answer;
 use crate::rest::root::LUCENE_VERSION;
@@ -49,7 +49,11 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }
-    let (_, found) = segments::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?).await?;
+    let named = call.indices(IndicesOptions::default())?;
+    if let Some(refusal) = limits::OF_SEGMENTS.refusal(&app, &named)? {
+        return Ok(refusal);
+    }
+    let (_, found) = segments::execute(&app.services, &call.context, named).await?;
     render(&app, &call, &found).await
 }
 

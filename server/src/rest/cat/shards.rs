@@ -1,7 +1,7 @@
 //! `_cat/shards`: every copy and where it is.
 
 use super::figures::{self, Figure};
-use super::{App, Call, Cell, Column, TABLE, Table, hosts, number, on_demand, text, wants_help};
+use super::{App, Call, Cell, Column, TABLE, Table, hosts, limits, number, on_demand, text, wants_help};
 use crate::rest::call::INDICES;
 use crate::rest::render::iso_time;
 use crate::rest::respond::Answer;
@@ -12,8 +12,8 @@ use std::sync::LazyLock;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Action, NodeId, Result};
-use tandem_node::action::IndicesOptions;
 use tandem_node::action::monitor::{nodes, stats, stores};
+use tandem_node::action::{IndexNames, IndicesOptions};
 
 const OF_COPY: &[Column] = &[
     text("index", &["i", "idx"], "index name"),
@@ -50,7 +50,7 @@ const LAST: &[Column] = &[
     on_demand(number("docs.deleted", &["dd", "docsDeleted"], "number of deleted docs in shard")),
 ];
 
-static COLUMNS: LazyLock<Vec<Column>> = LazyLock::new(|| {
+pub(super) static COLUMNS: LazyLock<Vec<Column>> = LazyLock::new(|| {
     let figures = FIGURES.into_iter().flat_map(figures::columns);
     OF_COPY.iter().copied().chain(figures).chain(LAST.iter().copied()).collect()
 });
@@ -66,19 +66,31 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     if wants_help(&call)? {
         return Ok(Table::help(&COLUMNS));
     }
-    // Without a name it is the whole routing table.
+    let named = named(&call)?;
+    if let Some(refusal) = limits::OF_SHARDS.refusal(&app, &named)? {
+        return Ok(refusal);
+    }
+    let (_, indices) = stats::execute(&app.services, &call.context, named, !call.value("index").is_empty(), false).await?;
+    table_of(&app, &call, indices).await?.answer(&call, &[])
+}
+
+/// Returns the indices of a request. Without a name it is the whole routing table.
+pub(super) fn named(call: &Call) -> Result<IndexNames> {
     let all = call.value("index").is_empty();
-    let named = call.indices(IndicesOptions { expand_hidden: all, expand_closed: all, ..IndicesOptions::default() })?;
-    let (_, mut indices) = stats::execute(&app.services, &call.context, named, !all, false).await?;
+    call.indices(IndicesOptions { expand_hidden: all, expand_closed: all, ..IndicesOptions::default() })
+}
+
+/// Returns a row for each copy of the indices.
+pub(super) async fn table_of(app: &App, call: &Call, mut indices: Vec<stats::IndexStats>) -> Result<Table> {
     // Paths are not among the default columns.
     if call.params.get("h").is_some() {
         stores::describe(&app.services, &call.context, &mut indices).await;
     }
-    let hosts = hosts(&app, &call).await?;
+    let hosts = hosts(app, call).await?;
     let names = nodes::execute(&app.services, &call.context).await?.into_iter().map(|node| (node.id, node.name)).collect();
     let now = clock::wall_millis();
     let rows = indices.iter().flat_map(|index| index.copies.iter().map(|copy| row(&index.index, copy, &hosts, &names, now))).collect();
-    Table::new(&COLUMNS, rows).answer(&call, &[])
+    Ok(Table::new(&COLUMNS, rows))
 }
 
 fn row(index: &str, copy: &stats::ShardCopy, hosts: &HashMap<NodeId, String>, names: &HashMap<NodeId, String>, now: i64) -> Vec<Cell> {

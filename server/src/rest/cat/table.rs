@@ -3,7 +3,7 @@
 use super::super::Call;
 use super::super::format::Format;
 use super::super::respond::Answer;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use std::cmp::Ordering;
 use std::time::Duration;
 use tandem_common::pattern::matches;
@@ -12,22 +12,22 @@ use tandem_common::{Error, Result};
 
 /// One column.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Column {
+pub(in crate::rest) struct Column {
     /// Its name.
-    pub(super) name: &'static str,
+    pub(in crate::rest) name: &'static str,
     /// Other names.
-    pub(super) aliases: &'static [&'static str],
+    pub(in crate::rest) aliases: &'static [&'static str],
     /// Its description.
-    pub(super) doc: &'static str,
+    pub(in crate::rest) doc: &'static str,
     /// Whether it is shown by default.
-    pub(super) shown: bool,
+    pub(in crate::rest) shown: bool,
     /// Whether its values are right-aligned.
-    pub(super) right: bool,
+    pub(in crate::rest) right: bool,
 }
 
 /// One value.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Cell {
+pub(in crate::rest) enum Cell {
     /// Nothing.
     None,
     /// A text.
@@ -53,14 +53,20 @@ impl<T: Into<Cell>> From<Option<T>> for Cell {
 }
 
 /// The parameters of every table.
-pub(super) const TABLE: &[&str] =
+pub(in crate::rest) const TABLE: &[&str] =
     &["v", "h", "s", "help", "bytes", "time", "size", "local", "cluster_manager_timeout", "master_timeout", "ts"];
 
 /// A table.
 #[derive(Debug)]
-pub(super) struct Table {
+pub(in crate::rest) struct Table {
     columns: &'static [Column],
     rows: Vec<Vec<Cell>>,
+}
+
+/// A table in the format that a request asks for.
+enum Rendered {
+    Rows(Vec<Map<String, Value>>),
+    Text(String),
 }
 
 /// A column to show: its position and the name under which it was asked for.
@@ -68,13 +74,13 @@ type Shown = (usize, String);
 
 impl Table {
     /// A table with a value in each row for each column.
-    pub(super) fn new(columns: &'static [Column], rows: Vec<Vec<Cell>>) -> Self {
+    pub(in crate::rest) fn new(columns: &'static [Column], rows: Vec<Vec<Cell>>) -> Self {
         assert!(rows.iter().all(|row| row.len() == columns.len()), "every row has a value for each column");
         Self { columns, rows }
     }
 
     /// The help page of a table: name, aliases, description.
-    pub(super) fn help(columns: &[Column]) -> Answer {
+    pub(in crate::rest) fn help(columns: &[Column]) -> Answer {
         let lines: Vec<[String; 3]> =
             columns.iter().map(|column| [column.name.to_owned(), column.aliases.join(","), column.doc.to_owned()]).collect();
         let width = |part: usize| lines.iter().map(|line| line[part].chars().count()).max().unwrap_or(0);
@@ -90,7 +96,25 @@ impl Table {
     ///
     /// # Errors
     /// A sort key is unknown, or a boolean parameter is invalid.
-    pub(super) fn answer(mut self, call: &Call, hidden: &[&str]) -> Result<Answer> {
+    pub(in crate::rest) fn answer(self, call: &Call, hidden: &[&str]) -> Result<Answer> {
+        match self.render(call, hidden)? {
+            Rendered::Rows(rows) => Answer::ok(&rows),
+            Rendered::Text(text) => Ok(Answer::text(text)),
+        }
+    }
+
+    /// The answer to a request for one page of this table, whose rows are `entities`.
+    ///
+    /// # Errors
+    /// As [`Self::answer`].
+    pub(super) fn page(self, call: &Call, entities: &str, next_token: Option<String>) -> Result<Answer> {
+        match self.render(call, &[])? {
+            Rendered::Rows(rows) => Answer::ok(&json!({"next_token": next_token, entities: rows})),
+            Rendered::Text(text) => Ok(Answer::text(format!("{text}next_token {}\n", next_token.as_deref().unwrap_or("null")))),
+        }
+    }
+
+    fn render(mut self, call: &Call, hidden: &[&str]) -> Result<Rendered> {
         self.sort(&call.params.list("s"))?;
         let mut shown = self.chosen(call.params.text("h"), hidden);
         if call.params.bool("pri", false)? {
@@ -108,10 +132,10 @@ impl Table {
             let row = |row: &Vec<Cell>| -> Map<String, Value> {
                 shown.iter().map(|(at, name)| (name.clone(), unit.text(&row[*at]).map_or(Value::Null, Value::from))).collect()
             };
-            return Answer::ok(&self.rows.iter().map(row).collect::<Vec<_>>());
+            return Ok(Rendered::Rows(self.rows.iter().map(row).collect()));
         }
         let header = call.params.bool("v", false)?;
-        Ok(Answer::text(self.text(&shown, &unit, header)))
+        Ok(Rendered::Text(self.text(&shown, &unit, header)))
     }
 
     fn position(&self, name: &str) -> Option<usize> {

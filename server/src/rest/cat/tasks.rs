@@ -96,6 +96,8 @@ mod tests {
             cancelled_millis: None,
             opaque_id: None,
             parent: None,
+            user: None,
+            status: None,
         };
         let row = row("node".into(), &some_node(), &task);
         assert_eq!(row.len(), COLUMNS.len());

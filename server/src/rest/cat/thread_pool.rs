@@ -49,7 +49,8 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }
-    let patterns = split_list(call.value("patterns"));
+    let mut patterns = split_list(call.value("patterns"));
+    patterns.extend(call.params.list("thread_pool_patterns"));
     let wanted = |pool: &&Pool| patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, pool.name));
     let mut rows = Vec::new();
     for (node, figures) in node_stats::execute(&app.services, &call.context, "").await? {

@@ -1,9 +1,9 @@
 //! The merge policy.
 
+use crate::shard::stats::MergeCounts;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use tandem_common::env::simulation;
-use tantivy::index::SegmentMeta;
+use tantivy::index::{SegmentId, SegmentMeta};
 use tantivy::merge_policy::{LogMergePolicy, MergeCandidate, MergePolicy};
 
 /// Segments of similar size are merged once there are this many, because a refresh reopens every segment.
@@ -22,11 +22,11 @@ const DELETED_RATIO_MAX: f32 = 0.3;
 #[derive(Debug)]
 pub(super) struct CountingMergePolicy {
     inner: LogMergePolicy,
-    started: Arc<AtomicU64>,
+    started: Arc<MergeCounts>,
 }
 
 impl CountingMergePolicy {
-    pub(super) fn new(started: Arc<AtomicU64>) -> Self {
+    pub(super) fn new(started: Arc<MergeCounts>) -> Self {
         let mut inner = LogMergePolicy::default();
         inner.set_min_num_segments(SEGMENTS_PER_LEVEL);
         inner.set_min_layer_size(LEVEL_FLOOR_DOCS);
@@ -40,9 +40,14 @@ impl CountingMergePolicy {
     /// Returns the merges to start now, and counts them.
     pub(super) fn due(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
         let candidates = self.inner.compute_merge_candidates(segments);
-        self.started.fetch_add(candidates.len() as u64, Ordering::Relaxed);
+        candidates.iter().for_each(|candidate| self.started.add(live_docs(segments, &candidate.0)));
         candidates
     }
+}
+
+/// Counts the live documents of the `chosen` segments.
+pub(super) fn live_docs(segments: &[SegmentMeta], chosen: &[SegmentId]) -> u64 {
+    segments.iter().filter(|segment| chosen.contains(&segment.id())).map(|segment| u64::from(segment.num_docs())).sum()
 }
 
 impl MergePolicy for CountingMergePolicy {

@@ -29,6 +29,7 @@ use super::field_data::FieldDataCache;
 use super::index_document::IndexDocument;
 use super::schema::ShardSchema;
 use super::searcher::ShardSearcher;
+use super::stats::MergeCounts;
 use super::store::directory::{FilesLease, NrtDirectory, SegmentEntry, segments_of};
 use super::vectors::{self, VectorsPlugin};
 use crate::analysis::AnalyzerRegistry;
@@ -38,7 +39,7 @@ use removal::{Ages, Removal};
 use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use tandem_common::env::simulation;
 use tandem_common::mapping::Mapping;
 use tandem_common::{Error, Result, SeqNo, ShardId};
@@ -70,7 +71,7 @@ pub(super) struct Engine {
     ages: Ages,
     /// The document bytes added since the open segment's memory usage was last checked.
     unseen: usize,
-    merges: Arc<AtomicU64>,
+    merges: Arc<MergeCounts>,
     graph_threshold: Arc<AtomicUsize>,
     /// The fielddata cache of text fields, shared by all searchers.
     field_data: Arc<FieldDataCache>,
@@ -448,7 +449,7 @@ impl Engine {
     }
 
     /// Returns the counter of started merges.
-    pub(super) fn merges(&self) -> Arc<AtomicU64> {
+    pub(super) fn merges(&self) -> Arc<MergeCounts> {
         self.merges.clone()
     }
 
@@ -475,7 +476,7 @@ impl Engine {
         if candidates.is_empty() {
             return Ok(None);
         }
-        self.merges.fetch_add(1, Ordering::Relaxed);
+        self.merges.add(merge::live_docs(&self.index.searchable_segment_metas().map_err(failed)?, &candidates));
         Ok(Some(self.writer()?.merge(&candidates)))
     }
 

@@ -2,7 +2,7 @@
 
 use super::node_stats::{self, Disk};
 use super::nodes::NodeDescription;
-use crate::action::Services;
+use crate::action::{Services, access};
 use tandem_cluster::allocation::explain;
 pub use tandem_cluster::allocation::explain::{CopySelector, Explanation, NodeDecision, Outlook};
 use tandem_common::env::clock;
@@ -31,11 +31,18 @@ pub struct ExplainResponse {
 /// Explains the allocation of a shard copy.
 ///
 /// # Errors
-/// No such index, shard or copy.
+/// No such index, shard or copy; the caller does not see the index.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: ExplainRequest) -> Result<ExplainResponse> {
     let state = services.cluster.state();
+    let named = Vec::from_iter(request.meant.as_ref().map(|meant| meant.index.clone()));
+    let check = |index: &str| match access::sees(services, context, index) {
+        true => Ok(()),
+        false => Err(access::refusal(services, context, &[context.action.0], &named)),
+    };
+    named.iter().try_for_each(|index| check(index))?;
     let explanation = explain::explain(&state, request.meant.as_ref(), request.include_yes_decisions, clock::wall_millis())?;
+    check(&explanation.index)?;
     let disks = match request.include_disk_info {
         false => None,
         true => {

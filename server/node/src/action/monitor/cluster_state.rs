@@ -1,7 +1,7 @@
 //! `cluster:monitor/state`: the requested parts of the cluster state.
 
 use crate::action::resolve::{self, Purpose};
-use crate::action::{IndexNames, Services};
+use crate::action::{IndexNames, Services, access};
 use std::sync::Arc;
 use tandem_cluster::service::Coordination;
 use tandem_cluster::{ClusterState, IndexMetadata};
@@ -20,13 +20,21 @@ pub struct ClusterStateView {
     pub manager: Option<NodeId>,
     /// The voting configuration.
     pub coordination: Coordination,
+    /// Whether the caller sees every index. Otherwise `indices` has only those that it sees.
+    pub sees_all: bool,
 }
 
-/// All of a state, as this node knows it.
-pub fn whole(services: &Services, state: Arc<ClusterState>) -> ClusterStateView {
+/// All that the caller sees of a state, as this node knows it.
+pub fn whole(services: &Services, context: &Context, state: Arc<ClusterState>) -> ClusterStateView {
     let indices = state.indices.values().cloned().collect();
+    view(services, context, state, indices)
+}
+
+fn view(services: &Services, context: &Context, state: Arc<ClusterState>, mut indices: Vec<Arc<IndexMetadata>>) -> ClusterStateView {
+    let sees_all = access::sees_all(services, context);
+    indices.retain(|index| sees_all || access::sees(services, context, &index.name));
     let manager = services.cluster.manager().map(|manager| manager.id);
-    ClusterStateView { state, indices, only_some: false, manager, coordination: services.cluster.coordination() }
+    ClusterStateView { state, indices, only_some: false, manager, coordination: services.cluster.coordination(), sees_all }
 }
 
 /// The state once its version is at least `min_version`, or when the context's deadline has passed; `None` in the latter case.
@@ -48,5 +56,5 @@ pub async fn execute(
     let state = services.cluster.state();
     let only_some = !indices.names.is_empty() && indices.names.iter().any(|name| name != "_all");
     let indices = resolve::indices(&state, &indices, Purpose::Metadata)?;
-    Ok(Some(ClusterStateView { indices, only_some, ..whole(services, state) }))
+    Ok(Some(ClusterStateView { only_some, ..view(services, context, state, indices) }))
 }

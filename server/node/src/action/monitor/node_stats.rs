@@ -8,14 +8,16 @@ use crate::action::ask::{FIGURES_LIMIT, ask};
 use crate::action::memory::MemoryUse;
 use crate::action::questions::{NodeAnswer, NodeQuestion};
 use crate::action::read::replica_selection::ResponseStats;
+use crate::action::task_manager::Usage;
 use crate::action::{IndexNames, IndicesOptions, Services};
 use crate::indices::history::reads::Readers;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 use tandem_common::env::machine::MachineFigures;
-use tandem_common::env::{clock, fs, memory};
+use tandem_common::env::{clock, fs, memory, net};
 use tandem_common::settings::catalogue::{DATA_PATH, INDEX_BUFFER_SIZE};
 use tandem_common::{Context, Error, Result, blocking};
 
@@ -47,7 +49,7 @@ pub struct NodeFigures {
     pub connections_opened: u64,
     /// The number of available processors.
     pub processors: u32,
-    /// The explicitly configured node settings, with flat keys.
+    /// The explicitly configured node settings, with flat keys and without secrets.
     pub settings: tandem_common::Settings,
     /// The size of the indexing buffer, in bytes.
     pub index_buffer: u64,
@@ -66,6 +68,40 @@ pub struct NodeFigures {
     /// The volume of the data directory.
     #[serde(default)]
     pub volume: Option<Volume>,
+    /// The requests that the node has received, by action.
+    #[serde(default)]
+    pub usage: BTreeMap<String, Usage>,
+    /// The traffic with other nodes and clusters.
+    #[serde(default)]
+    pub traffic: Traffic,
+    /// (compilations, evictions) of the script cache.
+    #[serde(default)]
+    pub scripts: (u64, u64),
+    /// The version of the cluster state that the node has applied.
+    #[serde(default)]
+    pub state_version: u64,
+    /// The cluster state changes that are queued on the node.
+    #[serde(default)]
+    pub pending_changes: usize,
+    /// The statistics of ingest pipelines, as they are shown.
+    #[serde(default)]
+    pub ingest: Value,
+    /// The statistics of search pipelines, as they are shown.
+    #[serde(default)]
+    pub search_pipelines: Value,
+}
+
+/// The traffic of a node's transport port and of its own connections.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Traffic {
+    /// The accepted connections that are open.
+    pub accepted_open: u64,
+    /// The connections that the node has made.
+    pub connected: u64,
+    /// (reads, bytes).
+    pub received: (u64, u64),
+    /// (writes, bytes).
+    pub sent: (u64, u64),
 }
 
 /// The disk under a data directory.
@@ -121,7 +157,20 @@ pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
     let (in_flight, writes) = services.memory_use();
     let total = memory::total();
     let buffer = INDEX_BUFFER_SIZE.text(&services.settings);
+    let (state, transport) = (services.cluster.state(), net::transport_figures());
     Ok(NodeFigures {
+        usage: services.task_manager.usage(),
+        traffic: Traffic {
+            accepted_open: transport.server_open,
+            connected: transport.outbound_total,
+            received: (transport.rx_count, transport.rx_bytes),
+            sent: (transport.tx_count, transport.tx_bytes),
+        },
+        scripts: tandem_engine::script::cache_stats(),
+        state_version: state.version,
+        pending_changes: services.cluster.pending_changes().len(),
+        ingest: services.ingest.stats(&state),
+        search_pipelines: services.ingest.search_stats(&state),
         timestamp: clock::wall_millis(),
         uptime_millis: u64::try_from(services.machine.uptime().as_millis()).unwrap_or(u64::MAX),
         process_id: std::process::id(),
@@ -137,10 +186,10 @@ pub async fn local_figures(services: &Services) -> Result<NodeFigures> {
         connections_open: services.connections.open.load(Ordering::Relaxed),
         connections_opened: services.connections.opened.load(Ordering::Relaxed),
         processors: std::thread::available_parallelism().map_or(1, |count| u32::try_from(count.get()).unwrap_or(u32::MAX)),
-        settings: (*services.settings).clone(),
+        settings: nodes::without_secrets(&services.settings),
         index_buffer: tandem_common::units::parse_memory(buffer, INDEX_BUFFER_SIZE.key, total).unwrap_or(0),
         response_times: services.response_times.all(),
-        leader_readers: services.indices.leader_reads().readers(&services.cluster.state()),
+        leader_readers: services.indices.leader_reads().readers(&state),
     })
 }
 

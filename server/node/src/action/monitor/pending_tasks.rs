@@ -1,8 +1,8 @@
 //! `cluster:monitor/task`: the cluster state changes queued on the cluster manager.
 
-use crate::action::Services;
 use crate::action::ask::{FIGURES_LIMIT, ask};
 use crate::action::questions::{NodeAnswer, NodeQuestion};
+use crate::action::{Services, access};
 pub use tandem_cluster::service::PendingChange;
 use tandem_common::{Context, Error, Result};
 
@@ -15,7 +15,12 @@ pub async fn execute(services: &Services, context: &Context) -> Result<Vec<Pendi
     let manager = services.cluster.manager();
     let manager = manager.ok_or_else(|| Error::ClusterManagerNotDiscovered { reason: "the cluster manager is not known".into() })?;
     match ask(services, context, &manager.id, NodeQuestion::PendingChanges, FIGURES_LIMIT).await? {
-        NodeAnswer::PendingChanges(changes) => Ok(changes),
+        NodeAnswer::PendingChanges(changes) if access::sees_all(services, context) => Ok(changes),
+        // A source names indices after its first word.
+        NodeAnswer::PendingChanges(changes) => {
+            let kind = |change: &PendingChange| change.source.split([' ', '[']).next().unwrap_or_default().to_owned();
+            Ok(changes.into_iter().map(|change| PendingChange { source: kind(&change), ..change }).collect())
+        }
         _ => Err(Error::internal("the cluster manager told something else")),
     }
 }

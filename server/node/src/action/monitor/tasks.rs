@@ -1,17 +1,18 @@
 //! `cluster:monitor/task/get`, `cluster:monitor/tasks/lists`, `cluster:admin/tasks/cancel`: the task management API.
 //!
-//! Each node tracks its own tasks. Requests have no child tasks; only persistent tasks have a parent.
+//! Each node tracks its own tasks. Requests have no child tasks; only persistent tasks have a parent. Descriptions and
+//! results name indices and hold queries, so they are shown only to the task's user and to those who see every index.
 
 use super::nodes::{self, NodeDescription};
-use crate::action::Services;
 use crate::action::ask::{FIGURES_LIMIT, ask};
 use crate::action::questions::{NodeAnswer, NodeQuestion};
 use crate::action::task_manager::{BY_USER, CLUSTER};
 pub use crate::action::task_manager::{Finished, Task, TaskFilter, TaskInfo};
+use crate::action::{Services, access};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, NodeId, Result};
+use tandem_common::{Context, Error, NodeId, Result, Subject};
 
 /// A task id: `node:number`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -115,9 +116,18 @@ fn asker(services: &Services, context: &Context) -> (NodeId, u64) {
 async fn give(services: &Services, context: &Context, node: &NodeId, order: &NodeTasksRequest) -> Result<Vec<TaskInfo>> {
     let limit = FIGURES_LIMIT + order.wait.unwrap_or_default();
     match ask(services, context, node, NodeQuestion::Tasks(order.clone()), limit).await? {
-        NodeAnswer::Tasks(tasks) => Ok(tasks),
+        NodeAnswer::Tasks(tasks) => Ok(tasks.into_iter().map(|task| as_seen(services, context, task)).collect()),
         _ => Err(Error::internal("a node told something else")),
     }
+}
+
+fn may_see(services: &Services, context: &Context, task: &TaskInfo) -> bool {
+    matches!(&context.subject, Subject::User(user) if task.user.as_ref() == Some(&user.name)) || access::sees_all(services, context)
+}
+
+/// Removes the description of a task unless the caller may see it.
+pub(in crate::action) fn as_seen(services: &Services, context: &Context, task: TaskInfo) -> TaskInfo {
+    if may_see(services, context, &task) { task } else { TaskInfo { description: String::new(), ..task } }
 }
 
 /// Lists or cancels the matching tasks of this node.
@@ -163,7 +173,12 @@ pub async fn get(services: &Services, context: &Context, task: &TaskId, wait: Op
         return Err(Error::ResourceNotFound { reason });
     }
     match ask(services, context, node, NodeQuestion::Task(id, wait), FIGURES_LIMIT + wait.unwrap_or_default()).await? {
-        NodeAnswer::Task(task) => Ok(*task),
+        NodeAnswer::Task(task) => match *task {
+            Task::Running(info) => Ok(Task::Running(as_seen(services, context, info))),
+            Task::Finished(finished) if may_see(services, context, &finished.info) => Ok(Task::Finished(finished)),
+            // Without its result, a task that failed would look like one that succeeded.
+            Task::Finished(_) => Err(access::refusal(services, context, &[context.action.0], &[])),
+        },
         _ => Err(Error::internal("a node told something else")),
     }
 }
@@ -180,7 +195,7 @@ pub(in crate::action) async fn find(services: &Services, id: u64, wait: Option<D
         return Err(Error::Timeout { reason: format!("Timed out waiting for completion of task [{name}]") });
     }
     let missing = || Error::ResourceNotFound { reason: format!("task [{name}] isn't running and hasn't stored its results") };
-    services.task_manager.find(id).ok_or_else(missing)
+    services.task_manager.find(id).await?.ok_or_else(missing)
 }
 
 #[cfg(test)]

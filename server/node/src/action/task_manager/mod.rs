@@ -1,24 +1,29 @@
 //! The task manager: the running requests, and the results of those that ran in the background.
 //!
 //! Every request is registered from its first step to its response. A request with `wait_for_completion=false` continues as a task of its
-//! own, and a bounded number of such results is kept for the get task API. Nothing survives a restart.
+//! own, and a bounded number of such results is kept for the get task API, on this node's disk. A task that dies with its process leaves
+//! no result.
+
+mod results;
 
 use parking_lot::Mutex;
+use results::Results;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::state::PersistentTask;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::tasks::CancellationToken;
-use tandem_common::{Context, Result, Tasks, pattern};
-
-/// How many results of background requests are kept. Beyond that, the oldest are dropped.
-const FINISHED_MAX: usize = 1_000;
+use tandem_common::{Context, Result, Subject, Tasks, pattern};
 
 /// OpenSearch's reason for a cancellation by a client.
 pub const BY_USER: &str = "by user request";
+
+/// No request has an id as high as this.
+const BACKGROUND_IDS_FROM: u64 = 1 << 40;
 
 /// The node id of a task that belongs to no node.
 pub const CLUSTER: &str = "cluster";
@@ -27,12 +32,34 @@ pub const CLUSTER: &str = "cluster";
 #[derive(Debug, Default)]
 pub struct TaskManager {
     state: Mutex<State>,
+    results: Results,
 }
 
 #[derive(Debug, Default)]
 struct State {
     running: BTreeMap<u64, Arc<Running>>,
-    finished: BTreeMap<u64, Finished>,
+    /// How many tasks have begun, by action.
+    begun: BTreeMap<&'static str, u64>,
+    /// The id of the latest background task.
+    last_background: u64,
+}
+
+/// The requests of one action since the node started.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Usage {
+    /// How many have begun.
+    pub begun: u64,
+    /// How many of those still run.
+    pub running: u64,
+}
+
+/// A long task that reports how far it is, and whose pace can be changed.
+pub trait Progress: std::fmt::Debug + Send + Sync {
+    /// Returns the `status` of the task, given the reason for its cancellation.
+    fn status(&self, cancelled: Option<&str>) -> Value;
+
+    /// Sets the documents per second; `None` for no limit.
+    fn rethrottle(&self, rate: Option<f64>);
 }
 
 #[derive(Debug)]
@@ -44,6 +71,8 @@ struct Running {
     opaque_id: Option<String>,
     cancellable: bool,
     parent: Option<u64>,
+    subject: Subject,
+    progress: Option<Arc<dyn Progress>>,
     described: Mutex<Described>,
     cancel: CancellationToken,
     done: CancellationToken,
@@ -79,6 +108,12 @@ pub struct TaskInfo {
     /// The id of the persistent task that it carries out, which moves elsewhere if this node is lost.
     #[serde(default)]
     pub parent: Option<u64>,
+    /// The name of the user who began it.
+    #[serde(default)]
+    pub user: Option<String>,
+    /// How far it is, if it reports that.
+    #[serde(default)]
+    pub status: Option<Value>,
 }
 
 impl TaskInfo {
@@ -143,22 +178,42 @@ impl Running {
             cancelled_millis: described.cancelled.as_ref().map(|(_, millis)| *millis),
             opaque_id: self.opaque_id.clone(),
             parent: self.parent,
+            user: if let Subject::User(user) = &self.subject { Some(user.name.clone()) } else { None },
+            status: self.progress.as_ref().map(|progress| progress.status(described.cancelled.as_ref().map(|(why, _)| why.as_str()))),
         }
     }
 }
 
 impl TaskManager {
+    /// Creates a manager that stores results in `folder`.
+    pub fn new(folder: PathBuf) -> Self {
+        Self { state: Mutex::default(), results: Results::new(folder) }
+    }
+
     /// Registers the request of `context` until the returned guard is dropped.
     pub fn begin(self: &Arc<Self>, context: &Context, cancellable: bool) -> TaskGuard {
-        self.add(context, cancellable, None)
+        self.add(context, cancellable, None, None)
     }
 
     /// Registers a cancellable child of a persistent task until the returned guard is dropped.
     pub fn begin_for_cluster(self: &Arc<Self>, context: &Context, task: PersistentTask<'_>) -> TaskGuard {
-        self.add(context, true, Some(task.allocation_id()))
+        self.add(context, true, Some(task.allocation_id()), None)
     }
 
-    fn add(self: &Arc<Self>, context: &Context, cancellable: bool, parent: Option<u64>) -> TaskGuard {
+    /// Registers a cancellable task that reports its progress. It replaces a request with the same id, and may outlive it.
+    pub fn begin_with_progress(self: &Arc<Self>, context: &Context, progress: Arc<dyn Progress>) -> TaskGuard {
+        self.add(context, true, None, Some(progress))
+    }
+
+    /// Returns an id for a task whose result is stored. Requests are numbered from 1 in each process; these ids follow the clock, so they
+    /// name no other task, before or after a restart.
+    pub fn background_id(&self) -> u64 {
+        let mut state = self.state.lock();
+        state.last_background = (state.last_background + 1).max(clock::wall_millis().unsigned_abs()).max(BACKGROUND_IDS_FROM);
+        state.last_background
+    }
+
+    fn add(self: &Arc<Self>, context: &Context, cancellable: bool, parent: Option<u64>, progress: Option<Arc<dyn Progress>>) -> TaskGuard {
         let task = Arc::new(Running {
             id: context.task,
             action: context.action.0,
@@ -167,11 +222,17 @@ impl TaskManager {
             opaque_id: context.opaque_id.clone(),
             cancellable,
             parent,
+            subject: context.subject.clone(),
+            progress,
             described: Mutex::default(),
             cancel: CancellationToken::new(),
             done: CancellationToken::new(),
         });
-        self.state.lock().running.insert(task.id, Arc::clone(&task));
+        let mut state = self.state.lock();
+        let replaced = state.running.insert(task.id, Arc::clone(&task));
+        if replaced.is_none() && task.id < BACKGROUND_IDS_FROM {
+            *state.begun.entry(task.action).or_default() += 1;
+        }
         TaskGuard { manager: Arc::clone(self), task }
     }
 
@@ -197,12 +258,39 @@ impl TaskManager {
     }
 
     /// A request by its number, running or ended.
-    pub fn find(&self, id: u64) -> Option<Task> {
-        let state = self.state.lock();
-        match state.running.get(&id) {
-            Some(task) => Some(Task::Running(task.info())),
-            None => state.finished.get(&id).cloned().map(Task::Finished),
+    ///
+    /// # Errors
+    /// Its stored result cannot be read.
+    #[tandem_common::boxed]
+    pub async fn find(&self, id: u64) -> Result<Option<Task>> {
+        let running = self.state.lock().running.get(&id).cloned();
+        match running {
+            Some(task) => Ok(Some(Task::Running(task.info()))),
+            None => Ok(self.results.get(id).await?.map(Task::Finished)),
         }
+    }
+
+    /// Returns the counts of requests, by action.
+    pub fn usage(&self) -> BTreeMap<String, Usage> {
+        let state = self.state.lock();
+        let begun = state.begun.iter().map(|(action, begun)| ((*action).to_owned(), Usage { begun: *begun, running: 0 }));
+        let mut usage: BTreeMap<String, Usage> = begun.collect();
+        for (_, task) in state.running.range(..BACKGROUND_IDS_FROM) {
+            usage.get_mut(task.action).into_iter().for_each(|usage| usage.running += 1);
+        }
+        usage
+    }
+
+    /// Counts the running tasks that report their progress.
+    pub fn count_with_progress(&self) -> usize {
+        self.state.lock().running.values().filter(|task| task.progress.is_some()).count()
+    }
+
+    /// Changes the pace of a task and returns it; `None` if no such task has a pace.
+    pub fn rethrottle(&self, id: u64, rate: Option<f64>) -> Option<TaskInfo> {
+        let task = self.state.lock().running.get(&id).cloned()?;
+        task.progress.as_ref()?.rethrottle(rate);
+        Some(task.info())
     }
 
     /// Cancels the cancellable tasks that match the filter, and returns them.
@@ -233,12 +321,12 @@ impl TaskManager {
     where
         F: Future<Output = Result<Value>> + Send + 'static,
     {
-        let guard = self.begin(context, false);
+        let guard = self.begin(&Context { task: self.background_id(), ..context.clone() }, false);
         let id = guard.task.id;
         guard.task.described.lock().description = description;
         tasks.spawn("detached request", async move {
             let outcome = work.await;
-            guard.finish(outcome);
+            guard.finish(outcome).await;
         });
         id
     }
@@ -259,22 +347,34 @@ impl TaskGuard {
     #[tandem_common::boxed]
     pub async fn cancelled(&self) -> String {
         self.task.cancel.cancelled().await;
-        self.task.described.lock().cancelled.clone().map(|(reason, _)| reason).unwrap_or_default()
+        self.cancel_reason().unwrap_or_default()
     }
 
-    fn finish(&self, outcome: Result<Value>) {
+    /// Why the request was cancelled, if it was.
+    pub fn cancel_reason(&self) -> Option<String> {
+        self.task.described.lock().cancelled.clone().map(|(reason, _)| reason)
+    }
+
+    /// The token that is cancelled with the request.
+    pub fn cancellation(&self) -> CancellationToken {
+        self.task.cancel.clone()
+    }
+
+    /// Stores the result, and only then takes the task off the list.
+    #[tandem_common::boxed]
+    pub async fn finish(self, outcome: Result<Value>) {
         let finished = Finished { info: self.task.info(), outcome };
-        let mut state = self.manager.state.lock();
-        state.finished.insert(self.task.id, finished);
-        while state.finished.len() > FINISHED_MAX {
-            state.finished.pop_first();
-        }
+        self.manager.results.put(finished).await;
     }
 }
 
 impl Drop for TaskGuard {
     fn drop(&mut self) {
-        self.manager.state.lock().running.remove(&self.task.id);
+        let mut state = self.manager.state.lock();
+        if state.running.get(&self.task.id).is_some_and(|listed| Arc::ptr_eq(listed, &self.task)) {
+            state.running.remove(&self.task.id);
+        }
+        drop(state);
         self.task.done.cancel();
     }
 }
@@ -294,8 +394,8 @@ mod tests {
         manager.list(&filter).iter().map(|task| task.action.clone()).collect()
     }
 
-    #[test]
-    fn a_request_is_listed_while_it_runs() {
+    #[tokio::test]
+    async fn a_request_is_listed_while_it_runs() {
         let manager = Arc::new(TaskManager::default());
         let search = context("indices:data/read/search");
         let guard = manager.begin(&search, true);
@@ -303,9 +403,11 @@ mod tests {
         manager.describe(search.task, || "indices[a]".to_owned());
         assert_eq!(actions(&manager, &[]).len(), 2);
         assert_eq!(actions(&manager, &["*read*", "x"]), ["indices:data/read/search"]);
-        assert!(matches!(manager.find(search.task), Some(Task::Running(info)) if info.description == "indices[a]" && info.cancellable));
+        let found = manager.find(search.task).await.unwrap();
+        assert!(matches!(found, Some(Task::Running(info)) if info.description == "indices[a]" && info.cancellable));
         drop((guard, other));
-        assert!(actions(&manager, &[]).is_empty() && manager.find(search.task).is_none());
+        assert_eq!(manager.usage()["indices:data/read/search"], Usage { begun: 1, running: 0 });
+        assert!(actions(&manager, &[]).is_empty() && manager.find(search.task).await.unwrap().is_none());
     }
 
     #[test]
@@ -345,20 +447,7 @@ mod tests {
         assert!(!manager.wait(&[id], clock::now()).await);
         drop(open);
         assert!(manager.wait(&[id], clock::now() + Duration::from_secs(30)).await);
-        let Some(Task::Finished(found)) = manager.find(id) else { panic!("it has ended") };
+        let Some(Task::Finished(found)) = manager.find(id).await.unwrap() else { panic!("it has ended") };
         assert_eq!((found.info.description.as_str(), found.outcome.unwrap()), ("Force-merge", json!({"done": true})));
-    }
-
-    #[test]
-    fn old_answers_make_room_for_new_ones() {
-        let manager = Arc::new(TaskManager::default());
-        let ids: Vec<u64> = (0..=FINISHED_MAX)
-            .map(|_| {
-                let guard = manager.begin(&context("x"), false);
-                guard.finish(Ok(Value::Null));
-                guard.task.id
-            })
-            .collect();
-        assert!(manager.find(ids[0]).is_none() && manager.find(ids[FINISHED_MAX]).is_some());
     }
 }

@@ -1,0 +1,39 @@
+//! `_cat/segment_replication`. Replicas index the operations themselves, and such indices have no rows in OpenSearch either.
+
+use super::{App, Call, Column, TABLE, Table, text, wants_help};
+use crate::rest::call::INDICES;
+use crate::rest::respond::Answer;
+use crate::rest::routes::Route;
+use http::Method;
+use tandem_common::{Action, Result};
+use tandem_node::action::IndicesOptions;
+use tandem_node::action::monitor::listing::{self, Unit};
+
+const COLUMNS: &[Column] = &[
+    text("shardId", &["s"], "index and shard"),
+    text("target_node", &["tnode"], "name of the replica's node"),
+    text("target_host", &["thost"], "host of the replica's node"),
+    text("checkpoints_behind", &["cpb"], "checkpoints that the replica lacks"),
+    text("bytes_behind", &["bb"], "bytes that the replica lacks"),
+    text("current_lag", &["clag"], "how long the replica has been behind"),
+    text("last_completed_lag", &["lcl"], "how long the replica last took to catch up"),
+    text("rejected_requests", &["rr"], "writes that were refused for the lag"),
+];
+
+/// The routes of this table.
+pub(super) fn routes() -> Vec<Route> {
+    let params: &[&[&str]] = &[TABLE, INDICES, &["active_only", "detailed", "shards", "index", "timeout"]];
+    ["/_cat/segment_replication", "/_cat/segment_replication/{index}"]
+        .into_iter()
+        .map(|path| Route::new(&[Method::GET], path, Action("indices:monitor/segment_replication"), params, table))
+        .collect()
+}
+
+async fn table(app: App, call: Call) -> Result<Answer> {
+    if wants_help(&call)? {
+        return Ok(Table::help(COLUMNS));
+    }
+    // A missing index is an error.
+    listing::count(&app.services, &call.indices(IndicesOptions::default())?, Unit::Index)?;
+    Table::new(COLUMNS, Vec::new()).answer(&call, &[])
+}

@@ -1,0 +1,43 @@
+//! Weighted routing and the decommissioning of zones. Neither can be set, so there is never any to show or to remove.
+
+use crate::rest::call::CLUSTER_MANAGER;
+use crate::rest::respond::Answer;
+use crate::rest::routes::Route;
+use crate::rest::{App, Call};
+use http::Method;
+use serde_json::json;
+use tandem_common::{Action, Error, Result};
+
+const WEIGHTS: &str = "/_cluster/routing/awareness/{attribute}/weights";
+const PARAMETERS: &[&[&str]] = &[CLUSTER_MANAGER];
+
+pub(super) fn routes() -> Vec<Route> {
+    let (get, put, delete): (&[Method], &[Method], &[Method]) = (&[Method::GET], &[Method::PUT], &[Method::DELETE]);
+    let (status, zone) = ("/_cluster/decommission/awareness/{attribute}/_status", "/_cluster/decommission/awareness/{attribute}/{value}");
+    let delete_weights = Action("cluster:admin/routing/awareness/weights/delete");
+    vec![
+        Route::new(get, WEIGHTS, Action("cluster:admin/routing/awareness/weights/get"), &[CLUSTER_MANAGER, &["local"]], nothing),
+        Route::new(put, WEIGHTS, Action("cluster:admin/routing/awareness/weights/put"), PARAMETERS, refuse_weights),
+        Route::new(delete, WEIGHTS, delete_weights, PARAMETERS, removed),
+        Route::new(delete, "/_cluster/routing/awareness/weights", delete_weights, PARAMETERS, removed),
+        Route::new(get, status, Action("cluster:admin/decommission/awareness/get"), PARAMETERS, nothing),
+        Route::new(put, zone, Action("cluster:admin/decommission/awareness/put"), PARAMETERS, refuse_decommission),
+        Route::new(delete, "/_cluster/decommission/awareness", Action("cluster:admin/decommission/awareness/delete"), PARAMETERS, removed),
+    ]
+}
+
+async fn nothing(_app: App, _call: Call) -> Result<Answer> {
+    Answer::ok(&json!({}))
+}
+
+async fn removed(_app: App, _call: Call) -> Result<Answer> {
+    Answer::acknowledged(true)
+}
+
+async fn refuse_weights(_app: App, _call: Call) -> Result<Answer> {
+    Err(Error::illegal_argument("weighted routing is not supported: searches go to the copies that answer fastest"))
+}
+
+async fn refuse_decommission(_app: App, _call: Call) -> Result<Answer> {
+    Err(Error::illegal_argument("decommissioning is not supported: empty a zone with [cluster.routing.allocation.exclude.*]"))
+}
