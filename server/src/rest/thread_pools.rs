@@ -2,8 +2,7 @@
 //!
 //! Tandem has one runtime and one pool for blocking work, both sized by the number of processors. OpenSearch's pools are listed with empty
 //! queues. The requests that a node coordinates count in the pool of their kind, and those refused for lack of memory as rejected.
-//! Only history reads for other clusters have a configured
-//! concurrency and a real queue.
+//! Only history reads for other clusters have a configured concurrency and a real queue.
 
 use serde_json::{Map, Value, json};
 use tandem_node::action::monitor::node_stats::NodeFigures;
