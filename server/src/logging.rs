@@ -16,8 +16,8 @@ use tracing_subscriber::{EnvFilter, Layer as _, Registry, reload};
 /// elsewhere.
 const DEFAULT_FILTER: &str = "info,openraft=off,h2=warn,hyper=warn,tantivy=warn";
 
-/// These logs have settings of their own that say what is written.
-const UNFILTERED: &str = "slowlog=trace,audit=info";
+/// The slow logs have settings of their own that say what is written.
+const UNFILTERED: &str = "slowlog=trace";
 
 /// The start of the target of every module of Tandem.
 const ROOT: &str = "tandem";
