@@ -12,6 +12,7 @@ fn a_user_copies_only_what_the_role_shows_and_never_writes_it_back() {
     let node = TestNode::start_secured(NODE, "reindex-roles", &[]);
     fill(&node, "shared", 6);
     fill(&node, "private", 1);
+    node.must(200, "PUT", "/shared/_alias/shared-alias", None);
     let some = json!({"range": {"n": {"lt": 3}}}).to_string();
     let role = json!({
         "cluster_permissions": ["cluster_composite_ops", "cluster_monitor", "indices:data/read/scroll*"],
@@ -40,7 +41,7 @@ fn a_user_copies_only_what_the_role_shows_and_never_writes_it_back() {
         (403, "/_reindex?wait_for_completion=false", copy("shared", "private")),
         (403, "/_reindex", redirected("private")),
         (403, "/private/_delete_by_query", everything.clone()),
-        (500, "/_reindex", redirected("shared")),
+        (500, "/_reindex", redirected("shared-alias")),
         (500, "/shared/_update_by_query", everything.clone()),
     ] {
         assert!(kim.must(status, "POST", target, Some(&body)).to_string().contains("security_exception"), "{target} {body}");

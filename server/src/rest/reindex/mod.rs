@@ -42,6 +42,15 @@ const QUERY: &[&str] = &[
     "conflicts",
     "track_total_hits",
     "allow_partial_search_results",
+    "explain",
+    "track_scores",
+    "seq_no_primary_term",
+    "stored_fields",
+    "docvalue_fields",
+    "batched_reduce_size",
+    "max_concurrent_shard_requests",
+    "pre_filter_shard_size",
+    "ccs_minimize_roundtrips",
 ];
 
 /// The default number of documents in a batch.
