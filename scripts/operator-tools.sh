@@ -16,8 +16,10 @@ url=http://127.0.0.1:$port
 
 mkdir -p "$home"
 # The two need different releases of the Python client.
-[[ -x $home/curator/bin/curator ]] || { python3 -m venv "$home/curator" && "$home/curator/bin/pip" -q install curator-opensearch==0.0.13; }
-[[ -x $home/benchmark/bin/osb ]] || { python3 -m venv "$home/benchmark" && "$home/benchmark/bin/pip" -q install opensearch-benchmark==2.4.0; }
+[[ -x $home/curator/bin/curator ]] ||
+  { python3 -m venv "$home/curator" && "$home/curator/bin/pip" -q install curator-opensearch==0.0.13 opensearch-py==2.6.0; }
+[[ -x $home/benchmark/bin/osb ]] ||
+  { python3 -m venv "$home/benchmark" && "$home/benchmark/bin/pip" -q install opensearch-benchmark==2.4.0; }
 [[ -d $home/exporter ]] ||
   (cd "$home" && apt-get download prometheus-elasticsearch-exporter && dpkg -x prometheus-elasticsearch-exporter_*.deb exporter)
 
@@ -37,7 +39,8 @@ documents() { seq "$1" | jq -c '{n: ., host: "host-\(. % 7)", message: "request 
 
 for day in 2020.01.01 2020.01.02 "$(date -u +%Y.%m.%d)"; do
   call PUT "/logs-$day" '{"settings": {"number_of_shards": 2, "number_of_replicas": 0}}' >/dev/null
-  documents 100 | sed 's/^/{"index":{}}\n/' | call POST "/logs-$day/_bulk?refresh" @- >/dev/null
+  # Two segments, so that there is something to merge.
+  for _ in 1 2; do documents 50 | sed 's/^/{"index":{}}\n/' | call POST "/logs-$day/_bulk?refresh" @- >/dev/null; done
 done
 call PUT /_snapshot/backup "{\"type\": \"fs\", \"settings\": {\"location\": \"$work/repo/backup\"}}" >/dev/null
 call PUT /rolled-000001 '{"settings": {"number_of_replicas": 0}, "aliases": {"rolled": {}}}' >/dev/null
@@ -47,27 +50,27 @@ cat >curator.yml <<END
 client: {hosts: [127.0.0.1], port: $port}
 logging: {loglevel: INFO}
 END
-cat >actions.yml <<'END'
+old="[{filtertype: pattern, kind: prefix, value: logs-},
+      {filtertype: age, source: name, direction: older, timestring: '%Y.%m.%d', unit: days, unit_count: 30}]"
+cat >actions.yml <<END
 actions:
   1:
     action: alias
     options: {name: old}
     add:
-      filters: &old
-        - {filtertype: pattern, kind: prefix, value: logs-}
-        - {filtertype: age, source: name, direction: older, timestring: '%Y.%m.%d', unit: days, unit_count: 30}
-  2: {action: forcemerge, options: {max_num_segments: 1}, filters: *old}
+      filters: $old
+  2: {action: forcemerge, options: {max_num_segments: 1}, filters: $old}
   3:
     action: reindex
     options: {wait_interval: 1, request_body: {source: {index: REINDEX_SELECTION}, dest: {index: archive}}}
-    filters: *old
-  4: {action: snapshot, options: {repository: backup, name: old, wait_interval: 1}, filters: *old}
-  5: {action: close, filters: *old}
-  6: {action: open, filters: *old}
-  7: {action: delete_indices, filters: *old}
+    filters: $old
+  4: {action: snapshot, options: {repository: backup, name: old, wait_interval: 1}, filters: $old}
+  5: {action: close, options: {skip_flush: true}, filters: $old}
+  6: {action: open, filters: $old}
+  7: {action: delete_indices, filters: $old}
   8:
     action: restore
-    options: {repository: backup, indices: [logs-2020.01.01], rename_pattern: 'logs-(.+)', rename_replacement: 'back-$1', wait_interval: 1}
+    options: {repository: backup, indices: [logs-2020.01.01], rename_pattern: 'logs-(.+)', rename_replacement: 'back-\$1', wait_interval: 1}
     filters: [{filtertype: state, state: SUCCESS}]
   9: {action: rollover, options: {name: rolled, conditions: {max_docs: 1}, extra_settings: {index.number_of_replicas: 0}}}
   10:
@@ -80,7 +83,7 @@ actions:
     filters: [{filtertype: pattern, kind: prefix, value: back-}]
   12: {action: delete_snapshots, options: {repository: backup}, filters: [{filtertype: pattern, kind: prefix, value: old}]}
 END
-"$home/curator/bin/curator" --config curator.yml actions.yml >curator.log 2>&1 || { tail -n 20 curator.log >&2; die "curator failed"; }
+"$home/curator/bin/curator" --config curator.yml actions.yml >curator.log 2>&1 || { tail -n 5 curator.log >&2; die "curator failed"; }
 same "curator: indices" "archive back-2020.01.01-shrink logs-$day rolled-000001 rolled-000002" "$(call GET '/_cat/indices?h=i&s=i' | xargs)"
 call POST /_refresh >/dev/null
 same "curator: documents reindexed, and restored and shrunk" "200 100" "$(count archive) $(count back-2020.01.01-shrink)"
