@@ -35,6 +35,9 @@ fn a_task_is_cancelled_or_hurried_from_another_node() {
         assert_eq!(here.must(200, "GET", &format!("/{index}/_count"), None)["count"], created);
     }
     assert_eq!(here.must(200, "GET", "/from/_stats/search", None)["_all"]["total"]["search"]["scroll_current"], 0);
+    for node in here.must(200, "GET", "/_nodes/stats/transport", None)["nodes"].as_object().unwrap().values() {
+        assert!(node["transport"]["rx_size_in_bytes"].as_u64() > Some(0), "{node}");
+    }
 }
 
 #[test]
