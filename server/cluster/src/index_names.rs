@@ -1,4 +1,4 @@
-//! Index expressions: names, aliases, wildcards, exclusions, to concrete indices.
+//! Index expressions: names, aliases, data streams, wildcards, exclusions, to concrete indices.
 
 use crate::state::{ClusterState, IndexMetadata, IndexState};
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ pub struct NameOptions {
     pub expand_closed: bool,
     /// Wildcards match hidden indices.
     pub expand_hidden: bool,
-    /// Aliases count as names (not so for deleting).
+    /// Aliases and data streams count as names (not so for deleting).
     pub resolve_aliases: bool,
     /// A closed index is an error, whatever it was named by.
     pub forbid_closed: bool,
@@ -52,6 +52,28 @@ impl NameOptions {
 /// `index_not_found_exception` for a concrete name, or for a wildcard when nothing may not be allowed;
 /// `index_closed_exception`.
 pub fn resolve(state: &ClusterState, names: &[String], options: NameOptions) -> Result<Vec<Arc<IndexMetadata>>> {
+    resolve_with(state, names, options, if options.resolve_aliases { Streams::Count } else { Streams::Unknown })
+}
+
+/// As [`resolve`], for the requests to which the name of a data stream means nothing.
+///
+/// # Errors
+/// As [`resolve`].
+pub fn resolve_without_streams(state: &ClusterState, names: &[String], options: NameOptions) -> Result<Vec<Arc<IndexMetadata>>> {
+    resolve_with(state, names, options, Streams::Unknown)
+}
+
+/// Whether the name of a data stream stands for its backing indices.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Streams {
+    Count,
+    Unknown,
+}
+
+fn resolve_with(state: &ClusterState, names: &[String], options: NameOptions, streams: Streams) -> Result<Vec<Arc<IndexMetadata>>> {
+    let by_stream = |index: &IndexMetadata, pattern: &str| {
+        streams == Streams::Count && state.data_stream_of(&index.name).is_some_and(|(stream, _)| matches(pattern, stream))
+    };
     let mut found: BTreeMap<String, Arc<IndexMetadata>> = BTreeMap::new();
     let all = names.is_empty() || names.iter().all(|name| name == "_all");
     let everything = ["*".to_owned()];
@@ -63,19 +85,26 @@ pub fn resolve(state: &ClusterState, names: &[String], options: NameOptions) -> 
         if let Some(excluded) = part.strip_prefix('-')
             && wildcard_seen
         {
-            found.retain(|name, index| !(matches(excluded, name) || excluded.contains('*') && is_matched(index, excluded, options)));
+            found.retain(|name, index| {
+                !(matches(excluded, name) || by_stream(index, excluded) || excluded.contains('*') && is_matched(index, excluded, options))
+            });
             continue;
         }
         if part.contains('*') {
             wildcard_seen = true;
-            let mut matched = state.indices.values().filter(|index| is_matched(index, part, options)).peekable();
+            let is_meant =
+                |index: &IndexMetadata| is_matched(index, part, options) || options.expands(index.state) && by_stream(index, part);
+            let mut matched = state.indices.values().filter(|index| is_meant(index)).peekable();
             if matched.peek().is_none() && !options.allow_no_indices {
                 return Err(Error::IndexNotFound { index: part.clone() });
             }
             found.extend(matched.map(|index| (index.name.clone(), Arc::clone(index))));
             continue;
         }
-        named(state, part, options, &mut found)?;
+        match state.data_streams.get(part).filter(|_| streams == Streams::Count) {
+            Some(stream) => found.extend(state.backing_indices(stream).map(|index| (index.name.clone(), Arc::clone(index)))),
+            None => named(state, part, options, &mut found)?,
+        }
     }
     // What was left out again does not matter any more.
     let admit = |index: Arc<IndexMetadata>| options.admits(&index).map(|is_meant| is_meant.then_some(index)).transpose();
@@ -123,13 +152,47 @@ fn is_matched(index: &IndexMetadata, pattern: &str, options: NameOptions) -> boo
     options.expands(index.state) && (by_name || options.resolve_aliases && by_alias())
 }
 
-/// The one index that a write to `name` goes to: the index itself, an alias's only index, or its write index.
+/// Whether an index, an alias or a data stream has this name.
+pub fn exists(state: &ClusterState, name: &str) -> bool {
+    state.indices.contains_key(name) || state.data_streams.contains_key(name) || !state.alias(name).is_empty()
+}
+
+/// Refuses a name for a new index that is in use.
+///
+/// # Errors
+/// `resource_already_exists_exception` for that of an index, else `invalid_index_name_exception`.
+pub fn refuse_taken(state: &ClusterState, name: &str) -> Result<()> {
+    if let Some(existing) = state.indices.get(name) {
+        return Err(Error::ResourceAlreadyExists { index: name.to_owned(), uuid: existing.uuid.clone() });
+    }
+    let detail = if state.data_streams.contains_key(name) {
+        "already exists as data stream"
+    } else if !state.alias(name).is_empty() {
+        "already exists as alias"
+    } else {
+        return Ok(());
+    };
+    Err(Error::InvalidIndexName { name: name.to_owned(), detail: detail.into() })
+}
+
+/// The error for a data stream and an index or alias of one name.
+pub(crate) fn name_clash(name: &str) -> Error {
+    let reason = format!(
+        "index, alias, and data stream names need to be unique, but the following duplicates were found [{name} conflicts with data stream]"
+    );
+    Error::IllegalState { reason }
+}
+
+/// The one index that a write to `name` goes to: the index itself, an alias's only index, or the write index of an alias or data stream.
 ///
 /// # Errors
 /// `index_not_found_exception`; an alias of several indices without a write index.
 pub fn write_index<'a>(state: &'a ClusterState, name: &str) -> Result<&'a Arc<IndexMetadata>> {
     if let Some(index) = state.indices.get(name) {
         return Ok(index);
+    }
+    if let Some(index) = state.data_streams.get(name).and_then(|stream| stream.write_index()) {
+        return state.index(index);
     }
     let aliased = state.alias(name);
     let writes = |index: &IndexMetadata| index.aliases.get(name).is_some_and(|alias| alias.is_write_index == Some(true));

@@ -6,6 +6,7 @@
 pub mod allocation;
 pub mod command;
 mod coordination;
+pub mod document_routing;
 mod facts;
 pub mod index_names;
 mod nesting;

@@ -11,7 +11,7 @@ use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_common::{Action, Context, Error, Result};
 use tandem_node::action::admin::broadcast::{self, BroadcastAction};
-use tandem_node::action::admin::create_index::{self, CreateIndexRequest};
+use tandem_node::action::admin::create_index::{self, CreateIndexRequest, CreateIndexResponse};
 use tandem_node::action::admin::get_index::{self, IndexDescription};
 use tandem_node::action::admin::{delete_index, open_close, put_mapping};
 use tandem_node::action::{IndexNames, IndicesOptions, Services};
@@ -67,17 +67,19 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn create_index(app: App, call: Call) -> Result<Answer> {
+    // The index remembers its date math, so that a rollover can name the next one.
+    let written = call.values.get("provided_index").cloned();
     let request = CreateIndexRequest {
-        index: call.value("index").to_owned(),
+        index: written.unwrap_or_else(|| call.value("index").to_owned()),
         body: call.json_map()?.unwrap_or(Value::Null),
         wait_for_active_shards: call.active_shards()?,
     };
-    let created = create_index::execute(&app.services, &call.context, request).await?;
-    Answer::ok(&json!({
-        "acknowledged": created.acknowledged,
-        "shards_acknowledged": created.shards_acknowledged,
-        "index": created.index,
-    }))
+    Answer::ok(&created_json(&create_index::execute(&app.services, &call.context, request).await?))
+}
+
+/// The response to a request that has created an index.
+pub(super) fn created_json(created: &CreateIndexResponse) -> Value {
+    json!({"acknowledged": created.acknowledged, "shards_acknowledged": created.shards_acknowledged, "index": created.index})
 }
 
 async fn open_indices(app: App, call: Call) -> Result<Answer> {
@@ -128,6 +130,7 @@ async fn get(app: App, call: Call) -> Result<Answer> {
         parts.insert("aliases".into(), index.aliases.clone());
         parts.insert("mappings".into(), index.mappings.clone());
         parts.extend(super::settings::parts(&index.settings, with_defaults.then(|| index.defaults()), flat));
+        parts.extend(index.data_stream.as_deref().map(|stream| ("data_stream".to_owned(), Value::from(stream))));
         Value::Object(parts)
     };
     Answer::ok(&found.iter().map(|index| (index.index.clone(), shown(index))).collect::<Map<_, _>>())
@@ -159,9 +162,11 @@ async fn field_mapping(app: App, call: Call) -> Result<Answer> {
 }
 
 async fn change_mapping(app: App, call: Call) -> Result<Answer> {
-    call.refuse_true("write_index_only")?;
     let body = call.json_map()?.ok_or_else(|| Error::parse("request body is required"))?;
-    let indices = call.indices(OPEN_AND_CLOSED_TO_CHANGE)?;
+    let mut indices = call.indices(OPEN_AND_CLOSED_TO_CHANGE)?;
+    if call.params.bool("write_index_only", false)? {
+        indices = put_mapping::write_indices(&app.services, indices)?;
+    }
     Answer::acknowledged(put_mapping::execute(&app.services, &call.context, indices, body).await?.acknowledged)
 }
 
@@ -201,7 +206,7 @@ async fn force_merge(app: App, call: Call) -> Result<Answer> {
 }
 
 /// Runs `work` as a background task, and responds with the task id.
-fn detached<F: Future<Output = Result<Value>> + Send + 'static>(
+pub(super) fn detached<F: Future<Output = Result<Value>> + Send + 'static>(
     app: &App,
     call: &Call,
     description: String,

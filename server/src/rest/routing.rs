@@ -91,11 +91,18 @@ async fn resolve(app: App, call: Call) -> Result<Answer> {
             body["aliases"] = index.aliases.clone().into();
         }
         body["attributes"] = index.attributes.clone().into();
+        if let Some(stream) = &index.data_stream {
+            body["data_stream"] = stream.as_str().into();
+        }
         body
     };
     let aliases: Vec<Value> = found.aliases.iter().map(|(name, indices)| json!({"name": name, "indices": indices})).collect();
+    let streams = found.data_streams.iter();
+    let streams: Vec<Value> = streams
+        .map(|(name, stream)| json!({"name": name, "backing_indices": stream.indices, "timestamp_field": stream.timestamp_field}))
+        .collect();
     Answer::ok(&json!({
-        "indices": found.indices.iter().map(index_json).collect::<Vec<_>>(), "aliases": aliases, "data_streams": [],
+        "indices": found.indices.iter().map(index_json).collect::<Vec<_>>(), "aliases": aliases, "data_streams": streams,
     }))
 }
 

@@ -183,6 +183,9 @@ pub(super) fn composable_json(template: &IndexTemplate) -> Value {
     fields.extend(template.priority.map(|priority| ("priority".to_owned(), priority.into())));
     fields.extend(template.version.map(|version| ("version".to_owned(), version.into())));
     fields.extend(template.meta.clone().map(|meta| ("_meta".to_owned(), meta)));
+    if let Some(stream) = &template.data_stream {
+        fields.insert("data_stream".into(), json!({"timestamp_field": {"name": stream.timestamp_field}}));
+    }
     Value::Object(fields)
 }
 

@@ -1,6 +1,7 @@
 //! Aliases come and go, several changes at once: all of them or none.
 
 use super::DeleteIndex;
+use crate::index_names;
 use crate::state::{AliasMetadata, ClusterState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -79,6 +80,9 @@ fn index_mut<'a>(state: &'a mut ClusterState, uuid: &IndexUuid) -> Result<&'a mu
 fn check(state: &ClusterState, alias: &str) -> Result<()> {
     if let Some(index) = state.indices.get(alias) {
         return Err(Error::AliasIsIndex { name: alias.to_owned(), uuid: index.uuid.clone() });
+    }
+    if state.data_streams.contains_key(alias) {
+        return Err(index_names::name_clash(alias));
     }
     let with = |wanted: fn(&AliasMetadata) -> bool, is: bool| -> Vec<&str> {
         let of = state.alias(alias).into_iter();

@@ -2,6 +2,7 @@
 
 use super::{Facts, replicas};
 use crate::allocation::{Scope, allocate};
+use crate::index_names;
 use crate::state::{AliasMetadata, ClusterState, IndexMetadata, IndexOrigin, IndexRouting, IndexState, ShardMetadata, ShardRouting};
 use crate::state::{Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
@@ -33,11 +34,9 @@ pub struct CreateIndex {
 
 impl CreateIndex {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
-        if let Some(existing) = state.indices.get(&self.name) {
-            return Err(Error::ResourceAlreadyExists { index: self.name.clone(), uuid: existing.uuid.clone() });
-        }
-        if !state.alias(&self.name).is_empty() {
-            return Err(Error::InvalidIndexName { name: self.name.clone(), detail: "already exists as alias".into() });
+        index_names::refuse_taken(state, &self.name)?;
+        if let Some(alias) = self.aliases.keys().find(|alias| state.data_streams.contains_key(*alias)) {
+            return Err(index_names::name_clash(alias));
         }
         if let Some(index) = self.aliases.keys().find_map(|alias| state.indices.get(alias)) {
             return Err(Error::AliasIsIndex { name: index.name.clone(), uuid: index.uuid.clone() });
@@ -54,6 +53,7 @@ impl CreateIndex {
             mapping: Arc::new(self.mapping.clone()),
             aliases: self.aliases.clone(),
             aliases_version: 1,
+            rollover_info: BTreeMap::new(),
             origin: self.origin.clone(),
             shards: self.histories.iter().map(shard).collect(),
         };
@@ -65,6 +65,9 @@ impl CreateIndex {
         let routing = IndexRouting { index: self.name.clone(), shards: self.histories.iter().map(|_| copies()).collect() };
         state.routing.insert(self.uuid.clone(), Arc::new(routing));
         state.indices.insert(self.name.clone(), Arc::new(index));
+        if matches!(self.origin, IndexOrigin::Leader { .. }) {
+            state.adopt_backing_index(&self.name);
+        }
         allocate(state, facts, Scope::Index(&self.uuid));
         Ok(())
     }

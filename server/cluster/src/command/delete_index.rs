@@ -1,8 +1,9 @@
 //! Indices go, by identity: a name that was used again meanwhile is not touched.
 
-use crate::state::ClusterState;
+use super::streams::refuse_sources_in_use;
+use crate::state::{ClusterState, IndexOrigin};
 use serde::{Deserialize, Serialize};
-use tandem_common::{IndexUuid, Result};
+use tandem_common::{Error, IndexUuid, Result};
 
 /// Deletes indices.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -13,8 +14,28 @@ pub struct DeleteIndex {
 
 impl DeleteIndex {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
-        state.indices.retain(|_, index| !self.uuids.contains(&index.uuid));
+        // A follower takes no writes, and must be free to go when its leader does.
+        let indices = self.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid));
+        for index in indices.filter(|index| !matches!(index.origin, IndexOrigin::Leader { .. })) {
+            if let Some(stream) = state.stream_writing_to(&index.name) {
+                let name = &index.name;
+                return Err(Error::illegal_argument(format!(
+                    "index [{name}] is the write index for data stream [{stream}] and cannot be deleted"
+                )));
+            }
+        }
+        self.remove(state)
+    }
+
+    /// Deletes the indices even if a data stream writes to one of them.
+    pub(super) fn remove(&self, state: &mut ClusterState) -> Result<()> {
+        state.check_delete_during_snapshots(&self.uuids)?;
+        refuse_sources_in_use(state, &self.uuids, "deleted")?;
         for uuid in &self.uuids {
+            if let Some(name) = state.index_by_uuid(uuid).map(|index| index.name.clone()) {
+                state.indices.remove(&name);
+                state.release_backing_index(&name);
+            }
             state.routing.remove(uuid);
         }
         Ok(())

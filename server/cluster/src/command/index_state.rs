@@ -1,12 +1,13 @@
 //! Opens and closes indices.
 
 use super::Facts;
+use super::streams::refuse_sources_in_use;
 use crate::allocation::{Scope, allocate};
 use crate::state::{ClusterState, IndexState, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::VERIFIED_BEFORE_CLOSE;
-use tandem_common::{IndexUuid, Result};
+use tandem_common::{Error, IndexUuid, Result};
 
 /// Opens or closes indices.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -18,10 +19,22 @@ pub struct SetIndexState {
 }
 
 impl SetIndexState {
+    fn check_closing(&self, state: &ClusterState) -> Result<()> {
+        let names = self.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)).map(|index| index.name.as_str());
+        let written: Vec<&str> = names.filter(|name| state.stream_writing_to(name).is_some()).collect();
+        if !written.is_empty() {
+            return Err(Error::illegal_argument(format!("cannot close the following data stream write indices [{}]", written.join(","))));
+        }
+        state.check_close_during_snapshots(&self.uuids)?;
+        refuse_sources_in_use(state, &self.uuids, "closed")
+    }
+
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let changing = state.indices.values().filter(|index| self.uuids.contains(&index.uuid) && index.state != self.state);
         if self.state == IndexState::Open {
             state.check_shards_limit(changing.map(|index| index.copies_configured()).sum())?;
+        } else {
+            self.check_closing(state)?;
         }
         let mut opened = Vec::new();
         for index in state.indices.values_mut().filter(|index| self.uuids.contains(&index.uuid) && index.state != self.state) {

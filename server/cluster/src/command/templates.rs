@@ -2,7 +2,7 @@
 
 use crate::state::{ClusterState, ComponentTemplate, IndexTemplate, LegacyTemplate, Templates};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::pattern::matches;
 use tandem_common::{Error, Result};
@@ -52,6 +52,9 @@ pub struct DeleteTemplates {
 impl PutTemplate {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         self.check(&state.templates)?;
+        if let NewTemplate::Composable(template) = &self.template {
+            refuse_orphaned_streams(&self.name, template, state)?;
+        }
         let (name, templates) = (self.name.clone(), Arc::make_mut(&mut state.templates));
         match &self.template {
             NewTemplate::Component(template) => drop(templates.components.insert(name, Arc::new(template.clone()))),
@@ -86,6 +89,28 @@ impl PutTemplate {
     }
 }
 
+/// Refuses a template after which a data stream could no longer be rolled over.
+fn refuse_orphaned_streams(name: &str, template: &IndexTemplate, state: &ClusterState) -> Result<()> {
+    if state.data_streams.is_empty() {
+        return Ok(());
+    }
+    let mut changed = Templates::clone(&state.templates);
+    changed.composable.insert(name.to_owned(), Arc::new(template.clone()));
+    let loses = |stream: &&str| state.templates.for_stream(stream).is_ok() && changed.for_stream(stream).is_err();
+    let orphans: Vec<&str> = state.data_streams.keys().map(String::as_str).filter(loses).collect();
+    if orphans.is_empty() {
+        return Ok(());
+    }
+    Err(Error::illegal_argument(format!(
+        "composable template [{name}] with index patterns [{}], priority [{}] {}would cause data streams [{}] to no longer match a data \
+         stream template",
+        template.index_patterns.join(", "),
+        template.priority.map_or_else(|| "null".to_owned(), |priority| priority.to_string()),
+        if template.data_stream.is_none() { "and no data stream configuration " } else { "" },
+        orphans.join(", ")
+    )))
+}
+
 fn refuse_missing_components(name: &str, template: &IndexTemplate, templates: &Templates) -> Result<()> {
     let missing: Vec<&str> =
         template.components().iter().filter(|component| !templates.components.contains_key(*component)).map(String::as_str).collect();
@@ -116,6 +141,9 @@ fn refuse_same_priority(name: &str, template: &IndexTemplate, templates: &Templa
 
 impl DeleteTemplates {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        if self.kind == TemplateKind::Composable {
+            refuse_used_by_streams(&self.named(&state.templates.composable)?, state)?;
+        }
         let templates = Arc::make_mut(&mut state.templates);
         match self.kind {
             TemplateKind::Component => {
@@ -143,6 +171,25 @@ impl DeleteTemplates {
         }
         Ok(names)
     }
+}
+
+fn refuse_used_by_streams(names: &[String], state: &ClusterState) -> Result<()> {
+    let (mut used, mut users) = (BTreeSet::new(), Vec::new());
+    for stream in state.data_streams.keys() {
+        let template = state.templates.composable_for(stream, false);
+        if let Some((name, _)) = template.filter(|(name, template)| names.contains(name) && template.data_stream.is_some()) {
+            used.insert(name.as_str());
+            users.push(stream.as_str());
+        }
+    }
+    if users.is_empty() {
+        return Ok(());
+    }
+    Err(Error::illegal_argument(format!(
+        "unable to remove composable templates [{}] as they are in use by a data streams [{}]",
+        Vec::from_iter(used).join(", "),
+        users.join(", ")
+    )))
 }
 
 fn refuse_in_use(names: &[String], templates: &Templates) -> Result<()> {

@@ -1,6 +1,16 @@
-//! Data streams.
+//! Data streams, and what an index remembers of its rollovers.
+//!
+//! A backing index has the name of its stream in its own name and the timestamp field in its mapping. So a follower cluster and a restore
+//! rebuild a stream from its indices alone.
 
+use super::{ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The start of the name of every backing index.
+const BACKING_PREFIX: &str = ".ds-";
 
 /// A data stream.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -11,4 +21,120 @@ pub struct DataStream {
     pub generation: u64,
     /// The field that every document must have.
     pub timestamp_field: String,
+}
+
+/// The `data_stream` section of a composable template.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataStreamTemplate {
+    /// The field that every document must have.
+    pub timestamp_field: String,
+}
+
+/// When and why an index was rolled over.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RolloverInfo {
+    /// Epoch milliseconds.
+    pub time: i64,
+    /// The limits that the index had reached, by the name of their condition.
+    pub met_conditions: BTreeMap<String, String>,
+}
+
+impl RolloverInfo {
+    /// As the cluster state API shows it.
+    pub fn to_json(&self) -> Value {
+        let shown = |(name, limit): (&String, &String)| (name.clone(), limit.parse::<i64>().map_or_else(|_| json!(limit), Value::from));
+        json!({"met_conditions": self.met_conditions.iter().map(shown).collect::<Map<_, _>>(), "time": self.time})
+    }
+}
+
+impl DataStream {
+    /// The name of the index that takes the writes.
+    pub fn write_index(&self) -> Option<&str> {
+        self.indices.last().map(String::as_str)
+    }
+
+    /// Restores the order of the indices and the generation after the list has changed.
+    fn settle(&mut self) {
+        let generation = |name: &str| split_backing_name(name).map_or(0, |(_, generation)| generation);
+        self.indices.sort_by_key(|name| generation(name));
+        self.indices.dedup();
+        self.generation = self.write_index().map_or(0, generation);
+    }
+}
+
+/// Returns the name of a stream's backing index.
+pub fn backing_index_name(stream: &str, generation: u64) -> String {
+    format!("{BACKING_PREFIX}{stream}-{generation:06}")
+}
+
+/// Returns the stream and the generation in a name that [`backing_index_name`] could have made.
+pub fn split_backing_name(index: &str) -> Option<(&str, u64)> {
+    let (stream, digits) = index.strip_prefix(BACKING_PREFIX)?.rsplit_once('-')?;
+    let generation: u64 = digits.parse().ok()?;
+    (!stream.is_empty() && format!("{generation:06}") == digits).then_some((stream, generation))
+}
+
+impl IndexMetadata {
+    /// Returns the stream for which this index was created, in whichever cluster.
+    pub fn backed_stream(&self) -> Option<&str> {
+        self.mapping.timestamp_field().and(split_backing_name(&self.name)).map(|(stream, _)| stream)
+    }
+}
+
+impl ClusterState {
+    /// Returns the data stream that an index belongs to, and its name.
+    pub fn data_stream_of(&self, index: &str) -> Option<(&String, &Arc<DataStream>)> {
+        let found = self.data_streams.get_key_value(split_backing_name(index)?.0);
+        found.filter(|(_, stream)| stream.indices.iter().any(|name| name == index))
+    }
+
+    /// Returns the name of the data stream whose writes go to this index.
+    pub fn stream_writing_to(&self, index: &str) -> Option<&String> {
+        self.data_stream_of(index).filter(|(_, stream)| stream.write_index() == Some(index)).map(|(name, _)| name)
+    }
+
+    /// Returns the backing indices of a stream, oldest first.
+    pub fn backing_indices<'a>(&'a self, stream: &'a DataStream) -> impl Iterator<Item = &'a Arc<IndexMetadata>> {
+        stream.indices.iter().filter_map(|name| self.indices.get(name))
+    }
+
+    /// Adds a backing index to its stream, which is created if need be. Does nothing for another index, or if an index or an alias has the
+    /// name of the stream.
+    pub(crate) fn adopt_backing_index(&mut self, index: &str) {
+        let Some(metadata) = self.indices.get(index).cloned() else { return };
+        let (Some(name), Some(field)) = (metadata.backed_stream(), metadata.mapping.timestamp_field()) else { return };
+        if self.feature_level < 4 || self.indices.contains_key(name) || !self.alias(name).is_empty() {
+            return;
+        }
+        let new = || Arc::new(DataStream { timestamp_field: field.to_owned(), ..DataStream::default() });
+        let stream = Arc::make_mut(self.data_streams.entry(name.to_owned()).or_insert_with(new));
+        stream.indices.push(index.to_owned());
+        stream.settle();
+    }
+
+    /// Takes an index out of its stream, if it has one. The stream ends with its last index.
+    pub(crate) fn release_backing_index(&mut self, index: &str) {
+        let Some((name, _)) = split_backing_name(index) else { return };
+        let Some(stream) = self.data_streams.get_mut(name).map(Arc::make_mut) else { return };
+        stream.indices.retain(|other| other != index);
+        stream.settle();
+        if stream.indices.is_empty() {
+            self.data_streams.remove(name);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_backing_name_tells_its_stream_and_generation() {
+        for (stream, generation) in [("logs", 1), ("a-000001", 12), ("b", 1_234_567)] {
+            assert_eq!(split_backing_name(&backing_index_name(stream, generation)), Some((stream, generation)));
+        }
+        for other in ["logs-000001", ".ds-logs-1", ".ds-logs-0000001", ".ds--000001", ".ds-logs-+00001", ".ds-logs"] {
+            assert_eq!(split_backing_name(other), None, "{other}");
+        }
+    }
 }

@@ -3,12 +3,13 @@
 //! This module has only the data, and selects the templates for a name. The code that creates an index merges the mappings of the layers.
 
 use super::AliasMetadata;
+use super::streams::DataStreamTemplate;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::Settings;
-use tandem_common::pattern::matches;
+use tandem_common::pattern::{matches, overlap};
+use tandem_common::{Error, Result, Settings};
 
 /// Every template, by name.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -58,6 +59,9 @@ pub struct IndexTemplate {
     pub version: Option<i64>,
     /// For its owner.
     pub meta: Option<Value>,
+    /// Set if the names are those of data streams, not of indices.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_stream: Option<DataStreamTemplate>,
 }
 
 /// A legacy template.
@@ -118,6 +122,20 @@ impl Templates {
         self.composable.iter().filter(fits).max_by_key(|(_, template)| template.priority_or_zero())
     }
 
+    /// Returns the template of the data stream with this name, and its `data_stream` section.
+    ///
+    /// # Errors
+    /// No composable template applies, or the one that does is for indices.
+    pub fn for_stream(&self, stream: &str) -> Result<(&IndexTemplate, &DataStreamTemplate)> {
+        let Some((name, template)) = self.composable_for(stream, false) else {
+            return Err(Error::illegal_argument(format!("no matching index template found for data stream [{stream}]")));
+        };
+        let template: &IndexTemplate = template;
+        template.data_stream.as_ref().map(|section| (template, section)).ok_or_else(|| {
+            Error::illegal_argument(format!("matching index template [{name}] for data stream [{stream}] has no data stream template"))
+        })
+    }
+
     /// What a composable template and its components contribute; a component that is not there contributes nothing.
     pub fn layers_of(&self, template: &IndexTemplate) -> Layers {
         let mut layers = Layers::default();
@@ -145,6 +163,15 @@ impl Templates {
         layers
     }
 
+    /// Returns the name of a template that gives a new index this alias.
+    pub fn giving_alias(&self, index: &str, hidden: bool, alias: &str) -> Option<&String> {
+        if let Some((name, template)) = self.composable_for(index, hidden) {
+            return self.layers_of(template).aliases.contains_key(alias).then_some(name);
+        }
+        let gives = |template: &LegacyTemplate| applies(&template.index_patterns, index, hidden) && template.aliases.contains_key(alias);
+        self.legacy.iter().find(|(_, template)| gives(template)).map(|(name, _)| name)
+    }
+
     /// The composable templates, other than `name`, whose patterns overlap these.
     pub fn composable_like(&self, name: &str, patterns: &[String]) -> Vec<(&String, &Arc<IndexTemplate>)> {
         let like = |(other, template): &(&String, &Arc<IndexTemplate>)| *other != name && any_overlap(patterns, &template.index_patterns);
@@ -165,58 +192,10 @@ fn any_overlap(ours: &[String], theirs: &[String]) -> bool {
     ours.iter().any(|one| theirs.iter().any(|other| overlap(one, other)))
 }
 
-/// Whether some name fits both patterns.
-fn overlap(one: &str, other: &str) -> bool {
-    let (one, other): (Vec<char>, Vec<char>) = (one.chars().collect(), other.chars().collect());
-    // `reached[j]`: whether the ends of both, from here on, have a name in common; filled from the back.
-    let mut reached = vec![false; other.len() + 1];
-    for i in (0..=one.len()).rev() {
-        let below = reached.clone();
-        for j in (0..=other.len()).rev() {
-            let right = reached.get(j + 1).copied().unwrap_or(false);
-            let (down, diagonal) = (below.get(j).copied().unwrap_or(false), below.get(j + 1).copied().unwrap_or(false));
-            let common = match (one.get(i), other.get(j)) {
-                (None, None) => true,
-                // A `*` matches nothing, or one more character of the other pattern.
-                (Some('*'), Some(_)) | (Some(_), Some('*')) => down || right,
-                (Some('*'), None) => down,
-                (None, Some('*')) => right,
-                (Some(a), Some(b)) => a == b && diagonal,
-                (Some(_), None) | (None, Some(_)) => false,
-            };
-            if let Some(slot) = reached.get_mut(j) {
-                *slot = common;
-            }
-        }
-    }
-    reached.first().copied().unwrap_or(false)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use serde_json::json;
-
-    #[test]
-    fn patterns_overlap_when_a_name_fits_both() {
-        for (one, other, expected) in [
-            ("a*", "ab*", true),
-            ("a*", "b*", false),
-            ("*x", "a*", true),
-            ("a", "a", true),
-            ("a", "b", false),
-            ("a", "a*", true),
-            ("*", "anything", true),
-            ("a*c", "ab", false),
-            ("a*c", "*b*", true),
-            ("logs-*-x", "logs-a*", true),
-            ("logs-*-x", "logs-a*y", false),
-            ("", "*", true),
-            ("", "a", false),
-        ] {
-            assert_eq!((overlap(one, other), overlap(other, one)), (expected, expected), "{one} {other}");
-        }
-    }
 
     fn setting(key: &str, value: &str) -> Settings {
         let mut settings = Settings::new();

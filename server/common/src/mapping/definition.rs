@@ -5,7 +5,7 @@ use super::field_types::{
 };
 use super::parameter_values::read_parameter;
 use super::rules::MappingRules;
-use super::{Dynamic, Nested, RootOptions, dynamic};
+use super::{Dynamic, Nested, RootOptions, dynamic, timestamp};
 use crate::error::{Error, Result};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -18,6 +18,7 @@ pub(super) struct Definition {
     /// Which metadata fields the request mentions.
     pub(super) mentions_source: bool,
     pub(super) mentions_routing: bool,
+    pub(super) mentions_timestamp: bool,
 }
 
 #[derive(Debug)]
@@ -130,6 +131,10 @@ impl Definition {
                 }
                 "dynamic_templates" => definition.options.dynamic_templates = Some(dynamic::check_templates(value)?),
                 "_source" | "_routing" | "_field_names" => definition.parse_metadata(key, value)?,
+                timestamp::KEY => {
+                    definition.options.timestamp_field = timestamp::parse(value)?;
+                    definition.mentions_timestamp = true;
+                }
                 _ => unsupported.push(format!("[{key} : {}]", java_value(value))),
             }
         }

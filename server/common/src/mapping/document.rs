@@ -76,6 +76,9 @@ impl Mapping {
         if let Some(error) = broken {
             return Err(failed_to_parse(error));
         }
+        if strict {
+            self.check_timestamp(&reader.out).map_err(failed_to_parse)?;
+        }
         if reader.additions.is_empty() {
             return Ok(reader.out);
         }

@@ -47,6 +47,11 @@ impl Mapping {
         merged.leaves = leaves;
         merged.add_parent_ids(version)?;
         merged.merge_options(&definition.options, (definition.mentions_source, definition.mentions_routing), is_new)?;
+        if is_new {
+            merged.options.timestamp_field = definition.options.timestamp_field;
+        } else if definition.mentions_timestamp {
+            merged.refuse_other_timestamp(definition.options.timestamp_field.as_deref())?;
+        }
         merged.check_limits(rules)?;
         merged.check_references()?;
         if merged != *self {

@@ -19,9 +19,11 @@ pub mod field_types;
 pub mod geometry;
 mod leaf;
 mod merge;
+mod narrow;
 mod parameter_values;
 mod render;
 mod rules;
+mod timestamp;
 
 pub use crate::json::java_double;
 pub use capabilities::FieldCapability;
@@ -30,6 +32,7 @@ pub use feature_level::level_3_feature;
 pub use field_types::{FieldType, RangeBounds};
 pub use leaf::{IndexOptions, LeafField, LeafOptions};
 pub use rules::{ANALYSIS_LANGUAGES, MappingRules};
+pub use timestamp::{TIMESTAMP_FIELD, timestamp_layers};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -84,6 +87,8 @@ struct RootOptions {
     dynamic_templates: Option<Vec<Value>>,
     date_detection: Option<bool>,
     numeric_detection: Option<bool>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    timestamp_field: Option<String>,
 }
 
 /// How unmapped fields are handled.

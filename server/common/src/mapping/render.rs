@@ -1,7 +1,7 @@
 //! A mapping as `GET _mapping` prints it: names in order, defaults left out.
 
 use super::field_types::{Kind, parameters};
-use super::{FieldNode, Mapping, Node, ObjectNode};
+use super::{FieldNode, Mapping, Node, ObjectNode, timestamp};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
@@ -18,6 +18,9 @@ impl Mapping {
         }
         if let Some(meta) = &options.meta {
             out.insert("_meta".to_owned(), meta.clone());
+        }
+        if let Some(field) = &options.timestamp_field {
+            out.insert(timestamp::KEY.to_owned(), timestamp::to_json(field));
         }
         if options.routing_required {
             out.insert("_routing".to_owned(), json!({"required": true}));

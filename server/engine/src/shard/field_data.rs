@@ -2,9 +2,11 @@
 //!
 //! A segment never changes, so its fielddata is cached while searchers use it, up to a limit per shard.
 
+use super::searcher::ShardSearcher;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use tandem_common::pattern::matches;
 use tandem_common::{Error, Result};
 use tantivy::index::SegmentId;
 use tantivy::schema::{Field, IndexRecordOption};
@@ -139,6 +141,17 @@ impl FieldDataCache {
             };
         }
         Ok(sum)
+    }
+}
+
+impl ShardSearcher {
+    /// Drops the cached fielddata of the fields that match one of `patterns`, or of all fields if there is none.
+    pub fn clear_field_data(&self, patterns: &[String]) {
+        // A newer searcher may have cached a field that this schema does not have yet.
+        let fields = self.schema.tantivy().fields();
+        let named: Vec<Field> =
+            fields.filter(|(_, entry)| patterns.iter().any(|pattern| matches(pattern, entry.name()))).map(|(field, _)| field).collect();
+        self.field_data.kept.lock().retain(|(_, field), _| !patterns.is_empty() && !named.contains(field));
     }
 }
 

@@ -1,8 +1,15 @@
-//! streams.
+//! Indices over time: data streams, rollover and resizing; index maintenance; workload management.
+
+mod data_streams;
+mod maintenance;
+mod reshape;
+mod workload;
+
+pub(super) use data_streams::stream_json;
 
 use super::routes::Route;
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
-    Vec::new()
+    [data_streams::routes(), reshape::routes(), maintenance::routes(), workload::routes()].concat()
 }

@@ -2,7 +2,7 @@
 
 use super::Acknowledged;
 use crate::action::resolve::{self, Purpose};
-use crate::action::{IndexNames, IndicesOptions, Services};
+use crate::action::{IndexNames, IndicesOptions, Services, access};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,6 +11,9 @@ use tandem_cluster::state::AliasMetadata;
 use tandem_cluster::{ClusterState, Command, IndexMetadata, index_names};
 use tandem_common::{Context, Error, Result, pattern};
 use tandem_engine::search::Query;
+
+/// The permission to change aliases, which is needed on the index and on the alias.
+pub(super) const ACTION: &str = "indices:admin/aliases";
 
 /// One action of a request.
 #[derive(Clone, Debug)]
@@ -81,7 +84,13 @@ pub async fn update(services: &Services, context: &Context, actions: &[AliasActi
     let state = services.cluster.state();
     let mut changes = Vec::new();
     for action in actions {
+        require_indices(services, context, action)?;
         plan(&state, action, &mut changes)?;
+    }
+    for change in &changes {
+        if let AliasChange::Add { alias, .. } | AliasChange::Remove { alias, .. } = change {
+            access::require_index(services, context, &[ACTION], alias)?;
+        }
     }
     if changes.is_empty()
         && let Some(missing) = only_missing(actions)
@@ -92,6 +101,24 @@ pub async fn update(services: &Services, context: &Context, actions: &[AliasActi
         services.cluster.submit(context, Command::UpdateAliases(UpdateAliases { changes })).await?;
     }
     Ok(Acknowledged { acknowledged: true })
+}
+
+fn require_indices(services: &Services, context: &Context, action: &AliasAction) -> Result<()> {
+    match action {
+        AliasAction::Add { indices, .. } | AliasAction::Remove { indices, .. } => {
+            access::require_all(services, context, &[ACTION], &expression(indices))
+        }
+        AliasAction::RemoveIndex { indices } => {
+            access::require_all(services, context, &[ACTION, "indices:admin/delete"], &expression(indices))
+        }
+    }
+}
+
+fn expression(indices: &[String]) -> IndexNames {
+    IndexNames {
+        names: indices.to_vec(),
+        options: IndicesOptions { expand_closed: true, allow_no_indices: false, ..IndicesOptions::default() },
+    }
 }
 
 /// Returns the named aliases if every action is a removal without `must_exist`.
@@ -139,9 +166,15 @@ fn plan(state: &ClusterState, action: &AliasAction, changes: &mut Vec<AliasChang
 
 /// The indices of an expression in which aliases do not count.
 fn concrete(state: &ClusterState, indices: &[String]) -> Result<Vec<Arc<IndexMetadata>>> {
-    let options = IndicesOptions { expand_closed: true, allow_no_indices: false, ..IndicesOptions::default() };
-    let found = resolve::indices(state, &IndexNames { names: indices.to_vec(), options }, Purpose::Delete)?;
+    let found = resolve::indices(state, &expression(indices), Purpose::Delete)?;
     for index in &found {
+        if let Some((stream, _)) = state.data_stream_of(&index.name) {
+            return Err(Error::illegal_argument(format!(
+                "The provided expressions [{}] match a backing index belonging to data stream [{stream}]. Data streams and their backing \
+                 indices don't support aliases.",
+                indices.join(",")
+            )));
+        }
         resolve::refuse_blocked(&index.name, state.metadata_blocks(index))?;
     }
     Ok(found)

@@ -1,6 +1,6 @@
 //! `cluster:admin/settings/update`, `cluster:monitor/settings`.
 
-use crate::action::{Services, resolve};
+use crate::action::{Services, certificates, resolve};
 use serde_json::Value;
 use tandem_cluster::Command;
 use tandem_cluster::command::UpdateClusterSettings;
@@ -80,6 +80,7 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
         check_keep_alive(&effective)?;
     }
     services.remotes.test_changed(&state, &proposed).await?;
+    certificates::check_settings(services, context, &effective).await?;
     let command = UpdateClusterSettings { persistent: persistent.clone(), transient: transient.clone() };
     services.cluster.submit(context, Command::UpdateClusterSettings(command)).await?;
     let changed =

@@ -1,25 +1,27 @@
 //! `indices:admin/create`.
 
-use super::templates;
-use crate::action::{Services, resolve};
+use super::{aliases, template_body, templates};
+use crate::action::{Services, access, resolve};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use tandem_cluster::command::CreateIndex;
-use tandem_cluster::state::{AliasMetadata, CopyState, IndexOrigin, Templates};
-use tandem_cluster::{Command, index_names, settings};
+use tandem_cluster::state::streams::split_backing_name;
+use tandem_cluster::state::{AliasMetadata, CopyState, IndexOrigin, Layers};
+use tandem_cluster::{ClusterState, Command, index_names, settings};
 use tandem_common::env::clock;
 use tandem_common::mapping::Mapping;
+use tandem_common::mapping::field_types::dated_names;
 use tandem_common::settings::Definition;
 use tandem_common::settings::catalogue::{
-    CREATION_DATE, INDEX_HIDDEN, INDEX_UUID, INDEX_VERSION_CREATED, NUMBER_OF_REPLICAS, NUMBER_OF_SHARDS, PROVIDED_NAME, REPLICATION_TYPE,
-    warnings,
+    AUTO_EXPAND_REPLICAS, CREATION_DATE, INDEX_HIDDEN, INDEX_UUID, INDEX_VERSION_CREATED, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS,
+    NUMBER_OF_SHARDS, PROVIDED_NAME, REPLICATION_TYPE, warnings,
 };
 use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, Settings};
 use tandem_engine::analysis::AnalyzerRegistry;
 use tandem_engine::search::check_index_sort;
 
 /// The value of `index.version.created`: 3.1.0, the OpenSearch version whose API is served.
-const VERSION_CREATED: u32 = version_id(3, 1, 0);
+pub(crate) const VERSION_CREATED: u32 = version_id(3, 1, 0);
 
 /// The bit that distinguishes OpenSearch version ids from Elasticsearch ones.
 const OF_OPENSEARCH: u32 = 1 << 27;
@@ -51,10 +53,13 @@ pub(crate) fn check_version(leader: &str, settings: &Settings) -> Result<()> {
     }
 }
 
+/// As a number of copies to wait for: as many as each shard has.
+const ALL_COPIES: usize = usize::MAX;
+
 /// A request to create an index.
 #[derive(Clone, Debug, Default)]
 pub struct CreateIndexRequest {
-    /// The index name, percent-decoded.
+    /// The index name, percent-decoded. It may have date math.
     pub index: String,
     /// `{"settings": …, "mappings": …, "aliases": …}`, or null.
     pub body: Value,
@@ -79,21 +84,35 @@ pub struct CreateIndexResponse {
 /// A bad name, setting, mapping or alias; `resource_already_exists_exception`.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: CreateIndexRequest) -> Result<CreateIndexResponse> {
-    index_names::validate(&request.index)?;
+    let name = dated_names(request.index.clone(), clock::wall_millis)?;
+    index_names::validate(&name)?;
+    let new = NewIndex { name: &name, provided_name: &request.index, body: &request.body };
+    new.require_aliases(services, context)?;
     let state = services.cluster.state();
-    let blocks = match state.indices.get(&request.index) {
+    let blocks = match state.indices.get(&name) {
         Some(index) => state.metadata_blocks(index),
         None => state.global_blocks(),
     };
-    resolve::refuse_blocked(&request.index, blocks)?;
-    let command = build(&request, &state.templates)?;
+    resolve::refuse_blocked(&name, blocks)?;
+    let command = new.on_templates(&state)?;
     context.warnings.extend(warnings(&command.settings));
     let uuid = command.uuid.clone();
     let state = services.cluster.submit(context, Command::CreateIndex(command)).await?;
     let replicas = state.index_by_uuid(&uuid).map_or(0, |index| index.number_of_replicas());
     let wanted = wanted_copies(request.wait_for_active_shards.as_deref(), replicas)?;
     let shards_acknowledged = wait_for_copies(services, context, &uuid, wanted).await;
-    Ok(CreateIndexResponse { acknowledged: true, shards_acknowledged, index: request.index })
+    Ok(CreateIndexResponse { acknowledged: true, shards_acknowledged, index: name })
+}
+
+/// Parses `wait_for_active_shards` for an index that is about to be created, so that a bad value changes nothing.
+pub(crate) fn wanted_of(state: &ClusterState, index: &CreateIndex, text: Option<&str>) -> Result<usize> {
+    let expands = AUTO_EXPAND_REPLICAS.text(&index.settings) != AUTO_EXPAND_REPLICAS.default;
+    match text {
+        // The number of replicas is not known yet.
+        Some("all") if expands => Ok(ALL_COPIES),
+        _ if expands => wanted_copies(text, state.data_nodes().saturating_sub(1)),
+        _ => wanted_copies(text, NUMBER_OF_REPLICAS.get(&index.settings)),
+    }
 }
 
 /// Parses `wait_for_active_shards` into a number of copies.
@@ -127,7 +146,10 @@ pub(crate) async fn wait_for_copies(services: &Services, context: &Context, uuid
     }
     let started = services.cluster.wait_for(context, |state| {
         let Some(routing) = state.routing.get(uuid) else { return Some(false) };
-        let enough = routing.shards.iter().all(|copies| copies.iter().filter(|copy| copy.state == CopyState::Started).count() >= wanted);
+        let enough = routing.shards.iter().all(|copies| {
+            let wanted = if wanted == ALL_COPIES { copies.iter().filter(|copy| !copy.is_target()).count() } else { wanted };
+            copies.iter().filter(|copy| copy.state == CopyState::Started).count() >= wanted
+        });
         enough.then_some(true)
     });
     if started.await != Some(true) {
@@ -146,35 +168,99 @@ pub(crate) async fn wait_for_copies(services: &Services, context: &Context, uuid
     true
 }
 
-fn build(request: &CreateIndexRequest, templates: &Templates) -> Result<CreateIndex> {
-    let parts = Parts::of(&request.body)?;
-    let own = Settings::from_json(parts.settings)?.with_index_prefix();
-    settings::check_create(&own)?;
-    settings::check_time_bounds(&own, None)?;
-    let mut layers = templates.layers(&request.index, INDEX_HIDDEN.get(&own));
-    layers.settings.apply(&own);
-    // Validate again: a stored template may predate a validation rule.
-    settings::check_create(&layers.settings)?;
-    AnalyzerRegistry::new(&layers.settings)?;
-    let mapping = templates::mapping_of(&layers, parts.mappings)?;
-    // An index sort that comes only from a template is not validated, so that stored templates keep working.
-    if own.has_below("index.sort") {
-        check_index_sort(&layers.settings, &mapping)?;
+/// An index that a request asks for.
+pub(crate) struct NewIndex<'a> {
+    pub(crate) name: &'a str,
+    /// The name as it was written, with its date math.
+    pub(crate) provided_name: &'a str,
+    /// As in [`CreateIndexRequest`].
+    pub(crate) body: &'a Value,
+}
+
+impl NewIndex<'_> {
+    /// Requires the permission to add the aliases of the body. An alias opens its indices to whoever may use its name.
+    pub(crate) fn require_aliases(&self, services: &Services, context: &Context) -> Result<()> {
+        for alias in self.body["aliases"].as_object().into_iter().flat_map(Map::keys) {
+            access::require_index(services, context, &[aliases::ACTION], self.name)?;
+            access::require_index(services, context, &[aliases::ACTION], alias)?;
+        }
+        Ok(())
     }
-    let mut aliases: BTreeMap<String, AliasMetadata> = BTreeMap::new();
-    for (name, metadata) in std::mem::take(&mut layers.aliases) {
-        let name = name.replace("{index}", &request.index);
-        index_names::validate_alias(&name)?;
-        aliases.insert(name, metadata);
+
+    /// Returns the aliases of the body.
+    pub(crate) fn own_aliases(&self) -> Result<BTreeMap<String, AliasMetadata>> {
+        template_body::named_aliases(&self.body["aliases"])
     }
-    for (name, body) in parts.aliases {
-        index_names::validate_alias(name)?;
-        aliases.insert(name.clone(), super::aliases::read(name, body)?);
+
+    /// Builds the command, with the templates that match the name.
+    pub(crate) fn on_templates(&self, state: &ClusterState) -> Result<CreateIndex> {
+        index_names::validate(self.name)?;
+        refuse_backing_name(state, self.name)?;
+        let own = Settings::from_json(Parts::of(self.body)?.settings)?.with_index_prefix();
+        let hidden = INDEX_HIDDEN.get(&own);
+        let template = state.templates.composable_for(self.name, hidden).filter(|_| !state.indices.contains_key(self.name));
+        if let Some((template, _)) = template.filter(|(_, template)| template.data_stream.is_some()) {
+            return Err(Error::illegal_argument(format!(
+                "cannot create index with name [{}], because it matches with template [{template}] that creates data streams only, use \
+                 create data stream api instead",
+                self.name
+            )));
+        }
+        self.on_layers(state.templates.layers(self.name, hidden))
     }
-    let uuid = IndexUuid::random();
-    let mut settings = layers.settings;
-    complete(&mut settings, &request.index, &uuid);
-    Ok(new_index(request.index.clone(), uuid, settings, mapping, aliases, IndexOrigin::Empty))
+
+    /// Builds the command, with the body on top of `layers`.
+    pub(crate) fn on_layers(&self, mut layers: Layers) -> Result<CreateIndex> {
+        let parts = Parts::of(self.body)?;
+        let own = Settings::from_json(parts.settings)?.with_index_prefix();
+        settings::check_create(&own)?;
+        settings::check_time_bounds(&own, None)?;
+        layers.settings.apply(&own);
+        // Validate again: a stored template may predate a validation rule.
+        settings::check_create(&layers.settings)?;
+        check_routing_shards(&layers.settings)?;
+        AnalyzerRegistry::new(&layers.settings)?;
+        let mapping = templates::mapping_of(&layers, parts.mappings)?;
+        // An index sort that comes only from a template is not validated, so that stored templates keep working.
+        if own.has_below("index.sort") {
+            check_index_sort(&layers.settings, &mapping)?;
+        }
+        let mut aliases: BTreeMap<String, AliasMetadata> = BTreeMap::new();
+        for (name, metadata) in std::mem::take(&mut layers.aliases) {
+            let name = name.replace("{index}", self.name);
+            index_names::validate_alias(&name)?;
+            aliases.insert(name, metadata);
+        }
+        aliases.extend(self.own_aliases()?);
+        let uuid = IndexUuid::random();
+        let mut settings = layers.settings;
+        complete(&mut settings, self.provided_name, &uuid);
+        Ok(new_index(self.name.to_owned(), uuid, settings, mapping, aliases, IndexOrigin::Empty))
+    }
+}
+
+/// Refuses a name that a data stream will need for a later backing index.
+pub(crate) fn refuse_backing_name(state: &ClusterState, name: &str) -> Result<()> {
+    match split_backing_name(name) {
+        Some((stream, generation)) if state.data_streams.get(stream).is_some_and(|stream| stream.generation < generation) => {
+            let reason = format!(
+                "data stream [{stream}] could create backing indices that conflict with 1 existing index(s) or alias(s) including '{name}'"
+            );
+            Err(Error::IllegalState { reason })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Refuses hash slots that the shards cannot share equally, because the last of them would belong to no shard.
+pub(crate) fn check_routing_shards(settings: &Settings) -> Result<()> {
+    let shards = NUMBER_OF_SHARDS.get(settings);
+    match NUMBER_OF_ROUTING_SHARDS.explicit(settings).map(|slots| slots as usize) {
+        Some(slots) if slots > shards && !slots.is_multiple_of(shards) => {
+            Err(Error::illegal_argument(format!("the number of source shards [{shards}] must be a factor of [{slots}]")))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Adds the settings that every new index must have.
@@ -219,20 +305,18 @@ pub(crate) fn new_index(
 struct Parts<'a> {
     settings: &'a Value,
     mappings: &'a Value,
-    aliases: &'a Map<String, Value>,
 }
 
 impl<'a> Parts<'a> {
     fn of(body: &'a Value) -> Result<Self> {
         static NULL: Value = Value::Null;
-        static NONE: std::sync::LazyLock<Map<String, Value>> = std::sync::LazyLock::new(Map::new);
-        let mut parts = Parts { settings: &NULL, mappings: &NULL, aliases: &NONE };
+        let mut parts = Parts { settings: &NULL, mappings: &NULL };
         let Value::Object(fields) = body else { return Ok(parts) };
         for (key, value) in fields {
             match (key.as_str(), value) {
                 ("settings", Value::Object(_)) => parts.settings = value,
                 ("mappings", Value::Object(_)) => parts.mappings = value,
-                ("aliases", Value::Object(aliases)) => parts.aliases = aliases,
+                ("aliases", Value::Object(_)) => {}
                 ("settings", _) => return Err(Error::parse("key [settings] must be an object")),
                 ("mappings", _) => return Err(Error::parse("key [mappings] must be an object")),
                 ("aliases", _) => return Err(Error::parse("key [aliases] must be an object")),

@@ -3,7 +3,7 @@
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
 use serde_json::{Map, Value};
-use tandem_cluster::IndexMetadata;
+use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::settings::catalogue::of_index;
 use tandem_common::{Context, Error, Result, Settings};
 
@@ -18,6 +18,8 @@ pub struct IndexDescription {
     pub mappings: Value,
     /// Every explicit setting, flat `index.…` keys.
     pub settings: Settings,
+    /// The data stream that the index belongs to.
+    pub data_stream: Option<String>,
 }
 
 impl IndexDescription {
@@ -33,16 +35,18 @@ impl IndexDescription {
 /// `index_not_found_exception`.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, _context: &Context, indices: IndexNames) -> Result<Vec<IndexDescription>> {
-    let found = resolve::indices(&services.cluster.state(), &indices, Purpose::Metadata)?;
-    Ok(found.iter().map(|index| describe(index)).collect())
+    let state = services.cluster.state();
+    let found = resolve::indices(&state, &indices, Purpose::Metadata)?;
+    Ok(found.iter().map(|index| describe(&state, index)).collect())
 }
 
-fn describe(index: &IndexMetadata) -> IndexDescription {
+fn describe(state: &ClusterState, index: &IndexMetadata) -> IndexDescription {
     IndexDescription {
         index: index.name.clone(),
         aliases: index.aliases_json(),
         mappings: index.mapping.to_json(),
         settings: Settings::clone(&index.settings),
+        data_stream: state.data_stream_of(&index.name).map(|(name, _)| name.clone()),
     }
 }
 

@@ -8,7 +8,7 @@ mod defaults;
 pub mod delete_index;
 pub mod get_index;
 pub mod open_close;
-mod publish;
+pub(crate) mod publish;
 pub mod put_mapping;
 pub mod put_settings;
 pub mod reroute;

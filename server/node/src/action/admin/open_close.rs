@@ -49,7 +49,8 @@ fn names(indices: &[Arc<IndexMetadata>]) -> Vec<String> {
 
 async fn change(services: &Services, context: &Context, indices: &IndexNames, to: IndexState) -> Result<Vec<Arc<IndexMetadata>>> {
     let state = services.cluster.state();
-    let mut found = resolve::indices(&state, indices, Purpose::Metadata)?;
+    let purpose = if to == IndexState::Close { Purpose::WithoutStreams } else { Purpose::Metadata };
+    let mut found = resolve::indices(&state, indices, purpose)?;
     for index in &found {
         resolve::refuse_blocked(&index.name, state.metadata_blocks(index))?;
     }

@@ -8,7 +8,7 @@ use tandem_cluster::Command;
 use tandem_common::{Context, Result};
 
 /// Submits the command. It is acknowledged if every node has applied it before the deadline.
-pub(super) async fn publish(services: &Services, context: &Context, command: Command) -> Result<Acknowledged> {
+pub(crate) async fn publish(services: &Services, context: &Context, command: Command) -> Result<Acknowledged> {
     resolve::refuse_read_only(&services.cluster.state())?;
     let state = services.cluster.submit(context, command).await?;
     let asked: Vec<_> =

@@ -5,7 +5,7 @@ use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
 use serde_json::Value;
 use tandem_cluster::command::{PutMapping, ReplaceMapping};
-use tandem_cluster::{Command, IndexMetadata};
+use tandem_cluster::{Command, IndexMetadata, index_names};
 use tandem_common::mapping::MappingRules;
 use tandem_common::{Context, Error, IndexUuid, Result};
 
@@ -26,6 +26,16 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     let uuids = found.iter().map(|index| index.uuid.clone()).collect();
     submit(services, context, uuids, &body).await?;
     Ok(Acknowledged { acknowledged: true })
+}
+
+/// Replaces each alias and data stream of an expression with its write index, for `write_index_only`.
+///
+/// # Errors
+/// No such index; an alias without a write index.
+pub fn write_indices(services: &Services, indices: IndexNames) -> Result<IndexNames> {
+    let state = services.cluster.state();
+    let written = |name: &String| index_names::write_index(&state, name).map(|index| index.name.clone());
+    Ok(IndexNames { names: indices.names.iter().map(written).collect::<Result<_>>()?, ..indices })
 }
 
 /// Adds the dynamically mapped fields of a document.

@@ -1,6 +1,7 @@
 //! `indices:admin/settings/update`.
 
 use super::Acknowledged;
+use super::publish::publish;
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
 use serde_json::Value;
@@ -54,7 +55,12 @@ pub async fn execute(
         }
     }
     context.warnings.extend(warnings(&changes));
+    // Primaries check the write blocks too, so the next write needs every node to know that one was lifted.
+    let is_for_all_nodes = changes.has_below("index.blocks") && state.feature_level >= 4;
     let update = UpdateIndexSettings { uuids: found.iter().map(|index| index.uuid.clone()).collect(), changes, preserve_existing };
+    if is_for_all_nodes {
+        return publish(services, context, Command::UpdateIndexSettings(update)).await;
+    }
     services.cluster.submit(context, Command::UpdateIndexSettings(update)).await?;
     Ok(Acknowledged { acknowledged: true })
 }

@@ -4,8 +4,10 @@ use super::aliases;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use tandem_cluster::index_names;
+use tandem_cluster::state::streams::DataStreamTemplate;
 use tandem_cluster::state::{AliasMetadata, ComponentTemplate, IndexTemplate, LegacyTemplate, TemplateParts};
 use tandem_common::json::{self, Location, Node, NodeValue};
+use tandem_common::mapping::TIMESTAMP_FIELD;
 use tandem_common::{Error, Result, Settings};
 
 /// The parser name that appears in error messages.
@@ -46,7 +48,7 @@ pub fn composable(body: &[u8]) -> Result<IndexTemplate> {
             "priority" => read.priority = Some(within(parser, name, node, whole(node))?),
             "version" => read.version = Some(within(parser, name, node, whole(node))?),
             "_meta" => read.meta = object(node)?,
-            "data_stream" => return Err(Error::illegal_argument("[data_stream] is not supported")),
+            "data_stream" => read.data_stream = Some(data_stream(node)?),
             unknown => return Err(unknown_field(parser, unknown, node)),
         }
         Ok(())
@@ -55,7 +57,33 @@ pub fn composable(body: &[u8]) -> Result<IndexTemplate> {
     if read.index_patterns.is_empty() {
         return Err(Error::illegal_argument("There must be at least one pattern, zero given"));
     }
+    // OpenSearch lists the components of every template that has parts of its own.
+    if read.template.is_some() {
+        read.composed_of.get_or_insert_default();
+    }
     Ok(read)
+}
+
+/// Parses the `data_stream` section. As in OpenSearch, its unknown keys are passed over.
+fn data_stream(node: &Node<'_>) -> Result<DataStreamTemplate> {
+    let failed = |(line, column): Location, what: &str, cause: Option<Error>| Error::XContentParse {
+        reason: format!("[{line}:{column}] {what}"),
+        cause: cause.map(Box::new),
+    };
+    if !node.is_object() {
+        return Err(failed(
+            node.place,
+            &format!("[index_template] data_stream doesn't support values of type: {}", node.token_name()),
+            None,
+        ));
+    }
+    let Some(field) = node.get("timestamp_field") else { return Ok(DataStreamTemplate { timestamp_field: TIMESTAMP_FIELD.to_owned() }) };
+    if let Some(name) = field.get("name").and_then(Node::as_str).filter(|name| !name.is_empty()) {
+        return Ok(DataStreamTemplate { timestamp_field: name.to_owned() });
+    }
+    let missing = Error::illegal_argument("Required [name]");
+    let cause = failed(field.close, "[data_stream_template] failed to parse field [timestamp_field]", Some(missing));
+    Err(failed(field.close, "[index_template] failed to parse field [data_stream]", Some(cause)))
 }
 
 /// Parses the body of a legacy template. `order` is the default if the body has none.
@@ -127,7 +155,7 @@ fn parts(node: &Node<'_>) -> Result<TemplateParts> {
     Ok(parts)
 }
 
-fn named_aliases(value: &Value) -> Result<BTreeMap<String, AliasMetadata>> {
+pub(super) fn named_aliases(value: &Value) -> Result<BTreeMap<String, AliasMetadata>> {
     let read = |(name, body): (&String, &Value)| {
         index_names::validate_alias(name)?;
         Ok((name.clone(), aliases::read(name, body)?))

@@ -124,8 +124,37 @@ fn review_settings(context: &Context, present: &Templates, PutTemplate { name, t
     new.map_or(Ok(()), |new| settings::check_time_bounds(new, old))
 }
 
+/// Warns of legacy and composable templates for the same names, of which only the composable one applies.
+fn overlap_warning(present: &Templates, PutTemplate { name, template, .. }: &PutTemplate) -> Option<String> {
+    let (kind, patterns, theirs, others, outcome): (_, _, _, Vec<(&String, &Vec<String>)>, _) = match template {
+        NewTemplate::Composable(new) => {
+            let others = present.legacy_like(&new.index_patterns).into_iter().map(|(name, other)| (name, &other.index_patterns));
+            ("index", &new.index_patterns, "older", others.collect(), "will take precedence during new index creation")
+        }
+        NewTemplate::Legacy(new) => {
+            let others = present.composable_like("", &new.index_patterns).into_iter().map(|(name, other)| (name, &other.index_patterns));
+            let outcome = "may be ignored in favor of a composable template at index creation time";
+            ("legacy", &new.index_patterns, "composable", others.collect(), outcome)
+        }
+        NewTemplate::Component(_) => return None,
+    };
+    let names: Vec<&str> = others.iter().map(|(name, _)| name.as_str()).collect();
+    let shown: Vec<String> = others.iter().map(|(name, patterns)| format!("{name} => [{}]", patterns.join(", "))).collect();
+    (!others.is_empty()).then(|| {
+        format!(
+            "{kind} template [{name}] has index patterns [{}] matching patterns from existing {theirs} templates [{}] with patterns ({}); \
+             this template [{name}] {outcome}",
+            patterns.join(", "),
+            names.join(","),
+            shown.join(",")
+        )
+    })
+}
+
 async fn put(services: &Services, context: &Context, command: PutTemplate) -> Result<Acknowledged> {
-    review_settings(context, &services.cluster.state().templates, &command)?;
+    let present = get(services);
+    review_settings(context, &present, &command)?;
+    context.warnings.extend(overlap_warning(&present, &command));
     resolve::refuse_read_only(&services.cluster.state())?;
     services.cluster.submit(context, Command::PutTemplate(command)).await?;
     Ok(Acknowledged { acknowledged: true })

@@ -1,0 +1,94 @@
+//! `indices:admin/block/add`: blocks indices, and answers once no earlier write can still change them.
+//!
+//! The node that takes a write checks the blocks, perhaps long before the primary gets it. So the primary checks again under a permit,
+//! and a new block waits for the permits.
+
+use super::{StreamQuestion, tell};
+use crate::action::admin::delete_index;
+use crate::action::resolve::{self, Purpose};
+use crate::action::{IndexNames, Services};
+use crate::indices::ShardKey;
+use tandem_cluster::command::UpdateIndexSettings;
+use tandem_cluster::state::IndexState;
+use tandem_cluster::{ClusterState, Command, IndexMetadata};
+use tandem_common::env::clock;
+use tandem_common::settings::catalogue::{BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_WRITE};
+use tandem_common::{Context, Error, Result, Settings};
+use tandem_engine::shard::IndexShard;
+use tokio::sync::OwnedRwLockReadGuard;
+
+/// Adds the block `write`, `read`, `read_only` or `metadata`. Returns the indices that did not have it, each with the outcome of waiting
+/// for its writes.
+///
+/// # Errors
+/// No such block or index; another block forbids the change.
+#[tandem_common::boxed]
+pub async fn add(services: &Services, context: &Context, indices: IndexNames, block: &str) -> Result<Vec<(String, Result<()>)>> {
+    let setting = match block {
+        "write" => &BLOCKS_WRITE,
+        "read" => &BLOCKS_READ,
+        "read_only" => &BLOCKS_READ_ONLY,
+        "metadata" => &BLOCKS_METADATA,
+        "read_only_allow_delete" => return Err(Error::invalid_request("read_only_allow_delete block is for internal use only")),
+        _ => return Err(Error::illegal_argument(format!("No block found with name {block}"))),
+    };
+    delete_index::refuse_wildcards(services, &indices.names)?;
+    let state = services.cluster.state();
+    state.require_feature_level(4, "the block API")?;
+    resolve::refuse_read_only(&state)?;
+    let mut found = resolve::indices(&state, &indices, Purpose::WithoutStreams)?;
+    // As with settings, the blocks on metadata changes do not stand in each other's way.
+    if matches!(block, "write" | "read") {
+        found.iter().try_for_each(|index| resolve::refuse_blocked(&index.name, state.metadata_blocks(index)))?;
+    }
+    found.retain(|index| !setting.get(&index.settings));
+    if found.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut changes = Settings::new();
+    changes.set(setting.key, "true");
+    let update = UpdateIndexSettings { uuids: found.iter().map(|index| index.uuid.clone()).collect(), changes, preserve_existing: false };
+    let state = services.cluster.submit(context, Command::UpdateIndexSettings(update)).await?;
+    let mut outcomes = Vec::new();
+    for index in &found {
+        let stops_writes = matches!(block, "write" | "read_only") && index.state == IndexState::Open;
+        outcomes.push((index.name.clone(), if stops_writes { drain(services, context, &state, index).await } else { Ok(()) }));
+    }
+    Ok(outcomes)
+}
+
+/// Waits until every primary of the index knows `state` and has finished the writes that it admitted before. A primary that starts later
+/// knows the state already.
+pub(super) async fn drain(services: &Services, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Result<()> {
+    let mut asked = Vec::new();
+    for shard in 0..index.number_of_shards() {
+        if let Some(node) = state.primary(&index.uuid, shard).filter(|copy| copy.is_started()).and_then(|copy| copy.node.as_ref()) {
+            let question = StreamQuestion::DrainWrites { uuid: index.uuid.clone(), shard, version: state.version };
+            asked.push(tell(services, context, node, question));
+        }
+    }
+    futures::future::join_all(asked).await.into_iter().collect()
+}
+
+pub(super) async fn drain_here(services: &Services, context: &Context, key: &ShardKey, version: u64) -> Result<()> {
+    let timed_out = || Error::Timeout { reason: format!("[{}][{}] timed out while waiting for the writes in flight", key.0, key.1) };
+    services.cluster.wait_for(context, |state| (state.version >= version).then_some(())).await.ok_or_else(timed_out)?;
+    // A copy that is not active has admitted nothing.
+    let Some((shard, ..)) = services.indices.active(key) else { return Ok(()) };
+    clock::timeout(context.remaining(), shard.drain_writes()).await.ok_or_else(timed_out)
+}
+
+/// Admits a write request on its primary, which holds the permit until it has the outcome.
+///
+/// # Errors
+/// The index has got a write block since the request was routed.
+pub(crate) async fn admit_write(services: &Services, shard: &IndexShard) -> Result<OwnedRwLockReadGuard<()>> {
+    let permit = shard.write_permit().await;
+    let state = services.cluster.state();
+    if let Some(index) = state.index_by_uuid(&shard.shard_id().index_uuid)
+        && (BLOCKS_WRITE.get(&index.settings) || BLOCKS_READ_ONLY.get(&index.settings))
+    {
+        resolve::refuse_blocked(&index.name, state.write_blocks(index))?;
+    }
+    Ok(permit)
+}
