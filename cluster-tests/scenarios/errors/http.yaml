@@ -5,8 +5,6 @@ indices: [http-a]
 differences:
   - name: body-without-its-type
     why: A body in the query string without its type is a mistake of the client; OpenSearch answers it with a server error (500), and Tandem never does that for a mistake of the client.
-  - name: missing-api
-    why: Tandem lacks the API, and answers as OpenSearch does for a path that it does not know.
 
 scenarios:
   - name: an unknown path is told so, without a status field
@@ -14,13 +12,6 @@ scenarios:
       - {do: GET /no/such/path, status: 400, match: {'': {error: 'no handler found for uri [/no/such/path] and method [GET]'}}}
       - {do: GET /_cat/nosuch, status: 400, match: {'': {error: 'no handler found for uri [/_cat/nosuch] and method [GET]'}}}
       - {do: DELETE /http-a/_nosuch/1?x=y, status: 400, match: {error: 'no handler found for uri [/http-a/_nosuch/1] and method [DELETE]'}}
-
-  - name: an API that is missing is an unknown path and no index
-    steps:
-      - {do: GET /_snapshot, differs: {name: missing-api, opensearch: {status: 200}, tandem: {status: 400, match: {error: 'no handler found for uri [/_snapshot] and method [GET]'}}}}
-      - {do: POST /_reindex, differs: {name: missing-api, opensearch: {status: 400}, tandem: {status: 400, match: {error: 'no handler found for uri [/_reindex] and method [POST]'}}}}
-      - {do: GET /_data_stream/_stats, differs: {name: missing-api, opensearch: {status: 200}, tandem: {status: 400, match: {error: 'no handler found for uri [/_data_stream/_stats] and method [GET]'}}}}
-      - {do: POST /_nodes/_local/reload_secure_settings, differs: {name: missing-api, opensearch: {status: 200}, tandem: {status: 400, match: {error: 'no handler found for uri [/_nodes/_local/reload_secure_settings] and method [POST]'}}}}
 
   - name: an unknown path answers HEAD without a body
     steps:

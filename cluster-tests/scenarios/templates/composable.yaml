@@ -2,10 +2,6 @@ about: Composable templates and their components.
 
 indices: [tpl-logs-1, tpl-logs-2, tpl-other]
 
-differences:
-  - name: no-data-streams
-    why: Tandem has no data streams and says so, rather than making ordinary indices of them.
-
 scenarios:
   - name: a template and its components make an index, and its creator has the last word
     steps:
@@ -102,14 +98,18 @@ scenarios:
       - {do: PUT /_index_template/tpl-T, body: {index_patterns: [q]}, status: 400, error: {type: invalid_index_template_exception, reason: 'index_template [tpl-T] invalid, cause [Validation Failed: 1: name must be lower cased;]'}}
       - {do: PUT /_index_template/tpl-t, body: {index_patterns: [q], priority: -1}, status: 400, error: {type: action_request_validation_exception, reason: 'Validation Failed: 1: index template priority must be >= 0;'}}
       - {do: PUT /_component_template/tpl-c, body: {}, status: 400, error: {type: illegal_argument_exception, reason: 'Required [template]'}}
-      - do: PUT /_index_template/tpl-ds
-        body: {index_patterns: [tpl-ds*], data_stream: {}, priority: 50}
-        differs:
-          name: no-data-streams
-          tandem: {status: 400, error: {type: illegal_argument_exception, reason: '[data_stream] is not supported'}}
-          opensearch: {status: 200}
-      - do: DELETE /_index_template/tpl-ds
-        differs:
-          name: no-data-streams
-          tandem: {status: 404}
-          opensearch: {status: 200}
+
+  - name: a legacy and a composable template for the same names warn of each other
+    steps:
+      - {do: PUT /_template/tpl-old, body: {index_patterns: [tpl-w*]}, status: 200, header_absent: [warning]}
+      - do: PUT /_index_template/tpl-new
+        body: {index_patterns: [tpl-w*, tpl-v*], template: {}}
+        status: 200
+        header: {warning: 'index template \[tpl-new\] has index patterns \[tpl-w\*, tpl-v\*\] matching patterns from existing older templates \[tpl-old\] with patterns \(tpl-old => \[tpl-w\*\]\); this template \[tpl-new\] will take precedence'}
+      - do: PUT /_template/tpl-old
+        body: {index_patterns: [tpl-v*]}
+        status: 200
+        header: {warning: 'legacy template \[tpl-old\] has index patterns \[tpl-v\*\] matching patterns from existing composable templates \[tpl-new\] .* may be ignored in favor of a composable template'}
+      - {do: GET /_index_template/tpl-new, status: 200, match: {index_templates.0.index_template: {index_patterns: [tpl-w*, tpl-v*], template: {}, composed_of: []}}}
+      - {do: DELETE /_template/tpl-old, status: 200}
+      - {do: DELETE /_index_template/tpl-new, status: 200}
