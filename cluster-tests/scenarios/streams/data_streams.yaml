@@ -9,10 +9,10 @@ before:
 scenarios:
   - name: a write makes the stream, a rollover its next index, and its name means all of them
     steps:
-      - {do: POST /streams-logs/_doc?refresh, body: {'@timestamp': 1000, n: 1}, status: 201, match: {_index: .ds-streams-logs-000001}}
+      - {do: POST /streams-logs/_doc?refresh, body: {'@timestamp': 10000, n: 1}, status: 201, match: {_index: .ds-streams-logs-000001}}
       - {do: POST /streams-logs/_rollover, status: 200, match: {old_index: .ds-streams-logs-000001, new_index: .ds-streams-logs-000002, rolled_over: true}}
       - do: POST /streams-logs/_bulk?refresh
-        lines: [{create: {_id: a}}, {'@timestamp': 2000, n: 2}, {index: {}}, {'@timestamp': 3000}]
+        lines: [{create: {_id: a}}, {'@timestamp': 20000, n: 2}, {index: {}}, {'@timestamp': 3000}]
         status: 200
         match: {items.0.create._index: .ds-streams-logs-000002, items.1.index.error.reason: only write ops with an op_type of create are allowed in data streams}
       - do: GET /_data_stream/streams-log*
@@ -20,7 +20,7 @@ scenarios:
         match: {data_streams.0.name: streams-logs, data_streams.0.generation: 2, data_streams.0.status: GREEN, data_streams.0.template: streams-logs, data_streams.0.timestamp_field: {name: '@timestamp'}, data_streams.0.indices.1.index_name: .ds-streams-logs-000002}
       - {do: GET /streams-logs/_count, status: 200, match: {count: 2}}
       - {do: GET /streams-log*/_count, status: 200, match: {count: 2}}
-      - {do: GET /_data_stream/streams-logs/_stats, status: 200, match: {data_stream_count: 1, backing_indices: 2, _shards.successful: 2, data_streams.0.maximum_timestamp: 2000}}
+      - {do: GET /_data_stream/streams-logs/_stats, status: 200, match: {data_stream_count: 1, backing_indices: 2, _shards.successful: 2, data_streams.0.maximum_timestamp: 20000}}
       - do: GET /streams-logs
         status: 200
         match:

@@ -1,5 +1,6 @@
 //! `cluster:admin/settings/update`, `cluster:monitor/settings`.
 
+use crate::action::monitor::nodes::without_secrets;
 use crate::action::{Services, certificates, resolve};
 use serde_json::Value;
 use tandem_cluster::Command;
@@ -31,8 +32,8 @@ pub struct ClusterSettingsResponse {
 #[tandem_common::boxed]
 pub async fn get(services: &Services, _context: &Context) -> Result<ClusterSettingsResponse> {
     let state = services.cluster.state();
-    let mut configured = Settings::clone(&services.settings);
-    configured.apply(&state.configured);
+    let mut configured = without_secrets(&services.settings);
+    configured.apply(&without_secrets(&state.configured));
     let defaults =
         super::defaults::of(all().filter(|setting| !setting.scope.is_index()), configured, &[&state.persistent, &state.transient]);
     Ok(ClusterSettingsResponse { persistent: state.persistent.clone(), transient: state.transient.clone(), defaults })
