@@ -61,6 +61,3 @@ pub(super) async fn answer(services: &Services, context: &Context, question: Str
 async fn tell(services: &Services, context: &Context, node: &NodeId, question: StreamQuestion) -> Result<()> {
     ask(services, context, node, NodeQuestion::Stream(Box::new(question)), context.remaining()).await.map(drop)
 }
-
-/// Starts the background tasks, once the node has joined its cluster.
-pub(crate) fn start(_services: &Services) {}
