@@ -123,7 +123,7 @@ impl IndexShard {
     /// # Errors
     /// The store cannot be read or written.
     #[tandem_common::boxed]
-    pub async fn keep_only(&self, belongs: Arc<dyn Fn(&str, Option<&str>) -> bool + Send + Sync>) -> Result<u64> {
+    pub async fn keep_only(&self, belongs: Belongs) -> Result<u64> {
         self.append_all(self.searcher(), Treatment::Sift(belongs)).await
     }
 
