@@ -136,7 +136,7 @@ impl Filling<'_> {
             return Err(Error::ShardNotReady { reason: format!("[{}][{number}] primary shard is not active", source.name) });
         };
         let calls = cluster.peers().history(&node.transport_address)?;
-        let shard = wire::ShardRef { index: source.name.clone(), index_uuid: source.uuid.to_string(), shard: number };
+        let shard = wire::ShardRef { index: source.name.clone(), index_uuid: source.uuid.to_string(), shard: number, ..Default::default() };
         let lease_id = format!("resize/{}/{}", self.target.uuid, self.shard);
         let copying = Copying { calls: &calls, shard: shard.clone(), open, progress: self.progress, pace: &self.indices.pace };
         let copied = copying.run(lease_id.clone(), "resize".to_owned(), false).await;
