@@ -46,6 +46,8 @@ scenarios:
       - {do: GET /_wlm/stats, status: 200, raw: ['"DEFAULT_WORKLOAD_GROUP":\{"total_completions":\d+']}
       - {do: GET /_wlm/_local/stats/none, status: 200, match: {_nodes.failed: 1, _nodes.failures.0.caused_by.reason: WorkloadGroup with id none does not exist}}
       - {do: GET /_list/wlm_stats?v, status: 200, raw: ['^NODE_ID +\| WORKLOAD_GROUP_ID', 'No more pages available']}
+      - {do: GET /_list/wlm_stats?sort=workload_group&order=DESC&format=json, status: 200, raw: ['"WORKLOAD_GROUP_ID":"DEFAULT_WORKLOAD_GROUP"']}
+      - {do: GET /_list/wlm_stats?next_token=stale, status: 400, regex: {error: ^Pagination state has changed}}
       - do: PUT /_wlm/workload_group
         body: {name: streams-a, resiliency_mode: soft, resource_limits: {cpu: 0.75}}
         differs: {name: workload-plugin, opensearch: {status: 400}, tandem: {status: 200, match: {name: streams-a}}}

@@ -116,15 +116,10 @@ async fn list(app: App, call: Call) -> Result<Answer> {
     let size = call.params.int("size")?.map_or(Some(PAGE_DEFAULT), |size| usize::try_from(size).ok());
     let size = size.filter(|size| (1..=PAGE_MAX).contains(size));
     let size = size.ok_or_else(|| Error::parse(format!("Invalid value for 'size'. Allowed range: 1 to {PAGE_MAX}")))?;
-    let column = match call.params.text("sort") {
-        None | Some("node_id") => 0,
-        Some("workload_group") => 1,
-        Some(_) => return Err(Error::parse("Invalid value for 'sort'. Allowed: 'node_id', 'workload_group'")),
-    };
-    let first = call.params.text("next_token").map_or(Ok(0), str::parse::<usize>);
-    let first = first
-        .map_err(|_| Error::parse("Parameter [next_token] has been tainted and is incorrect. Please provide a valid [next_token]."))?;
-    let groups = group_ids(&app, &call)?;
+    let by_group = is_second(&call, "sort", ["node_id", "workload_group"])?;
+    let descending = is_second(&call, "order", ["asc", "desc"])?;
+    // As in OpenSearch, an unknown group leaves the list empty.
+    let groups = group_ids(&app, &call).unwrap_or_default();
     let mut rows: Vec<[String; 7]> = Vec::new();
     for (node, figures) in node_stats::execute(&app.services, &call.context, call.value("nodes")).await? {
         let Ok(figures) = figures else { continue };
@@ -133,18 +128,42 @@ async fn list(app: App, call: Call) -> Result<Answer> {
             rows.push([node.id.as_str(), group.as_str(), searches.as_str(), "0", "0", "0.0", "0.0"].map(str::to_owned));
         }
     }
+    let column = usize::from(by_group);
     rows.sort_by(|one, other| (&one[column], one).cmp(&(&other[column], other)));
-    match call.params.text("order") {
-        None | Some("asc") => {}
-        Some("desc") => rows.reverse(),
-        Some(_) => return Err(Error::parse("Invalid value for 'order'. Allowed: 'asc', 'desc'")),
+    if descending {
+        rows.reverse();
     }
+    // A token is a position and the number of rows, so it lapses when a node or a group comes or goes.
+    let total = format!("-of-{}", rows.len());
+    let position = |token: &str| token.strip_suffix(total.as_str())?.parse::<usize>().ok();
+    let Some(first) = call.params.text("next_token").map_or(Some(0), position) else {
+        let error = "Pagination state has changed (e.g., new workload groups added or removed). Please restart pagination from the \
+                     beginning by omitting the 'next_token' parameter.";
+        return Answer::json(400, &json!({"error": error, "details": "Invalid pagination token format"}));
+    };
     let next = first.saturating_add(size);
-    let footer = if next < rows.len() { format!("next_token {next}") } else { "No more pages available".to_owned() };
-    let header = call.params.bool("v", false)?.then(|| COLUMNS.map(str::to_owned));
+    let footer = if next < rows.len() { format!("next_token {next}{total}") } else { "No more pages available".to_owned() };
     let footer = [footer.as_str(), "-", "-", "-", "-", "-", "-"].map(str::to_owned);
-    let lines: Vec<[String; 7]> = header.into_iter().chain(rows.into_iter().skip(first).take(size)).chain([footer]).collect();
+    let mut lines: Vec<[String; 7]> = rows.into_iter().skip(first).take(size).chain([footer]).collect();
+    if call.params.text("format").is_some_and(|format| format != "text") {
+        let keyed = |cells: [String; 7]| COLUMNS.into_iter().zip(cells).collect::<Value>();
+        return Answer::ok(&lines.into_iter().map(keyed).collect::<Value>());
+    }
+    if call.params.bool("v", false)? {
+        lines.insert(0, COLUMNS.map(str::to_owned));
+    }
     Ok(Answer::text(table(&lines)))
+}
+
+/// Whether a parameter with two values, of which the first is the default, has the second.
+fn is_second(call: &Call, name: &str, [first, second]: [&str; 2]) -> Result<bool> {
+    match call.params.text(name) {
+        Some(value) if value.eq_ignore_ascii_case(second) => Ok(true),
+        Some(value) if !value.eq_ignore_ascii_case(first) => {
+            Err(Error::parse(format!("Invalid value for '{name}'. Allowed: '{first}', '{second}'")))
+        }
+        _ => Ok(false),
+    }
 }
 
 /// Aligns the cells in columns with bars between them.
