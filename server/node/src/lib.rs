@@ -4,11 +4,17 @@
 #![warn(missing_docs)]
 
 pub mod action;
+pub mod audit;
+pub mod authentication;
+pub mod authorization;
 pub mod ccr;
 mod data_directory;
 pub mod indices;
+pub mod ingest;
+pub mod lifecycle;
+pub mod snapshots;
 
-use action::Services;
+use action::ServiceParts;
 use action::memory::RequestMemory;
 use ccr::CcrServices;
 use indices::IndicesService;
@@ -57,6 +63,7 @@ impl Node {
         let data = config.data_path();
         let (lock, id) = blocking::run(move || data_directory::prepare(&data)).await?;
         let data = config.data_path();
+        let authenticator = Arc::new(action::security::open(&config).await?);
         let tasks = Tasks::new();
         let node = DiscoveryNode {
             name: config.node_name().unwrap_or_else(|| id.as_str().chars().take(7).collect()),
@@ -83,18 +90,20 @@ impl Node {
             discovery,
             settings: (*settings).clone(),
         };
-        let cluster = ClusterService::open(cluster_config, &tasks).await?;
+        let cluster = ClusterService::open_with(cluster_config, config.tls.clone(), &tasks).await?;
         tasks.spawn("data-format", data_directory::record_format(data.clone(), cluster.watch()));
-        let remotes = RemoteClusters::new(Arc::clone(&settings));
+        let remotes = RemoteClusters::new(Arc::clone(&settings)).with_tls(config.tls.clone());
         let buffer = IndexBuffer::from_setting(INDEX_BUFFER_SIZE.text(&config), memory::total())?;
-        let indices = IndicesService::new(data.join("indices"), cluster.clone(), remotes.clone(), tasks.clone(), buffer);
+        let repositories = Arc::new(snapshots::Repositories::new(Arc::clone(&settings)));
+        let indices =
+            IndicesService::new(data.join("indices"), cluster.clone(), remotes.clone(), tasks.clone(), buffer, Arc::clone(&repositories));
         let memory = RequestMemory::new(&settings)?;
-        let services = Services {
+        let services = ServiceParts {
             cluster,
             indices,
             remotes,
             tasks: tasks.clone(),
-            task_manager: Arc::default(),
+            task_manager: Arc::new(action::task_manager::TaskManager::new(data.join("tasks"))),
             settings,
             memory,
             contexts: Arc::default(),
@@ -103,8 +112,12 @@ impl Node {
             connections: Arc::default(),
             response_times: Arc::default(),
             light_searches: Arc::default(),
+            authenticator,
+            authorizer: Arc::default(),
+            ingest: Arc::default(),
+            repositories,
         };
-        Ok(Node { services: CcrServices::new(services), _lock: lock })
+        Ok(Node { services: CcrServices::new(services.into()), _lock: lock })
     }
 
     /// Calls [`Self::open`] and [`Self::join`], for a single-node cluster.
@@ -136,6 +149,10 @@ impl Node {
             ccr::follower::start(&services, &services.tasks);
             action::read::contexts::start(&services);
             action::monitor::disk_watch::start(&services);
+            action::snapshots::start(&services);
+            action::security::start(&services);
+            action::certificates::start(&services);
+            lifecycle::start(&services);
             ccr::follower::autofollow::start(&services, &services.tasks);
         });
         let context = Context::with_timeout(Subject::Node, Action("internal:cluster/coordination/join"), JOIN_WAIT);

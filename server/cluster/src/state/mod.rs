@@ -10,15 +10,21 @@
 mod disk;
 pub mod health;
 mod index;
+pub mod lifecycle;
 mod persistent_task;
 mod replication;
 mod routing;
+pub mod security;
+pub mod snapshots;
+pub mod streams;
 mod templates;
+pub mod trust;
+pub mod workload;
 
 pub use disk::{DiskLevel, DiskPressure};
 pub use index::{AliasMetadata, IndexMetadata, IndexOrigin, IndexState, ShardMetadata};
 pub use persistent_task::PersistentTask;
-pub use replication::{DeltaOutcome, FollowRule, LeaderVersions, ReplicationEntry, ReplicationState, ShardDelta};
+pub use replication::{DeltaOutcome, FollowRule, Kept, LeaderVersions, ReplicationEntry, ReplicationState, ShardDelta, UseRoles};
 pub use routing::{AllocationAttempt, CopyState, IndexRouting, ShardRouting, Unassigned, UnassignedReason};
 pub use templates::{ComponentTemplate, IndexTemplate, Layers, LegacyTemplate, TemplateParts, Templates};
 
@@ -81,6 +87,27 @@ pub struct ClusterState {
     /// The definitions of search pipelines, by id.
     #[serde(default)]
     pub search_pipelines: BTreeMap<String, Arc<serde_json::Value>>,
+    /// The definitions of ingest pipelines, by id.
+    #[serde(default)]
+    pub ingest_pipelines: BTreeMap<String, Arc<serde_json::Value>>,
+    /// The pipelines that indices and templates named before there were pipelines. Writes skip each until it is first stored.
+    #[serde(default)]
+    pub awaited_pipelines: BTreeSet<String>,
+    /// The data streams, by name.
+    #[serde(default)]
+    pub data_streams: BTreeMap<String, Arc<streams::DataStream>>,
+    /// Repositories, and the snapshots and restores in progress.
+    #[serde(default)]
+    pub snapshots: Arc<snapshots::Snapshots>,
+    /// Lifecycle policies and the indices that they manage.
+    #[serde(default)]
+    pub lifecycle: Arc<lifecycle::Lifecycle>,
+    /// The workload groups, by name.
+    #[serde(default)]
+    pub workload_groups: BTreeMap<String, Arc<workload::WorkloadGroup>>,
+    /// Users and roles; `None` until security is turned on. It holds secrets, so no response may render it.
+    #[serde(default)]
+    pub security: Option<Arc<security::SecurityDocument>>,
 }
 
 /// A node excluded from the voting configuration. An unknown id or name is `_absent_`.
@@ -93,7 +120,7 @@ pub struct VotingExclusion {
 }
 
 /// The feature level of this build. `docs/upgrades.md` lists what each level added.
-pub const FEATURE_LEVEL: u32 = 3;
+pub const FEATURE_LEVEL: u32 = 4;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.
 pub(crate) const NODE_LEASE: std::time::Duration = std::time::Duration::from_secs(10);
@@ -267,10 +294,10 @@ impl ClusterState {
         index.state == IndexState::Open || self.replicates_closed_indices()
     }
 
-    /// Whether the stores of a shard must be open. For a closed index, that is only while a copy of the shard recovers.
+    /// Whether the stores of a shard must be open. For a closed index, that is only during a recovery or a snapshot.
     pub fn needs_open_stores(&self, index: &IndexMetadata, shard: u32) -> bool {
         let recovers = || self.copies(&index.uuid, shard).iter().any(|copy| copy.state == CopyState::Initializing);
-        index.state == IndexState::Open || (self.replicates_closed_indices() && recovers())
+        index.state == IndexState::Open || (self.replicates_closed_indices() && recovers()) || self.snapshots.is_snapshotting(&index.uuid)
     }
 
     /// Whether every node can reassemble a chunked command.

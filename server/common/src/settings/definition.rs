@@ -194,7 +194,7 @@ impl Definition {
             SettingKind::Memory => units::parse_memory(text, key, 0).map(|_| ()),
             SettingKind::Replicas => replicas(key, text).map(drop),
             SettingKind::OneOf(allowed) => {
-                if allowed.contains(&text.to_lowercase().as_str()) {
+                if allowed.iter().any(|word| word.eq_ignore_ascii_case(text)) {
                     Ok(())
                 } else {
                     Err(Error::illegal_argument(format!("unknown value for [{key}] must be one of {allowed:?} but was: {text}")))

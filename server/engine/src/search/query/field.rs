@@ -41,12 +41,15 @@ impl<'m> FieldTarget<'m> {
         match name {
             "_id" => FieldTarget::Raw(id_field(context)),
             "_routing" => FieldTarget::Raw(schema.routing()),
+            // Their terms name the hidden fields too.
+            "_ignored" | "_field_names" if context.shard.has_field_rules() => FieldTarget::Unmapped,
             "_ignored" => FieldTarget::Raw(schema.ignored()),
             "_field_names" => FieldTarget::Raw(schema.field_names()),
             "_seq_no" => FieldTarget::Column(schema.seq_no()),
             "_version" => FieldTarget::Column(schema.version()),
             "_index" => FieldTarget::IndexName,
             _ => match schema.mapping().field(name) {
+                Some((_, leaf)) if context.shard.masks(leaf) => FieldTarget::Unmapped,
                 Some((number, leaf)) => FieldTarget::Leaf(number, leaf),
                 None => FlatPath::find(context, name).map_or_else(|| unmapped(context, name), FieldTarget::Flat),
             },
@@ -142,7 +145,8 @@ pub(super) fn term_query(context: &QueryContext<'_>, name: &str, value: &Value) 
         FieldTarget::Flat(flat) => flat.value(&text_of(value)),
         FieldTarget::Unmapped => nothing(),
         FieldTarget::IndexName => {
-            if pattern::matches(&text_of(value), &context.shard.shard.index) {
+            let wanted = text_of(value);
+            if wanted == "_all" || context.shard.index_names().any(|name| pattern::matches(&wanted, &name)) {
                 everything()
             } else {
                 nothing()
