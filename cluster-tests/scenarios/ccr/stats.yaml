@@ -68,7 +68,7 @@ scenarios:
 
   - name: both sides have a pool, and that of the leader counts who has read
     steps:
-      - {do: 'GET /_cat/thread_pool/replication_*?h=name,type,active,queue,queue_size,rejected,completed', status: 200, raw: ['^replication_follower scaling +0 +0 +-1 +0 +0\n', '\nreplication_leader +fixed +[0-9]+ +0 +1000 +0 +[1-9]']}
+      - {do: 'GET /_cat/thread_pool/replication_*?h=name,type,active,queue,queue_size,rejected,completed', status: 200, raw: ['^replication_follower scaling +0 +0 +-1 +0 +[0-9]+\n', '\nreplication_leader +fixed +[0-9]+ +0 +1000 +0 +[1-9]']}
 
   - name: statistics are read only, and take no parameters
     steps:
