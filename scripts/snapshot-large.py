@@ -20,7 +20,7 @@ import time
 import urllib.request
 
 SHARDS = 3
-# The random bytes of one document. They do not compress, so they are also its share of the index.
+# The random bytes of one document. As Base64 they take a third more in the index.
 DOCUMENT_BYTES = 48 << 10
 BATCH = 100
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -102,7 +102,7 @@ def run(cluster, megabytes):
     mappings = {"enabled": False}
     cluster.call("PUT", "/large", {"settings": {"number_of_shards": SHARDS, "number_of_replicas": 0}, "mappings": mappings})
     written = 0
-    while written * DOCUMENT_BYTES < megabytes << 20:
+    while written * DOCUMENT_BYTES * 4 // 3 < megabytes << 20:
         write(cluster, written, BATCH, DOCUMENT_BYTES)
         written += BATCH
     acknowledged, stop = [written], threading.Event()
