@@ -11,3 +11,7 @@ pub mod cluster {
 pub mod shard {
     tonic::include_proto!("tandem.shard");
 }
+
+pub mod region {
+    tonic::include_proto!("tandem.region");
+}

@@ -82,6 +82,34 @@ bugs! {
     MappingNotFetched,
     /// The target of a delta resync keeps its documents above the shared history.
     ForkKept,
+    /// A follower confirms operations before they are on the disks of its in-sync copies.
+    ConfirmedOnReceipt,
+    /// A retry under the same operation id is answered without waiting for the synchronous followers.
+    ReplayAnsweredAlone,
+    /// A version conflict is answered before the operation that causes it is confirmed.
+    ConflictNotConfirmed,
+    /// A leader answers alone before a quorum of voters has stored the shorter list of heirs.
+    AloneBeforeHeirs,
+    /// A lead is counted from the arrival of the grant instead of the sending of the request.
+    LeadCountedFromAnswer,
+    /// A voter votes for another cluster while the lead that it granted still runs.
+    VoterForgetsItsWait,
+    /// The lead is checked before a write waits, and not after.
+    LeadCheckedBeforeWait,
+    /// A promoted follower goes on confirming operations of its old leader.
+    ConfirmedAfterPromotion,
+    /// The places of a moment are read while the global checkpoints move.
+    MomentWithoutHold,
+    /// A new primary of a delayed follower starts without its ceiling.
+    CeilingForgotten,
+    /// The delay is counted on the wall clock.
+    DelayByWallClock,
+    /// A promotion to an earlier moment truncates the translog before it has saved the operations above it.
+    CutBeforeSaved,
+    /// The indices of a group are promoted by one command each.
+    GroupOneByOne,
+    /// A forwarded write gets new operation ids when it is sent again.
+    ForwardedUnderNewId,
 }
 
 /// Returns whether the bug is active in this process.

@@ -153,6 +153,10 @@ impl Node {
             action::security::start(&services);
             action::certificates::start(&services);
             lifecycle::start(&services);
+            ccr::lead::start(&services);
+            ccr::delay::start(&services);
+            ccr::groups::start(&services);
+            ccr::synchronous::start(&services);
             ccr::follower::autofollow::start(&services, &services.tasks);
         });
         let context = Context::with_timeout(Subject::Node, Action("internal:cluster/coordination/join"), JOIN_WAIT);

@@ -19,6 +19,7 @@ mod certificates;
 mod cluster;
 mod cluster_state;
 mod cluster_stats;
+mod console;
 mod dispatch;
 mod document;
 mod errors;
@@ -36,6 +37,7 @@ mod lifecycle;
 mod listen;
 mod node_stats;
 mod nodes;
+mod openapi;
 mod params;
 mod pipelines;
 mod recovery;
@@ -48,6 +50,7 @@ mod respond;
 mod root;
 mod routes;
 mod routing;
+mod saved_objects;
 mod scripts;
 mod search;
 mod security;
@@ -110,6 +113,7 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
         ("Security", [security::routes(), certificates::routes()].concat()),
         ("Replication", replication::routes()),
         ("Cat", cat::routes()),
+        ("Console", [console::routes(), saved_objects::routes(), openapi::routes()].concat()),
     ]
 }
 

@@ -11,7 +11,19 @@ impl Command {
     /// Rejects a command that needs a higher feature level than the cluster has.
     pub(crate) fn check_feature_level(&self, state: &ClusterState) -> Result<()> {
         require_level_3(state, || in_command(self))?;
-        level_4_feature(self).map_or(Ok(()), |feature| state.require_feature_level(4, feature))
+        level_4_feature(self).map_or(Ok(()), |feature| state.require_feature_level(4, feature))?;
+        level_5_feature(self).map_or(Ok(()), |feature| state.require_feature_level(5, feature))
+    }
+}
+
+/// Names the feature of level 5 that a command uses.
+fn level_5_feature(command: &Command) -> Option<&'static str> {
+    match command {
+        Command::Synchronous(_) => Some("synchronous followers"),
+        Command::Group(_) => Some("replication groups"),
+        Command::Delay(_) => Some("delayed followers"),
+        Command::Lead(_) => Some("automatic failover"),
+        _ => None,
     }
 }
 

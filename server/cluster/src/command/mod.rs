@@ -10,11 +10,14 @@
 mod aliases;
 pub(crate) mod chunk;
 mod create_index;
+pub mod delay;
 mod delete_index;
 mod disks;
 mod feature_level;
+pub mod groups;
 mod index_state;
 pub mod ingest;
+pub mod lead;
 pub mod lifecycle;
 mod nodes;
 mod put_mapping;
@@ -30,6 +33,7 @@ pub mod security;
 mod shards;
 pub mod snapshots;
 pub mod streams;
+pub mod synchronous;
 mod templates;
 pub mod trust;
 mod update_settings;
@@ -148,6 +152,14 @@ pub enum Command {
     Lifecycle(Box<lifecycle::LifecycleCommand>),
     /// Changes join tokens, pairing codes or paired clusters.
     Trust(Box<trust::TrustCommand>),
+    /// Changes the part that a synchronous follower has in the writes of an index.
+    Synchronous(Box<synchronous::SynchronousCommand>),
+    /// Changes replication groups or their moments.
+    Group(Box<groups::GroupCommand>),
+    /// Changes what a delayed follower holds back.
+    Delay(Box<delay::DelayCommand>),
+    /// Changes the lead of a group, or the vote of this cluster.
+    Lead(Box<lead::LeadCommand>),
     /// A part of another command, which is too large for one log entry.
     Chunk(Chunk),
 }
@@ -200,6 +212,10 @@ impl Command {
             | Command::SyncFollower(_)
             | Command::ChangeOverrides(_)
             | Command::AbandonReplication(_)
+            | Command::Synchronous(_)
+            | Command::Group(_)
+            | Command::Delay(_)
+            | Command::Lead(_)
             | Command::PutFollowRule(_)
             | Command::PauseFollowRule(_)
             | Command::DeleteFollowRule(_) => ("URGENT", "replication".into()),
@@ -251,6 +267,10 @@ impl Command {
             Command::Workload(command) => command.apply(state, facts),
             Command::Lifecycle(command) => command.apply(state, facts),
             Command::Trust(command) => command.apply(state, facts),
+            Command::Synchronous(command) => command.apply(state, facts),
+            Command::Group(command) => command.apply(state, facts),
+            Command::Delay(command) => command.apply(state, facts),
+            Command::Lead(command) => command.apply(state, facts),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),
         }
     }

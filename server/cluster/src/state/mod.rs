@@ -7,9 +7,12 @@
 //! - *How it fails*: it is plain data and does not fail.
 //! - *How it is tested*: with the commands.
 
+pub mod delay;
 mod disk;
+pub mod groups;
 pub mod health;
 mod index;
+pub mod lead;
 pub mod lifecycle;
 mod persistent_task;
 mod replication;
@@ -17,6 +20,7 @@ mod routing;
 pub mod security;
 pub mod snapshots;
 pub mod streams;
+pub mod synchronous;
 mod templates;
 pub mod trust;
 pub mod workload;
@@ -72,6 +76,18 @@ pub struct ClusterState {
     /// Auto-follow rules, by `connection:name`.
     #[serde(default)]
     pub follow_rules: BTreeMap<String, Arc<FollowRule>>,
+    /// Replication groups, by name.
+    #[serde(default)]
+    pub groups: BTreeMap<String, Arc<groups::Group>>,
+    /// The synchronous followers of the indices that this cluster leads.
+    #[serde(default)]
+    pub synchronous: Arc<synchronous::Synchronous>,
+    /// What the delayed groups hold back.
+    #[serde(default)]
+    pub delays: Arc<delay::Delays>,
+    /// The leads of groups, and the votes of this cluster.
+    #[serde(default)]
+    pub leads: Arc<lead::Leads>,
     /// Index, component and legacy templates.
     #[serde(default)]
     pub templates: Arc<Templates>,
@@ -120,7 +136,7 @@ pub struct VotingExclusion {
 }
 
 /// The feature level of this build. `docs/upgrades.md` lists what each level added.
-pub const FEATURE_LEVEL: u32 = 4;
+pub const FEATURE_LEVEL: u32 = 5;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.
 pub(crate) const NODE_LEASE: std::time::Duration = std::time::Duration::from_secs(10);

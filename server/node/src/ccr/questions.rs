@@ -1,11 +1,11 @@
 //! Node-level requests for cross-cluster replication. Local and remote requests use the same handlers.
 
-use super::CcrServices;
 use super::bulk_tasks::BulkStatus;
 use super::resync::{self, Compared, ShardPair};
 use super::stats::{self, ReplicationFigures};
 use super::status::{self, ShardStatus};
 use super::verify::{self, VerifiedShard};
+use super::{CcrServices, delay, groups, lead, synchronous};
 use crate::action::ask::Question;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -29,6 +29,14 @@ pub enum CcrQuestion {
     BulkStatus(u64),
     /// Cancels a bulk task.
     BulkCancel(u64),
+    /// A request about automatic failover.
+    Lead(lead::questions::LeadQuestion),
+    /// A request about delayed followers.
+    Delay(delay::questions::DelayQuestion),
+    /// A request about replication groups.
+    Group(groups::questions::GroupQuestion),
+    /// A request about synchronous followers.
+    Synchronous(synchronous::questions::SynchronousQuestion),
 }
 
 /// The response to a `CcrQuestion`.
@@ -46,6 +54,14 @@ pub enum CcrAnswer {
     BulkStatus(Option<BulkStatus>),
     /// Whether the bulk task was still running.
     Cancelled(bool),
+    /// The response about automatic failover.
+    Lead(lead::questions::LeadAnswer),
+    /// The response about delayed followers.
+    Delay(delay::questions::DelayAnswer),
+    /// The response about replication groups.
+    Group(groups::questions::GroupAnswer),
+    /// The response about synchronous followers.
+    Synchronous(synchronous::questions::SynchronousAnswer),
 }
 
 impl Question for CcrQuestion {
@@ -67,6 +83,10 @@ async fn answer(services: &CcrServices, question: &CcrQuestion) -> Result<CcrAns
         CcrQuestion::Figures => CcrAnswer::Figures(Box::new(stats::local(services))),
         CcrQuestion::Verify(index, shard) => CcrAnswer::Verified(verify::verify_shard(services, index, *shard).await?),
         CcrQuestion::CompareHistory(pair) => CcrAnswer::Compared(resync::compare_here(services, pair).await?),
+        CcrQuestion::Synchronous(question) => CcrAnswer::Synchronous(synchronous::questions::answer(services, question).await?),
+        CcrQuestion::Group(question) => CcrAnswer::Group(groups::questions::answer(services, question).await?),
+        CcrQuestion::Delay(question) => CcrAnswer::Delay(delay::questions::answer(services, question).await?),
+        CcrQuestion::Lead(question) => CcrAnswer::Lead(lead::questions::answer(services, question).await?),
         CcrQuestion::BulkStatus(id) => CcrAnswer::BulkStatus(services.bulk.status(*id)),
         CcrQuestion::BulkCancel(id) => CcrAnswer::Cancelled(services.bulk.cancel(*id)),
     })

@@ -23,6 +23,14 @@ pub struct CcrServices {
     pub(super) bulk: Arc<BulkTasks>,
     /// The number of shard tasks on this node.
     pub(super) following: Arc<AtomicUsize>,
+    /// The in-memory state of synchronous followers.
+    pub(super) synchronous: Arc<super::synchronous::SynchronousMemory>,
+    /// The in-memory state of replication groups.
+    pub(super) groups: Arc<super::groups::GroupMemory>,
+    /// The in-memory state of delayed followers.
+    pub(super) delay: Arc<super::delay::DelayMemory>,
+    /// The in-memory state of automatic failover.
+    pub(super) lead: Arc<super::lead::LeadMemory>,
     progress: Arc<Mutex<ProgressByCopy>>,
 }
 
@@ -30,7 +38,17 @@ type ProgressByCopy = BTreeMap<(ShardKey, SessionId), Arc<FollowProgress>>;
 
 impl CcrServices {
     pub(crate) fn new(node: Services) -> Self {
-        Self { node: Arc::new(node), rules: Arc::default(), bulk: Arc::default(), following: Arc::default(), progress: Arc::default() }
+        Self {
+            node: Arc::new(node),
+            rules: Arc::default(),
+            bulk: Arc::default(),
+            following: Arc::default(),
+            synchronous: Arc::default(),
+            groups: Arc::default(),
+            delay: Arc::default(),
+            lead: Arc::default(),
+            progress: Arc::default(),
+        }
     }
 
     /// The progress of the local copy of a follower shard, since that copy was opened.

@@ -4,6 +4,8 @@ mod autofollow;
 mod bulk;
 mod failover;
 mod followers;
+mod groups;
+mod lead;
 mod lifecycle;
 pub(super) mod metrics;
 pub(super) mod state;
@@ -13,6 +15,16 @@ use super::routes::Route;
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
-    [lifecycle::routes(), bulk::routes(), failover::routes(), followers::routes(), metrics::routes(), autofollow::routes(), stats::routes()]
-        .concat()
+    [
+        lifecycle::routes(),
+        bulk::routes(),
+        failover::routes(),
+        followers::routes(),
+        metrics::routes(),
+        autofollow::routes(),
+        stats::routes(),
+        groups::routes(),
+        lead::routes(),
+    ]
+    .concat()
 }

@@ -43,8 +43,11 @@ macro_rules! not_obeyed {
 mod access;
 mod allocation;
 mod cluster;
+mod forwarding;
+mod groups;
 mod index;
 mod ingest;
+mod lead;
 mod lifecycle;
 mod logging;
 mod no_effect;
@@ -55,14 +58,18 @@ mod replication;
 mod security;
 mod snapshots;
 mod streams;
+mod synchronous;
 mod tls;
 mod warned;
 
 pub use access::*;
 pub use allocation::*;
 pub use cluster::*;
+pub use forwarding::*;
+pub use groups::*;
 pub use index::*;
 pub use ingest::*;
+pub use lead::*;
 pub use lifecycle::*;
 pub use logging::*;
 pub use node::*;
@@ -71,6 +78,7 @@ pub use replication::*;
 pub use security::*;
 pub use snapshots::*;
 pub use streams::*;
+pub use synchronous::*;
 pub use tls::*;
 
 use super::{Definition, SettingKind, SettingScope, Settings};
@@ -89,6 +97,10 @@ pub fn all() -> impl Iterator<Item = &'static Definition> {
     const SUBJECTS: &[&[&[Definition]]] = &[
         &[node::ALL, cluster::ALL, allocation::ALL, replication::ALL],
         &[index::FINAL, index::STATIC, index::DYNAMIC, index::PRIVATE],
+        synchronous::LISTS,
+        groups::LISTS,
+        lead::LISTS,
+        forwarding::LISTS,
         tls::LISTS,
         security::LISTS,
         access::LISTS,

@@ -1,0 +1,3 @@
+//! Settings of forwarded writes.
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];

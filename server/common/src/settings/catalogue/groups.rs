@@ -1,0 +1,3 @@
+//! Settings of replication groups.
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];

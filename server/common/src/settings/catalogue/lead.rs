@@ -1,0 +1,3 @@
+//! Settings of automatic failover.
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];

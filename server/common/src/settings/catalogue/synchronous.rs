@@ -1,0 +1,3 @@
+//! Settings of synchronous followers.
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];

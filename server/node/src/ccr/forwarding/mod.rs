@@ -1,0 +1,1 @@
+//! Forwarded writes.

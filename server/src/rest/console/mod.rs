@@ -1,0 +1,8 @@
+//! The pages of the console.
+
+use crate::rest::routes::Route;
+
+/// Returns the routes of this module.
+pub(super) fn routes() -> Vec<Route> {
+    Vec::new()
+}
