@@ -2,35 +2,14 @@
 
 use super::{LIMIT, put};
 use crate::NODE;
-use hyper_util::rt::TokioIo;
-use rustls::pki_types::ServerName;
+use crate::tls::calls::dial;
 use serde_json::json;
-use std::sync::Arc;
 use tandem_cluster::transport::CLUSTER_UUID_KEY;
-use tandem_cluster_tests::client::tls_config;
 use tandem_cluster_tests::process::{TestNode, pair, set_remote_roles};
 use tandem_common::env::clock::wall_millis;
 use tandem_proto::history::history_client::HistoryClient;
 use tandem_proto::history::*;
-use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request};
-
-/// Connects to the leader with the certificate of a node of the follower.
-async fn connect(leader: &TestNode, follower: &TestNode) -> Channel {
-    let own = follower.authority().issue_node("asking", &[], wall_millis(), LIMIT * 10).unwrap();
-    let connector = tokio_rustls::TlsConnector::from(Arc::new(tls_config(&leader.authority().own().certificate, Some(&own)).unwrap()));
-    let address = leader.seed();
-    let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
-    let dial = tower::service_fn(move |_: http::Uri| {
-        let (connector, address) = (connector.clone(), address.clone());
-        async move {
-            let socket = tokio::net::TcpStream::connect(address).await?;
-            socket.set_nodelay(true)?;
-            connector.connect(ServerName::try_from("localhost").unwrap(), socket).await.map(TokioIo::new)
-        }
-    });
-    endpoint.connect_with_connector(dial).await.unwrap()
-}
 
 #[tokio::test]
 async fn a_follower_cluster_gets_only_its_indices_and_touches_only_its_leases() {
@@ -50,7 +29,8 @@ async fn a_follower_cluster_gets_only_its_indices_and_touches_only_its_leases() 
     );
     set_remote_roles(&leader, &follower, &["open"]);
     let uuid = follower.must(200, "GET", "/", None)["cluster_uuid"].as_str().unwrap().to_owned();
-    let mut client = HistoryClient::new(connect(&leader, &follower).await);
+    let certificate = follower.authority().issue_node("asking", &[], wall_millis(), LIMIT * 10).unwrap();
+    let mut client = HistoryClient::new(dial(&leader, Some(&certificate)).await);
     macro_rules! ask {
         ($call:ident, $message:expr) => {{
             let mut request = Request::new($message);

@@ -62,11 +62,16 @@ fn calls() -> Vec<(String, Rank)> {
 }
 
 async fn connect(node: &TestNode, rank: Rank, own: Option<&Issued>) -> Channel {
+    if rank == Rank::Plain {
+        return Endpoint::from_shared(format!("http://{}", node.seed())).unwrap().connect().await.unwrap();
+    }
+    dial(node, own).await
+}
+
+/// Connects to a node's transport port over TLS, with this client certificate.
+pub(crate) async fn dial(node: &TestNode, own: Option<&Issued>) -> Channel {
     let address = node.seed();
     let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
-    if rank == Rank::Plain {
-        return endpoint.connect().await.unwrap();
-    }
     let connector = TlsConnector::from(Arc::new(tls_config(&node.authority().own().certificate, own).unwrap()));
     let dial = tower::service_fn(move |_: http::Uri| {
         let (connector, address) = (connector.clone(), address.clone());

@@ -1,6 +1,6 @@
 //! TLS on both ports, and the identity of nodes and clusters.
 
-mod calls;
+pub(crate) mod calls;
 mod files;
 mod first_start;
 mod pairing;

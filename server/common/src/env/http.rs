@@ -3,7 +3,6 @@
 use crate::{Error, Result};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
-use std::sync::Arc;
 use std::time::Duration;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -32,7 +31,7 @@ pub fn tls_config(trusted_pem: Option<&[u8]>) -> Result<rustls::ClientConfig> {
     if trusted_pem.is_some() && roots.is_empty() {
         return Err(Error::illegal_argument("the trusted certificate authorities hold no PEM certificate"));
     }
-    let versions = rustls::ClientConfig::builder_with_provider(Arc::clone(&crate::tls::PROVIDER))
+    let versions = rustls::ClientConfig::builder_with_provider(crate::tls::provider())
         .with_safe_default_protocol_versions()
         .map_err(|error| Error::internal(error.to_string()))?;
     Ok(versions.with_root_certificates(roots).with_no_client_auth())

@@ -4,9 +4,9 @@ use super::policy::{Action, ActionKind};
 use super::submit;
 use crate::action::admin::aliases::{self, AliasAction};
 use crate::action::admin::broadcast::{self, BroadcastAction};
-use crate::action::admin::{open_close, put_settings};
+use crate::action::admin::{delete_index, open_close, put_settings};
 use crate::action::snapshots::{self, SnapshotState};
-use crate::action::{IndexNames, access, resolve};
+use crate::action::{IndexNames, access};
 use crate::ccr::{self, CcrServices};
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use std::time::Duration;
 use tandem_cluster::command::DeleteIndex;
 use tandem_cluster::command::lifecycle::LifecycleCommand;
 use tandem_cluster::state::lifecycle::Progress;
-use tandem_cluster::state::{ALLOW_DELETE_BLOCK, DISK_BLOCK, IndexState, ReplicationEntry};
+use tandem_cluster::state::{IndexState, ReplicationEntry};
 use tandem_cluster::{Command, IndexMetadata};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
@@ -141,8 +141,7 @@ impl Attempt<'_> {
         if self.written_stream().is_some() {
             self.roll_over(&super::policy::Rollover { any_of: Vec::new(), copy_alias: false, prevent_empty: false }).await?;
         }
-        let blocks = services.cluster.state().metadata_blocks(index).into_iter();
-        resolve::refuse_blocked(&index.name, blocks.filter(|block| ![ALLOW_DELETE_BLOCK, DISK_BLOCK].contains(&block.id)).collect())?;
+        delete_index::refuse_blocked(&services.cluster.state(), index)?;
         services.cluster.submit(&context, Command::DeleteIndex(DeleteIndex { uuids: vec![index.uuid.clone()] })).await.map(drop)
     }
 
