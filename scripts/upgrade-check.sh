@@ -9,7 +9,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 if (($# == 0)); then
     scripts/upgrade-check.sh 9188c2b
     scripts/upgrade-check.sh 50101f2
-    exec scripts/upgrade-check.sh 531199a
+    scripts/upgrade-check.sh 531199a
+    exec scripts/upgrade-check.sh 5ab6260
 fi
 
 commit=$(git rev-parse --verify "$1^{commit}")

@@ -68,32 +68,39 @@ fn nodes_of_both_releases_serve_each_other_and_an_upgraded_one_can_go_back() {
 }
 
 #[test]
-fn the_features_of_level_3_are_refused_until_the_last_node_is_upgraded() {
+fn the_features_of_newer_levels_are_refused_until_the_last_node_is_upgraded() {
     let mut cluster = TestCluster::start(&previous(), "gated", 3);
     cluster.any().must(201, "PUT", "/i/_doc/1", Some(&json!({"n": 1})));
     cluster.wait_for_green();
+    let level: u32 = format_of(&cluster.nodes[0]).parse().unwrap();
     switch(&mut cluster.nodes[0], CURRENT);
     let field = |name: &str, definition| json!({"properties": {name: definition}});
     let contexts = json!({"type": "completion", "contexts": [{"name": "kind", "type": "category"}]});
     let requests = [
-        ("PUT", "/_scripts/add", json!({"script": {"lang": "painless", "source": "ctx._source.n++"}})),
-        ("POST", "/i/_update/1", json!({"script": {"id": "add"}})),
-        ("PUT", "/_search/pipeline/p", json!({})),
-        ("PUT", "/i/_settings", json!({"index.search.default_pipeline": "p"})),
-        ("PUT", "/vectors", json!({"settings": {"index.knn": true}})),
-        ("PUT", "/i/_mapping", field("suggest", contexts)),
-        ("PUT", "/i/_mapping", json!({"dynamic_templates": [{"t": {"match": "area", "mapping": {"type": "geo_shape"}}}]})),
-        ("PUT", "/_component_template/t", json!({"template": {"mappings": field("query", json!({"type": "percolator"}))}})),
+        (3, "PUT", "/_scripts/add", json!({"script": {"lang": "painless", "source": "ctx._source.n++"}})),
+        (3, "POST", "/i/_update/1", json!({"script": {"id": "add"}})),
+        (3, "PUT", "/_search/pipeline/p", json!({})),
+        (3, "PUT", "/i/_settings", json!({"index.search.default_pipeline": "p"})),
+        (3, "PUT", "/vectors", json!({"settings": {"index.knn": true}})),
+        (3, "PUT", "/i/_mapping", field("suggest", contexts)),
+        (3, "PUT", "/i/_mapping", json!({"dynamic_templates": [{"t": {"match": "area", "mapping": {"type": "geo_shape"}}}]})),
+        (3, "PUT", "/_component_template/t", json!({"template": {"mappings": field("query", json!({"type": "percolator"}))}})),
+        (4, "PUT", "/_ingest/pipeline/p", json!({"processors": []})),
+        (4, "PUT", "/_index_template/s", json!({"index_patterns": ["stream"], "data_stream": {}})),
+        (5, "PUT", "/waits", json!({"settings": {"index.plugins.replication.leader.synchronous_followers": ["west"]}})),
     ];
-    for (method, target, body) in &requests {
+    let newer = || requests.iter().filter(|(needed, ..)| *needed > level);
+    for (_, method, target, body) in newer() {
         let refusal = cluster.nodes[0].must(400, method, target, Some(body));
         assert!(refusal.to_string().contains("until all nodes are upgraded"), "{target}: {refusal}");
     }
-    // An old node puts this into the Raft log, and it must fail on the new one too.
-    cluster.nodes[1].must(400, "PUT", "/i/_mapping", Some(&field("refused", json!({"type": "rank_feature"}))));
+    if level < 3 {
+        // An old node puts this into the Raft log, and it must fail on the new one too.
+        cluster.nodes[1].must(400, "PUT", "/i/_mapping", Some(&field("refused", json!({"type": "rank_feature"}))));
+    }
     cluster.nodes[1..].iter_mut().for_each(|node| switch(node, CURRENT));
     cluster.wait_for_green();
-    for (method, target, body) in &requests {
+    for (_, method, target, body) in newer() {
         cluster.nodes[0].must(200, method, target, Some(body));
     }
     for node in &cluster.nodes {

@@ -327,7 +327,7 @@ impl RaftNode {
         self.part.taken().await?;
         let broken = |error: serde_json::Error| Error::illegal_argument(format!("a message of Raft cannot be read: {error}"));
         let answer = match kind {
-            RaftKind::Append | RaftKind::Append2 | RaftKind::Append3 => {
+            RaftKind::Append | RaftKind::Append2 | RaftKind::Append3 | RaftKind::Append5 => {
                 serde_json::to_vec(&self.raft.append_entries(serde_json::from_slice(message).map_err(broken)?).await)
             }
             RaftKind::Vote => {
@@ -337,7 +337,7 @@ impl RaftNode {
                 }
                 serde_json::to_vec(&self.raft.vote(request).await)
             }
-            RaftKind::Snapshot | RaftKind::Snapshot2 | RaftKind::Snapshot3 => {
+            RaftKind::Snapshot | RaftKind::Snapshot2 | RaftKind::Snapshot3 | RaftKind::Snapshot5 => {
                 let mut request: InstallSnapshotRequest<TypeConfig> = serde_json::from_slice(message).map_err(broken)?;
                 request.data = data;
                 serde_json::to_vec(&self.raft.install_snapshot(request).await)

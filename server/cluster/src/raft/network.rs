@@ -82,15 +82,19 @@ impl Link {
             return Err(not_discovered());
         }
         let limit = if kind == RaftKind::Snapshot { SNAPSHOT_CHUNK_LIMIT } else { CALL_LIMIT };
-        let kind = match (kind, state.borrow().feature_level) {
+        let feature_level = state.borrow().feature_level;
+        let kind = match (kind, feature_level) {
             (RaftKind::Append, 2) => RaftKind::Append2,
             (RaftKind::Snapshot, 2) => RaftKind::Snapshot2,
-            (RaftKind::Append, 3..) => RaftKind::Append3,
-            (RaftKind::Snapshot, 3..) => RaftKind::Snapshot3,
+            (RaftKind::Append, 3 | 4) => RaftKind::Append3,
+            (RaftKind::Snapshot, 3 | 4) => RaftKind::Snapshot3,
+            (RaftKind::Append, 5..) => RaftKind::Append5,
+            (RaftKind::Snapshot, 5..) => RaftKind::Snapshot5,
             _ => kind,
         };
         let message = to_bytes(message)?;
-        let request = RaftRequest { target: self.target, kind: kind.into(), message, data, cluster_uuid: peers.cluster_uuid() };
+        let request =
+            RaftRequest { target: self.target, kind: kind.into(), message, data, cluster_uuid: peers.cluster_uuid(), feature_level };
         let address = peers.address_of(self.target).unwrap_or_else(|| self.address.clone());
         Ok(peers.raft(&address, request, limit).await?.message)
     }

@@ -1,1 +1,0 @@
-//! Forwarded writes.
