@@ -1,0 +1,60 @@
+# Prometheus rules for the series at /_prometheus/metrics. Every node reports its whole cluster, so the rules take the maximum or minimum
+# over the nodes of a job: scrape each cluster as a job of its own, with a name that begins with `tandem`.
+groups:
+  - name: tandem
+    rules:
+      - alert: TandemNodeDown
+        expr: up{job=~"tandem.*"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} does not answer."
+          action: Run `tandem doctor` against another node.
+      - alert: TandemReplicationStopped
+        expr: max by (job, index, state) (tandem_replication_follower_index_state{state=~"paused|failed"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The replication of {{ $labels.index }} in {{ $labels.job }} is {{ $labels.state }}."
+          action: "`tandem replication status` gives the reason. Resume before the retention lease expires."
+      - alert: TandemLeaderUnreachable
+        expr: min by (job, leader_alias) (tandem_replication_leader_reachable) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} cannot reach its leader {{ $labels.leader_alias }}."
+          action: "If the leader is lost, `tandem replication promote --all --dry-run` shows what a promotion would lose."
+      - alert: TandemReplicationLag
+        expr: max by (job, index) (tandem_replication_lag_seconds) > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.index }} in {{ $labels.job }} is {{ $value | humanizeDuration }} behind its leader."
+          action: Check the link and the follower's disks. Set the threshold to the loss that you can afford.
+      - alert: TandemAutoFollowFailed
+        expr: max by (job, rule, leader_index, reason) (tandem_replication_autofollow_failed_index) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The rule {{ $labels.rule }} in {{ $labels.job }} cannot follow {{ $labels.leader_index }}: {{ $labels.reason }}."
+          action: "`GET /_plugins/_replication/autofollow_stats` has the error."
+      - alert: TandemRetentionLeaseAging
+        # Half of the default lease period of 12 hours.
+        expr: max by (job, index, follower_cluster) (tandem_replication_leader_lease_age_seconds) > 6 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.follower_cluster }} has not renewed its lease on {{ $labels.index }} for {{ $value | humanizeDuration }}."
+          action: Resume the follower, or release its history with `_forget_follower`.
+      - alert: TandemCertificateExpiring
+        expr: min by (job, node, port) (tandem_tls_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.port }} certificate of {{ $labels.node }} expires in {{ $value | humanizeDuration }}."
+          action: Replace its files; the node loads them without a restart.
+      - alert: TandemPlainTransport
+        expr: max by (job) (tandem_tls_plain_transport) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The transport port of {{ $labels.job }} still takes connections without TLS."
+          action: End dual mode.
