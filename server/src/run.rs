@@ -3,6 +3,7 @@
 use crate::cli::{Arguments, complain, say};
 use crate::{Server, logging};
 use clap::Parser as _;
+use sd_notify::NotifyState;
 use std::process::ExitCode;
 use std::time::Duration;
 use tandem_common::env::memory;
@@ -26,7 +27,7 @@ pub fn main() -> ExitCode {
             }
         };
     let code = runtime.block_on(async {
-        if let Some(verb) = &arguments.verb {
+        if let Some(verb) = arguments.command_verb() {
             return arguments.run(verb).await;
         }
         match run(&arguments).await {
@@ -60,13 +61,22 @@ async fn run(arguments: &Arguments) -> Result<()> {
     };
     logging::follow(server.node().services());
     say(server.banner().as_bytes());
+    notify(NotifyState::Ready);
     let name = tokio::select! {
         _ = terminate.recv() => "SIGTERM",
         _ = interrupt.recv() => "SIGINT",
         error = server.failed() => return Err(error),
     };
     tracing::info!(signal = name, "stopping");
+    notify(NotifyState::Stopping);
     server.stop().await;
     tracing::info!("stopped");
     Ok(())
+}
+
+/// Tells systemd, if it started this process.
+fn notify(state: NotifyState<'_>) {
+    if let Err(error) = sd_notify::notify(&[state]) {
+        tracing::warn!(%error, "systemd was not notified");
+    }
 }

@@ -107,6 +107,7 @@ impl Node {
             settings,
             memory,
             contexts: Arc::default(),
+            confirmations: Arc::default(),
             machine: Arc::default(),
             requests: Arc::default(),
             connections: Arc::default(),

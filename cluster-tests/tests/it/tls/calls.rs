@@ -27,7 +27,7 @@ enum Rank {
 }
 
 /// The lowest rank that may make each call.
-const ROWS: [(&str, Rank, &str); 5] = [
+const ROWS: [(&str, Rank, &str); 6] = [
     ("tandem.cluster.Cluster", Rank::Node, "Discover Join Submit Raft Lease Watch"),
     ("tandem.cluster.Enrolment", Rank::Stranger, "Enrol Pair"),
     ("tandem.shard.Shard", Rank::Node, "Write Match Replicate PlanRecovery Refresh Get Query Fetch AskReplication Ask Read AskContexts"),
@@ -36,8 +36,9 @@ const ROWS: [(&str, Rank, &str); 5] = [
         "tandem.history.History",
         Rank::Remote,
         "DescribeCluster DescribeIndex Begin ReadFile Finish ReadOperations RenewLease RemoveLease WatchIndices PinSearcher \
-         ReleaseSearcher DigestRange CompareHistory BeginDelta ReadDelta EndDelta",
+         ReleaseSearcher DigestRange CompareHistory BeginDelta ReadDelta EndDelta FollowOperations ChangeSynchronous",
     ),
+    ("tandem.region.Region", Rank::Remote, "TakeMoment Renew Take Forward"),
 ];
 
 /// The path of every call in the proto files, with the rank that it needs.

@@ -15,7 +15,6 @@ pub mod delay;
 mod follow_progress;
 pub mod follower;
 pub mod followers;
-pub mod forwarding;
 pub mod groups;
 pub mod lead;
 pub mod leader;

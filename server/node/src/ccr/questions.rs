@@ -5,7 +5,7 @@ use super::resync::{self, Compared, ShardPair};
 use super::stats::{self, ReplicationFigures};
 use super::status::{self, ShardStatus};
 use super::verify::{self, VerifiedShard};
-use super::{CcrServices, delay, groups, lead, synchronous};
+use super::{CcrServices, groups, lead, synchronous};
 use crate::action::ask::Question;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -31,8 +31,6 @@ pub enum CcrQuestion {
     BulkCancel(u64),
     /// A request about automatic failover.
     Lead(lead::questions::LeadQuestion),
-    /// A request about delayed followers.
-    Delay(delay::questions::DelayQuestion),
     /// A request about replication groups.
     Group(groups::questions::GroupQuestion),
     /// A request about synchronous followers.
@@ -56,8 +54,6 @@ pub enum CcrAnswer {
     Cancelled(bool),
     /// The response about automatic failover.
     Lead(lead::questions::LeadAnswer),
-    /// The response about delayed followers.
-    Delay(delay::questions::DelayAnswer),
     /// The response about replication groups.
     Group(groups::questions::GroupAnswer),
     /// The response about synchronous followers.
@@ -85,7 +81,6 @@ async fn answer(services: &CcrServices, question: &CcrQuestion) -> Result<CcrAns
         CcrQuestion::CompareHistory(pair) => CcrAnswer::Compared(resync::compare_here(services, pair).await?),
         CcrQuestion::Synchronous(question) => CcrAnswer::Synchronous(synchronous::questions::answer(services, question).await?),
         CcrQuestion::Group(question) => CcrAnswer::Group(groups::questions::answer(services, question).await?),
-        CcrQuestion::Delay(question) => CcrAnswer::Delay(delay::questions::answer(services, question).await?),
         CcrQuestion::Lead(question) => CcrAnswer::Lead(lead::questions::answer(services, question).await?),
         CcrQuestion::BulkStatus(id) => CcrAnswer::BulkStatus(services.bulk.status(*id)),
         CcrQuestion::BulkCancel(id) => CcrAnswer::Cancelled(services.bulk.cancel(*id)),
