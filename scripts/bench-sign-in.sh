@@ -38,14 +38,18 @@ load() {
 }
 
 for name in open password tls; do load "$name" >/dev/null; done
+declare -A sent before
 for ((round = 0; round < rounds; round++)); do
-  for name in open password tls; do
-    sent=0 before=$(ticks "$name")
-    while ((sent < requests)); do
+  for name in open password tls; do sent[$name]=0 before[$name]=$(ticks "$name"); done
+  # The nodes take turns each second, so that a change in the machine's speed reaches all three alike.
+  while ((sent[open] < requests || sent[password] < requests || sent[tls] < requests)); do
+    for name in open password tls; do
       count=$(load "$name")
-      sent=$((sent + count))
+      sent[$name]=$((sent[$name] + count))
     done
-    echo $((($(ticks "$name") - before) * 1000000000 / $(getconf CLK_TCK) / sent)) >>"$scratch/$name.nanos"
+  done
+  for name in open password tls; do
+    echo $((($(ticks "$name") - before[$name]) * 1000000000 / $(getconf CLK_TCK) / sent[$name])) >>"$scratch/$name.nanos"
   done
 done
 
