@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Builds the container image `tandem:latest` (or $1): nothing in it but one static binary and an empty data directory.
 #
-# The binary is linked statically against the C library of this machine, for the machine's own architecture, so that no
-# compiler has to be installed beside Rust and a C compiler. The image is made by a container engine's `docker build`.
+# It is for this machine's architecture, and is made by a container engine's `docker build`.
 # $STATIC_TANDEM names a static binary to use instead of building one; $TANDEM_PROFILE another Cargo profile than dist.
 # A binary that is not static works too: its shared libraries join it in the image.
 set -euo pipefail
@@ -10,7 +9,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 
 name=${1:-tandem:latest}
-binary=${STATIC_TANDEM:-$(cargo_binary rustc --profile "${TANDEM_PROFILE:-dist}" -- -C target-feature=+crt-static -C strip=symbols)}
+binary=$(static_binary)
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 mkdir -p dist

@@ -13,6 +13,19 @@ cargo_binary() {
     sed -n 's/.*"executable":"\([^"]*\)".*/\1/p'
 }
 
+# static_binary: prints the path of the program to distribute: $STATIC_TANDEM, or a build with $TANDEM_PROFILE (dist). That is linked
+# statically against this machine's C library, so that no other compiler is needed.
+static_binary() {
+  if [[ -n ${STATIC_TANDEM:-} ]]; then
+    echo "$STATIC_TANDEM"
+    return
+  fi
+  # A fixed address saves the table of relocations. Folding identical functions needs lld, which Rust uses only on x86-64.
+  local flags=(-C target-feature=+crt-static -C relocation-model=static -C strip=symbols)
+  [[ $(uname -m) != x86_64 ]] || flags+=(-C "link-arg=-Wl,--icf=all")
+  cargo_binary rustc --profile "${TANDEM_PROFILE:-dist}" -- "${flags[@]}"
+}
+
 # port_in_use PORT: whether anything listens there. Reads the kernel's tables, so that nothing is sent to a stranger.
 port_in_use() {
   grep -Eqs "^ *[0-9]+: [0-9A-F]+:$(printf %04X "$1") [0-9A-F:]+ 0A " /proc/net/tcp /proc/net/tcp6
