@@ -35,5 +35,12 @@ wait "$linting" || { echo "check: the lints or the documentation failed, see abo
 part=$(scripts/share.sh power-cuts 4)
 if [[ $part == all ]]; then cuts=(100); else cuts=(25 $((20 + part))); fi
 step "power cuts" scripts/power-cuts.sh "${cuts[@]}"
+binary=${CARGO_TARGET_DIR:-target}/debug/tandem
+step manual scripts/manual-check.py "$binary"
+step console scripts/console-check.sh "$binary"
 step chaos scripts/chaos.sh --share
-if [[ ${TANDEM_ROUNDS:-} == full ]]; then step upgrade scripts/upgrade-check.sh; fi
+if [[ ${TANDEM_ROUNDS:-} == full ]]; then
+  step upgrade scripts/upgrade-check.sh
+  step OpenAPI scripts/openapi-check.sh "$binary"
+  step packages scripts/package-check.sh
+fi

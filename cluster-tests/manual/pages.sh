@@ -48,17 +48,27 @@ stop_nodes() {
 }
 
 case $PAGE in
-  README.md | docs/quickstart.md | docs/packages.md)
-    # scripts/package-check.sh builds and installs, and scripts/check.sh is what runs this.
-    before() { block=$(grep -Ev '^(scripts/(check|package|image)\.sh|sudo |tar |kubectl )' <<< "$block" || true); }
+  README.md | docs/quickstart.md)
+    # scripts/package-check.sh installs, and scripts/check.sh is what runs this.
     cargo() { :; }
+    values[scripts/check.sh]=:
     ;;
-  docs/containers.md | docs/internals/testing.md)
-    # scripts/compose-check.sh and scripts/check.sh run these.
+  docs/containers.md | docs/packages.md | docs/internals/testing.md)
+    # These need an engine or a build: scripts/compose-check.sh, scripts/package-check.sh and scripts/check.sh do the same.
     before() { block=; }
     ;;
-  docs/running.md)
+  docs/configuration.md)
     three_hosts
+    ;;
+  docs/coming-from-opensearch.md)
+    cluster old 9210
+    "$BINARY" req PUT '/orders/_doc/1?refresh' --body '{"total": 5}' --url "$FOLLOWER"
+    values[old.example.com:9200]=$FOLLOWER
+    ;;
+  docs/operations.md)
+    values[/mnt/backups]=$PWD/backups
+    start -E path.repo="$PWD/backups"
+    request PUT /orders '{"settings": {"number_of_replicas": 0}}'
     ;;
   docs/analysis-files.md)
     mkdir -p config/analysis

@@ -119,15 +119,3 @@ fn req_reads_a_piped_body_and_leaves_other_input_alone() {
     assert_eq!(printed, "a\nb\nc\n{\"count\":2}\n");
     assert!(errors.contains("standard input was silent"), "{errors}");
 }
-
-#[test]
-fn the_requests_of_the_readme_run_as_they_stand() {
-    let readme = std::fs::read_to_string(crate_path("../README.md")).unwrap();
-    let (_, section) = readme.split_once("## The requests").unwrap();
-    // The first block starts two clusters and names them; here they are on free ports.
-    let (requests, _) = section.split("```sh\n").nth(2).unwrap().split_once("```").unwrap();
-    let (leader, follower) = (TestNode::start(NODE, "readme-leader"), TestNode::start(NODE, "readme-follower"));
-    let (printed, _) = run(shell(requests).envs([("LEADER", leader.url()), ("FOLLOWER", follower.url()), ("SEED", leader.seed())]), 0);
-    assert!(printed.contains("Porto"), "{printed}");
-    assert_eq!(follower.must(200, "GET", "/catalog/_doc/3", None)["_source"], json!({"name": "Faro"}));
-}
