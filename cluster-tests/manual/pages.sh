@@ -151,7 +151,7 @@ case $PAGE in
     examples
     ;;
   *)
-    cluster east 9200
+    cluster east 9200 -E "path.repo=$PWD/repo"
     [[ $* != *FOLLOWER* ]] || cluster west 9210
     [[ $* != *WITNESS* ]] || cluster witness 9220
     export TANDEM_URL=$LEADER
