@@ -5,7 +5,8 @@
 #
 # Three nodes get the same document over 8 open connections: one without security, one with passwords over HTTP, one with passwords over
 # HTTPS. Each round sends each at least REQUESTS (200000) and divides the node's user and system time by their number. The result is the
-# median of ROUNDS (5). The user has a role on an index pattern, so the figure includes the check of its permission. Needs wrk.
+# median of ROUNDS (5). The user has a role on an index pattern, so the figure includes the check of its permission. Last, one client's
+# 99th percentile is measured alone and while 200 connections guess its password. Needs wrk.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 source "$root/scripts/lib.sh"
@@ -59,3 +60,12 @@ for name in open password tls; do
     NR == 1 { least = $1 }
     END { printf "%-9s %5.1f µs a request (%.1f to %.1f), %+.1f µs\n", name, median / 1e3, least / 1e3, $1 / 1e3, (median - open) / 1e3 }'
 done
+
+# ask PASSWORD CONNECTIONS SECONDS
+ask() { wrk -t1 "-c$2" "-d$3s" --latency -H "Authorization: Basic $(printf "reader:%s" "$1" | base64)" "${urls[password]}/logs-1/_doc/1"; }
+percentile() { ask blue-Tulip-47-river 1 5 | awk '$1 == "99%" { print $2 }'; }
+alone=$(percentile)
+ask wrong 200 7 >/dev/null &
+sleep 1
+echo "99th percentile: $alone alone, $(percentile) during guessing"
+wait $!
