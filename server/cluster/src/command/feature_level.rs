@@ -4,7 +4,9 @@ use super::{Command, CreateIndex, NewTemplate};
 use crate::state::{ClusterState, TemplateParts};
 use tandem_common::mapping::{Mapping, level_3_feature};
 use tandem_common::settings::SettingValue;
-use tandem_common::settings::catalogue::{DEFAULT_SEARCH_PIPELINE, INDEX_KNN, PERCOLATE_UNMAPPED_AS_TEXT};
+use tandem_common::settings::catalogue::{
+    ALONE_AFTER, DEFAULT_SEARCH_PIPELINE, INDEX_KNN, PERCOLATE_UNMAPPED_AS_TEXT, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS,
+};
 use tandem_common::{Result, Settings, json};
 
 impl Command {
@@ -23,8 +25,27 @@ fn level_5_feature(command: &Command) -> Option<&'static str> {
         Command::Group(_) => Some("replication groups"),
         Command::Delay(_) => Some("delayed followers"),
         Command::Lead(_) => Some("automatic failover"),
+        _ => index_settings(command).filter(|settings| is_synchronous(settings)).map(|_| "synchronous followers"),
+    }
+}
+
+/// Returns the index settings that a user's command gives.
+fn index_settings(command: &Command) -> Option<&Settings> {
+    match command {
+        Command::CreateIndex(index) => Some(&index.settings),
+        Command::UpdateIndexSettings(command) => Some(&command.changes),
+        Command::PutTemplate(command) => match &command.template {
+            NewTemplate::Component(component) => component.template.settings.as_ref(),
+            NewTemplate::Composable(composable) => composable.template.as_ref()?.settings.as_ref(),
+            NewTemplate::Legacy(legacy) => Some(&legacy.settings),
+        },
         _ => None,
     }
+}
+
+fn is_synchronous(settings: &Settings) -> bool {
+    let keys = [SYNCHRONOUS_FOLLOWERS.key, ALONE_AFTER.key, READ_CONSISTENCY.key];
+    settings.iter().any(|(key, value)| *value != SettingValue::Null && keys.contains(&key))
 }
 
 /// Names the feature of level 4 that a command uses.

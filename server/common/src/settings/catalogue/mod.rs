@@ -44,7 +44,6 @@ mod access;
 mod allocation;
 mod cluster;
 mod forwarding;
-mod groups;
 mod index;
 mod ingest;
 mod lead;
@@ -66,7 +65,6 @@ pub use access::*;
 pub use allocation::*;
 pub use cluster::*;
 pub use forwarding::*;
-pub use groups::*;
 pub use index::*;
 pub use ingest::*;
 pub use lead::*;
@@ -98,7 +96,6 @@ pub fn all() -> impl Iterator<Item = &'static Definition> {
         &[node::ALL, cluster::ALL, allocation::ALL, replication::ALL],
         &[index::FINAL, index::STATIC, index::DYNAMIC, index::PRIVATE],
         synchronous::LISTS,
-        groups::LISTS,
         lead::LISTS,
         forwarding::LISTS,
         tls::LISTS,

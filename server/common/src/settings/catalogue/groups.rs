@@ -1,3 +1,0 @@
-//! Settings of replication groups.
-
-pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];
