@@ -38,9 +38,9 @@ pub struct Client {
     headers: Vec<(String, String)>,
 }
 
-/// How a thread gets from this machine into a world that is simulated, where time is another too.
+/// Carries the requests and the clock of a client thread into the simulation.
 pub trait Way: fmt::Debug + Send + Sync {
-    /// Sends a request to `host:port` and waits for the answer, for so long at most.
+    /// Sends a request to `host:port` and waits for the response, up to the timeout.
     ///
     /// # Errors
     /// No answer.
@@ -49,11 +49,11 @@ pub trait Way: fmt::Debug + Send + Sync {
     /// Waits.
     fn pause(&self, duration: Duration);
 
-    /// What time it is, from any moment on.
+    /// The simulated time since an arbitrary start.
     fn now(&self) -> Duration;
 }
 
-/// What goes out. The target is the path with its query string, percent-encoded already.
+/// A request. The target is the percent-encoded path with its query string.
 #[derive(Clone, Debug, Default)]
 pub struct Request {
     pub method: String,
@@ -64,7 +64,7 @@ pub struct Request {
     pub chunked: bool,
 }
 
-/// What came back, with a gzip body unpacked.
+/// A response, with a gzip body decompressed.
 #[derive(Clone, Debug, Default)]
 pub struct Response {
     pub status: u16,
@@ -118,19 +118,19 @@ impl Client {
         self.with_header("Authorization", &format!("Basic {pair}"))
     }
 
-    /// The same, with less patience: an answer that does not come for this long is given up.
+    /// The same, with this timeout.
     #[must_use]
     pub fn with_silence_limit(self, silence_limit: Duration) -> Self {
         Self { silence_limit, ..self }
     }
 
-    /// The same, in a world that this is the way to.
+    /// The same, connected to a simulation.
     #[must_use]
     pub fn through(self, way: Arc<dyn Way>) -> Self {
         Self { way: Some(way), ..self }
     }
 
-    /// Waits, in the world of the server.
+    /// Sleeps on the server's clock, which may be simulated.
     pub fn pause(&self, duration: Duration) {
         match &self.way {
             Some(way) => way.pause(duration),
@@ -138,7 +138,7 @@ impl Client {
         }
     }
 
-    /// The clock of the world of the server, from now on.
+    /// Starts a stopwatch on the server's clock.
     pub fn clock(&self) -> RunClock {
         self.way.as_ref().map_or_else(RunClock::start, |way| RunClock::through(way.clone()))
     }
@@ -215,7 +215,7 @@ pub fn tls_config(trusted: &str, own: Option<&Issued>) -> io::Result<rustls::Cli
 }
 
 impl Request {
-    /// Everything that is sent to a host.
+    /// Returns the bytes of a request.
     pub fn message(&self, host: &str) -> Vec<u8> {
         let mut head = format!("{} {} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n", self.method, self.target);
         for (name, value) in &self.headers {
@@ -236,10 +236,10 @@ impl Request {
 }
 
 impl Response {
-    /// Reads everything that came for a request.
+    /// Parses the bytes of a response.
     ///
     /// # Errors
-    /// What is no whole answer.
+    /// The response is incomplete or malformed.
     pub fn read(request: &Request, answer: &[u8]) -> io::Result<Self> {
         parse_answer(&request.method, answer).map_err(|problem| io::Error::new(io::ErrorKind::InvalidData, problem))
     }

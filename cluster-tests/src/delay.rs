@@ -1,6 +1,6 @@
-//! A slow way into a network namespace: packets are held back for a time before they arrive.
+//! Delays the packets that enter a network namespace.
 //!
-//! The kernel hands each packet that a rule sends to the queue over to this process, which lets it go later.
+//! An NFQUEUE rule hands each packet to this process, which accepts it later.
 
 use nfq::{Queue, Verdict};
 use nix::sched::{CloneFlags, setns};
@@ -15,19 +15,19 @@ use std::time::{Duration, Instant};
 
 /// The number of the queue; each namespace has its own.
 pub(crate) const QUEUE: u16 = 0;
-/// So many packets are held back at once; the kernel loses what is more.
+/// The capacity of the queue. The kernel drops further packets.
 const PACKETS_MAX: u32 = 65_535;
-/// The pause when nothing arrives and nothing is due.
+/// The polling interval while the queue is idle.
 const PAUSE: Duration = Duration::from_millis(1);
 
-/// Holds back what the queue of a namespace is given, until it is dropped. Everything that is held then goes at once.
+/// Delays the packets in a namespace's queue. Dropping it releases them all.
 pub(crate) struct Delay {
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
 impl Delay {
-    /// Begins to; a rule that sends packets to the queue comes after this.
+    /// Opens the queue. Add the NFQUEUE rule afterwards.
     pub(crate) fn begin(namespace: &str, by: Duration) -> io::Result<Self> {
         let path = format!("/run/netns/{namespace}");
         let stop = Arc::new(AtomicBool::new(false));
@@ -80,7 +80,7 @@ fn hold_back(queue: &mut Queue, by: Duration, stop: &AtomicBool) {
         }
         while held.front().is_some_and(|(due, _)| over || *due <= Instant::now()) {
             let Some((_, packet)) = held.pop_front() else { break };
-            // One whose connection is gone by now is no loss.
+            // The packet's connection may be gone by now.
             let _ = queue.verdict(packet);
         }
         if over {

@@ -1,23 +1,23 @@
-//! A small disk of its own for the data of a node, which can be filled.
+//! A small private disk for a node's data, which a test can fill.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// What fills the disk is called this.
+/// The name of the file that fills the disk.
 const BALLAST: &str = "ballast";
 
-/// A file system in memory; it goes with the value that made it.
+/// A tmpfs that is unmounted on drop.
 #[derive(Debug)]
 pub struct SmallDisk {
     folder: PathBuf,
 }
 
 impl SmallDisk {
-    /// Makes one of so many megabytes at a new folder.
+    /// Mounts one of this size in megabytes at a new folder.
     ///
     /// # Errors
-    /// This process may not.
+    /// The process lacks the privilege.
     pub fn create(folder: PathBuf, megabytes: u32) -> io::Result<Self> {
         std::fs::create_dir_all(&folder)?;
         let size = format!("size={megabytes}m");
@@ -33,10 +33,10 @@ impl SmallDisk {
         &self.folder
     }
 
-    /// Takes all the space that is left; what is removed from the disk later leaves some again.
+    /// Fills the free space. Files that are deleted later free some again.
     pub fn fill(&self) {
         let ballast = std::fs::OpenOptions::new().append(true).create(true).open(self.folder.join(BALLAST));
-        // On a disk that is full already the file cannot be made, which is as good.
+        // Creating the file fails on a disk that is already full.
         if let Ok(mut ballast) = ballast {
             while ballast.write_all(&[1; 4096]).is_ok() {}
         }
@@ -45,9 +45,9 @@ impl SmallDisk {
     /// Gives the space back.
     ///
     /// # Panics
-    /// When what fills the disk cannot be emptied.
+    /// When the filler file cannot be truncated.
     pub fn free(&self) {
-        // Emptied, not removed: a process that is just being started may hold it open for a moment, and its space with it.
+        // Truncate instead of deleting: a child process that is being spawned may briefly hold the file open.
         match std::fs::OpenOptions::new().write(true).truncate(true).open(self.folder.join(BALLAST)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             emptied => drop(emptied.expect("the ballast can be emptied")),
@@ -57,7 +57,7 @@ impl SmallDisk {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        // Lazily: a process that was just killed may hold a file for a moment more.
+        // Unmount lazily: a killed process may still hold a file open.
         let _ = Command::new("umount").arg("--lazy").arg(&self.folder).status();
     }
 }

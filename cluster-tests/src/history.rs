@@ -1,4 +1,4 @@
-//! What clients did and what they were told: the raw material of the checkers.
+//! The requests of clients and their outcomes, as input for the checkers.
 //!
 //! Times are microseconds since the run began, taken by the clients around each request, so that what was answered before
 //! something else was sent is known. A request without an answer, or with one that does not say what became of it, stays
@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 /// Microseconds since the run began.
 pub type Micros = u64;
 
-/// When a request was sent, and when its answer was here or was given up.
+/// When a request was sent, and when it was answered or timed out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Span {
     /// Before the first byte went out.
@@ -27,12 +27,12 @@ impl Span {
     }
 }
 
-/// What is known of a write.
+/// The outcome of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It is written, under this name.
+    /// It is applied, as this operation.
     Acknowledged(Written),
-    /// A conflict: it is not applied, because the document was not what the client took it for.
+    /// It is not applied, because of a version conflict.
     Conflict,
     /// It is not applied.
     Refused,
@@ -41,7 +41,7 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// How an acknowledged write is called.
+    /// Returns the operation of an acknowledged write.
     pub fn written(&self) -> Option<Written> {
         match self {
             Outcome::Acknowledged(written) => Some(*written),
@@ -49,7 +49,7 @@ impl Outcome {
         }
     }
 
-    /// What a status says about a write. A deletion of what is not there is an operation all the same.
+    /// Returns the outcome that a status means. Deleting a missing document is still an operation.
     pub fn of(status: u64, written: Option<Written>) -> Self {
         match (status, written) {
             (200 | 201 | 404, Some(written)) => Outcome::Acknowledged(written),
@@ -60,10 +60,10 @@ impl Outcome {
     }
 }
 
-/// The name of an operation, and the version that it gave its document.
+/// The identity of an operation, and the version that it gave its document.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Written {
-    /// Its place in the log of its shard.
+    /// Its sequence number.
     pub seq_no: i64,
     /// The term under which it was sequenced.
     pub primary_term: i64,
@@ -90,18 +90,18 @@ enum Time {
 }
 
 impl RunClock {
-    /// A run begins now.
+    /// Starts the clock.
     pub fn start() -> Self {
         Self(Time::Real(Instant::now()))
     }
 
-    /// A run begins now, in the world that this is the way to.
+    /// Starts the clock, which may be that of a simulation.
     pub fn through(way: Arc<dyn Way>) -> Self {
         let now = way.now();
         Self(Time::Simulated(way, now))
     }
 
-    /// How long it goes already.
+    /// The time since the start.
     pub fn elapsed(&self) -> Duration {
         match &self.0 {
             Time::Real(began) => began.elapsed(),

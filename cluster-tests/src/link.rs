@@ -1,4 +1,4 @@
-//! A long and narrow link in front of a node's gRPC port: a proxy, so that it takes no privileges.
+//! A proxy in front of a node's transport port that adds latency and limits bandwidth. It needs no privileges.
 //!
 //! The node listens on one loopback address and publishes another, at which the proxy listens on the same port.
 
@@ -12,16 +12,16 @@ use std::time::{Duration, Instant};
 
 const PUBLISHED_HOST: &str = "127.0.0.2";
 
-/// What a link is like, each way.
+/// The shape of a link, in each direction.
 #[derive(Clone, Copy, Debug)]
 pub struct Shape {
-    /// How long a byte travels.
+    /// The one-way latency.
     pub delay: Duration,
-    /// What all connections to the node share.
+    /// The bandwidth that all connections to the node share.
     pub megabits_per_second: u64,
 }
 
-/// Is shown what is sent to the node, and says whether it may pass; if not, its connection is closed.
+/// Sees the bytes sent to the node and decides whether they pass. If not, their connection is closed.
 type Filter = Box<dyn FnMut(&str) -> bool + Send>;
 
 /// Takes connections until it is dropped.
@@ -33,7 +33,7 @@ pub struct Link {
 
 struct Direction {
     shape: Shape,
-    /// When what was sent so far has left.
+    /// When the bytes sent so far will have been transmitted.
     free_at: Mutex<Instant>,
     filter: Mutex<Option<Filter>>,
 }
@@ -64,10 +64,10 @@ impl Link {
         format!("{PUBLISHED_HOST}:{}", self.port)
     }
 
-    /// From now on `passes` is shown what is sent to the node, as text. Where it says no, the connection is closed.
+    /// Filters what is sent to the node, as text. A connection is closed when `passes` returns `false`.
     ///
     /// # Panics
-    /// When the filter before has panicked.
+    /// When the previous filter has panicked.
     pub fn filter(&self, passes: impl FnMut(&str) -> bool + Send + 'static) {
         *self.inbound.filter.lock().unwrap() = Some(Box::new(passes));
     }
@@ -105,7 +105,7 @@ impl Direction {
         Ok(())
     }
 
-    /// Waits until it is the turn of these bytes; returns when they arrive, if they pass.
+    /// Waits for bandwidth. Returns the arrival time of the bytes, if the filter lets them pass.
     fn transmit(&self, bytes: &[u8]) -> Option<Instant> {
         if self.filter.lock().ok()?.as_mut().is_some_and(|passes| !passes(&String::from_utf8_lossy(bytes))) {
             return None;

@@ -1,11 +1,11 @@
-//! Randomness that a seed repeats.
+//! Seeded randomness.
 
 /// A small generator: the same seed gives the same numbers on every machine.
 #[derive(Clone, Debug)]
 pub struct Random(u64);
 
 impl Random {
-    /// Numbers that follow from a seed.
+    /// Creates a generator from a seed.
     pub const fn new(seed: u64) -> Self {
         // Zero would stay zero.
         Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
@@ -25,7 +25,7 @@ impl Random {
         (self.draw() >> 16) as usize % limit
     }
 
-    /// Whether something happens that happens so often in a hundred times.
+    /// Returns `true` with this probability in percent.
     pub const fn percent(&mut self, percent: usize) -> bool {
         self.below(100) < percent
     }
@@ -33,12 +33,12 @@ impl Random {
     /// One of several.
     ///
     /// # Panics
-    /// When there is none.
+    /// When the list is empty.
     pub fn pick<'a, T>(&mut self, from: &'a [T]) -> &'a T {
         &from[self.below(from.len())]
     }
 
-    /// Puts a list into another order.
+    /// Shuffles a list.
     pub fn shuffle<T>(&mut self, list: &mut [T]) {
         for position in (1..list.len()).rev() {
             list.swap(position, self.below(position + 1));

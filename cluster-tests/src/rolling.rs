@@ -27,7 +27,7 @@ fn send(clients: &[Client], at: &mut usize, method: &str, target: &str, body: Op
     Err(failures.join("; then "))
 }
 
-/// Writes a document, reads it and searches, again and again; how many documents were written, and what failed.
+/// Writes, reads and searches in a loop. Returns the number of written documents, and the failures.
 fn work(urls: &[String], number: usize, stop: &AtomicBool, done: &AtomicUsize) -> (usize, Vec<String>) {
     let clients: Vec<Client> = urls.iter().map(|url| Client::new(url).unwrap()).collect();
     let (mut at, mut written, mut failed) = (number % urls.len(), 0, Vec::new());
@@ -36,7 +36,7 @@ fn work(urls: &[String], number: usize, stop: &AtomicBool, done: &AtomicUsize) -
         let outcomes =
             [send(&clients, &mut at, "PUT", &target, Some(&json!({"v": written}))), send(&clients, &mut at, "GET", &target, None)];
         written += 1;
-        // What is found is loaded in a second step, which a copy may not live to see.
+        // The fetch phase may find that the copy of the query phase is gone.
         let searches = ["/r/_search?size=20", "/r/_search?q=v:1&sort=v:desc", "/r/_count"]
             .iter()
             .cycle()
@@ -54,7 +54,7 @@ fn work(urls: &[String], number: usize, stop: &AtomicBool, done: &AtomicUsize) -
     (written, failed)
 }
 
-/// Creates the index `r`, and stops and starts every node in turn, so many times, while clients use it.
+/// Creates the index `r`, and restarts every node in turn, `rounds` times, while clients use it.
 ///
 /// # Panics
 /// When a request fails at two nodes, a node does not come back, or a document is lost.

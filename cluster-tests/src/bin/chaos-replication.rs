@@ -1,4 +1,4 @@
-//! Faults between two clusters for as long as one likes: `chaos-replication <node program> [minutes] [seed]`.
+//! Runs the replication chaos test for any duration: `chaos-replication <node program> [minutes] [seed]`.
 
 #![expect(clippy::print_stdout, reason = "the result is meant for standard output")]
 
@@ -7,7 +7,7 @@ use std::time::Duration;
 use tandem_cluster_tests::chaos::Until;
 use tandem_cluster_tests::chaos::replication::{self, Options};
 
-/// What each minute has to bring.
+/// The minimum work per minute for a meaningful run.
 const SNAPSHOTS_A_MINUTE_MIN: usize = 500;
 const WRITES_A_MINUTE_MIN: usize = 1_000;
 

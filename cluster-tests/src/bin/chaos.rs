@@ -1,4 +1,4 @@
-//! Faults for as long as one likes: `chaos <node program> [minutes] [seed] [fault,…] [register clients]`.
+//! Runs the chaos test for any duration: `chaos <node program> [minutes] [seed] [fault,…] [register clients]`.
 
 #![expect(clippy::print_stdout, reason = "the result is meant for standard output")]
 
@@ -7,9 +7,9 @@ use std::time::Duration;
 use tandem_cluster_tests::chaos::nemesis::Fault;
 use tandem_cluster_tests::chaos::{self, Options, Until};
 
-/// Of a hundred requests so many have to succeed: a node in three may be gone most of the time.
+/// The percentage of requests that must succeed. One of three nodes may be down most of the time.
 const SUCCESS_PERCENT_MIN: u64 = 40;
-/// Acknowledged writes that each minute has to bring.
+/// The minimum number of acknowledged writes per minute.
 const WRITES_A_MINUTE_MIN: u64 = 5_000;
 
 fn main() -> ExitCode {

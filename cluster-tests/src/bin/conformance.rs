@@ -1,4 +1,4 @@
-//! Runs the scenarios against a server that is already there.
+//! Runs the scenarios against a running server.
 //!
 //! `conformance URL [options] [folder-or-file…]`; see `scripts/conformance.sh`.
 
@@ -50,7 +50,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Answers how many scenarios failed.
+/// Returns the number of failed scenarios.
 fn run(arguments: &Arguments) -> Result<usize, String> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
     let mut files = Vec::new();

@@ -1,4 +1,4 @@
-//! The faults, and how they are made and undone.
+//! Injects and heals faults.
 
 use crate::cluster::TestCluster;
 use crate::disk::SmallDisk;
@@ -7,20 +7,20 @@ use crate::process::eventually;
 use crate::random::Random;
 use std::time::{Duration, Instant};
 
-/// How long the victims of a fault are looked for.
+/// The timeout for finding the nodes that a fault targets.
 const LOOK_LIMIT: Duration = Duration::from_secs(20);
-/// How often a node is killed in a crash loop, and how long it lives each time, at most, milliseconds.
+/// The number of kills in a crash loop, and the node's maximum uptime between them in milliseconds.
 const LOOP_KILLS: usize = 4;
 const LOOP_LIFE: usize = 700;
-/// After this long a primary goes on without a copy that is gone, and no other was made yet.
+/// After this long a primary has failed a lost replica, and no replacement is allocated yet.
 const GIVEN_UP: Duration = Duration::from_millis(1_500);
-/// How long a process is stopped, at most, milliseconds.
+/// The longest pause of a process, in milliseconds.
 const STOPPED_MAX: usize = 6_000;
-/// The pause between two fillings of a disk.
+/// The interval at which a full disk is topped up.
 const FILL_PAUSE: Duration = Duration::from_millis(50);
-/// How long writes may be refused after a disk has space again: nodes look at their disks from time to time.
+/// How long writes may still be refused once a disk has space again. Nodes check their disks periodically.
 const BLOCK_LIMIT: Duration = Duration::from_secs(30);
-/// How late a node hears the others, at most, milliseconds.
+/// The maximum packet delay, in milliseconds.
 const LATE_MAX: usize = 150;
 
 /// One kind of fault.
@@ -38,35 +38,35 @@ pub enum Fault {
     KillTwo,
     /// `kill -9` of all nodes at once.
     KillAll,
-    /// The replica's node is killed, then the primary's; the replica's comes back first, with what is no longer in sync.
+    /// The replica's node is killed, then the primary's. The stale replica restarts first.
     KillInTurn,
     /// A node is killed whenever it comes up.
     CrashLoop,
-    /// A node is asked to end, does so in order, and comes back.
+    /// A node is shut down gracefully and restarted.
     Restart,
-    /// A node is killed and comes back with an empty disk, while the others hold everything.
+    /// A node is killed and restarts with an empty disk, while the other copies are in sync.
     Wipe,
     /// The disk of a node is full.
     FillDisk,
-    /// The node with the primary is stopped, and goes on.
+    /// The primary's node is paused with SIGSTOP, then resumed.
     PausePrimary,
-    /// The cluster manager is stopped, and goes on.
+    /// The cluster manager is paused with SIGSTOP, then resumed.
     PauseManager,
-    /// The node with the primary and the others do not hear each other.
+    /// The primary's node is partitioned from the others.
     IsolatePrimary,
-    /// The cluster manager and the others do not hear each other.
+    /// The cluster manager is partitioned from the others.
     IsolateManager,
-    /// One node does not hear one other, which hears it.
+    /// The link between two nodes is cut in one direction.
     OneWay,
-    /// Two nodes do not hear each other, and both hear the third.
+    /// The link between two nodes is cut, and both reach the third.
     Bridge,
-    /// A node's port for other nodes is cut off; its REST port is not.
+    /// A node's transport port is cut off, but not its REST port.
     PortOnly,
-    /// A third of what a node and the others send each other is lost.
+    /// A third of the packets to and from a node are lost.
     Lossy,
-    /// A node hears the others late.
+    /// Packets to a node are delayed.
     Late,
-    /// Everything that a node and the others send each other arrives twice.
+    /// Packets to and from a node are duplicated.
     Twice,
 }
 
@@ -116,16 +116,16 @@ impl Fault {
         matches!(self, Fault::FillDisk)
     }
 
-    /// Whether a primary may go on after another was made: it answers reads while its lease runs.
+    /// Whether a deposed primary may keep running. It answers reads until its node lease expires.
     pub fn leaves_a_primary_behind(&self) -> bool {
         self.needs_network() || matches!(self, Fault::PausePrimary | Fault::PauseManager)
     }
 }
 
-/// Makes a fault, leaves it for this long, and undoes it; says what was done.
+/// Injects a fault, waits, and heals it. Returns a description.
 ///
 /// # Panics
-/// When a node cannot be started, or a rule not be made.
+/// When a node cannot be started, or a firewall rule cannot be added.
 pub fn strike(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Duration, random: &mut Random) -> String {
     let count = cluster.nodes.len();
     let any = random.below(count);
@@ -167,7 +167,7 @@ pub fn strike(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Durat
             format!("node {any} killed {LOOP_KILLS} times")
         }
         Fault::Wipe => {
-            // Nothing outlives the disk of the only copy: each shard has to have another one in sync.
+            // Each shard needs a second in-sync copy, or wiping the disk loses data.
             cluster.wait_for_green();
             let victim = if random.percent(50) { primary() } else { any };
             cluster.nodes[victim].kill();
@@ -185,7 +185,7 @@ pub fn strike(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Durat
         Fault::FillDisk => {
             let began = Instant::now();
             assert!(cluster.disks().count() > 0, "a run that fills disks has nodes with small ones");
-            // What the node removes meanwhile is taken too.
+            // Also fill the space that the node frees meanwhile.
             while began.elapsed() < limit {
                 cluster.disks().for_each(SmallDisk::fill);
                 std::thread::sleep(FILL_PAUSE);
@@ -244,7 +244,7 @@ fn kill(cluster: &mut TestCluster, victims: &[usize], limit: Duration) -> String
 fn cut_off(cluster: &TestCluster, pairs: &[(usize, usize)], cut: Cut, ports_only: bool, limit: Duration) -> String {
     let network = network_of(cluster);
     for (from, to) in pairs {
-        // Of a one-way cut between ports, either side may have called the other.
+        // Either node may have opened the connection, so cut by both source and destination port.
         let ports = match ports_only {
             true => [*from, *to].map(|node| Some(cluster.nodes[node].transport_port())).to_vec(),
             false => vec![None],
@@ -259,7 +259,7 @@ fn cut_off(cluster: &TestCluster, pairs: &[(usize, usize)], cut: Cut, ports_only
     format!("{pairs:?} {cut:?}{} for {:?}", if ports_only { " at the ports for nodes" } else { "" }, began.elapsed())
 }
 
-/// The place of the node that a row of a list names.
+/// Returns the position of the node that a `_cat` row names.
 fn place(cluster: &TestCluster, target: &str, column: &str, value: &str, name: &str) -> Option<usize> {
     let mut found = None;
     let end = Instant::now() + LOOK_LIMIT;

@@ -1,4 +1,4 @@
-//! What a run did and what it found.
+//! The report of a chaos run.
 
 use super::nemesis::Fault;
 use super::{Options, Until};
@@ -9,16 +9,16 @@ use std::fmt;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-/// How many rounds in a row may end without every copy serving, before the run is given up.
+/// The run is abandoned after this many consecutive rounds that do not end green.
 const NOT_GREEN_MAX: usize = 2;
-/// In so many rounds a primary has to change at least once.
+/// A primary must change at least once in this many rounds.
 const ROUNDS_OF_A_FAILOVER_MAX: usize = 5;
 /// How many violations are shown.
 const SHOWN: usize = 12;
 /// How many lines of each log are shown.
 const LOG_LINES: usize = 60;
 
-/// What a run did and what it found.
+/// The counts and violations of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
     /// Its seed.
@@ -31,23 +31,23 @@ pub struct Report {
     pub faults: BTreeMap<Fault, usize>,
     /// Documents written and acknowledged.
     pub acknowledged: u64,
-    /// Requests that had the answer that was hoped for, and all.
+    /// The numbers of successful requests and of all requests.
     pub requests: (u64, u64),
     /// Changes of a primary that were seen in answers.
     pub failovers: usize,
     /// The longest time without an acknowledged write in a round: by fault.
     pub gaps: BTreeMap<Fault, Duration>,
-    /// The same while nothing was wrong.
+    /// The same without a fault.
     pub calm_gap: Duration,
-    /// The longest time until every copy served again.
+    /// The longest time until the cluster was green again.
     pub green: Duration,
-    /// The longest time that requests took which were under way when a check was due.
+    /// The longest wait for in-flight requests before a check.
     pub drained: Duration,
-    /// Broken promises: round, fault, what.
+    /// The violations, each with its round and fault.
     pub violations: Vec<(usize, Fault, Violation)>,
-    /// Rounds after which not every copy served in time.
+    /// Rounds after which the cluster did not turn green in time.
     pub not_green: Vec<(usize, Fault)>,
-    /// What the nodes said, when something is wrong.
+    /// The logs of the nodes, if there is a violation.
     pub logs: Vec<(String, String)>,
     planned: Vec<Fault>,
     terms: BTreeSet<(usize, i64)>,
@@ -97,7 +97,7 @@ impl Report {
         self.violations.extend(violations.into_iter().map(|violation| (round, fault, violation)));
     }
 
-    /// Notes under which terms the registers of a generation were written.
+    /// Records the primary terms under which the registers of a generation were written.
     pub(super) fn note_terms(&mut self, records: &Records) {
         let terms = records.registers.writes.iter().filter_map(|write| Some((records.generation, write.outcome.written()?.primary_term)));
         self.terms.extend(terms);
@@ -106,17 +106,17 @@ impl Report {
     pub(super) fn count(&mut self, shared: &Shared) {
         self.acknowledged = shared.acknowledged.load(Ordering::Relaxed);
         self.requests = (shared.requests.0.load(Ordering::Relaxed), shared.requests.1.load(Ordering::Relaxed));
-        // Of each index the first term is the one that it began with.
+        // The first term of an index is not a change of primary.
         let generations: BTreeSet<usize> = self.terms.iter().map(|(generation, _)| *generation).collect();
         self.failovers = self.terms.len() - generations.len();
     }
 
-    /// Whether the cluster does not become whole any more.
+    /// Whether the cluster no longer recovers.
     pub(super) fn is_stuck(&self) -> bool {
         self.in_a_row >= NOT_GREEN_MAX
     }
 
-    /// Why this run proves nothing: what it should have done and did not. Empty for a good run.
+    /// Returns the minimum counts that the run has missed. Empty for a meaningful run.
     pub fn shortcomings(&self, acknowledged_min: u64, success_percent_min: u64) -> Vec<String> {
         let mut shortcomings = Vec::new();
         if self.acknowledged < acknowledged_min {

@@ -1,4 +1,4 @@
-//! Looking at a cluster from outside: is it whole, and what does each copy hold?
+//! Inspects a cluster through REST: its health, and the contents of each copy.
 
 use crate::checkers::convergence::{self, Checkpoints, Copy};
 use crate::checkers::{self, Violation};
@@ -9,20 +9,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-/// What one search may show, and the indices let it; a generation of them has fewer documents in each shard.
+/// The `max_result_window` of the indices. No shard has more documents.
 pub(super) const DOCUMENTS_MAX: usize = 1_000_000;
-/// Whatever takes longer than this is told.
+/// Slower requests are logged.
 const SLOW: Duration = Duration::from_secs(3);
-/// The pause between two looks.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(60);
 
-/// The nodes of a cluster, all of which run: name and client.
+/// The name and client of each node. All must be running.
 pub type Nodes = [(String, Client)];
 
 /// Documents by id: the last operation and the source.
 pub type Documents = BTreeMap<String, (Written, String)>;
 
-/// Waits until every node is a member, nobody else votes, and every copy serves; whether that came in time.
+/// Waits until all nodes are members, only members vote, and the cluster is green. Returns `false` on timeout.
 pub fn green(nodes: &Nodes, limit: Duration) -> bool {
     let count = nodes.len();
     let target = format!("/_cluster/health?wait_for_status=green&wait_for_nodes={count}&wait_for_no_initializing_shards=true&timeout=1s");
@@ -55,7 +55,7 @@ fn within(nodes: &Nodes, limit: Duration, mut condition: impl FnMut() -> bool) -
     }
 }
 
-/// Waits until the copies of an index are equal and at rest; its documents, and what is wrong with them in the end.
+/// Waits until the copies of an index converge. Returns its documents and the remaining violations.
 pub fn at_rest(nodes: &Nodes, index: &str, limit: Duration) -> (Documents, Vec<Violation>) {
     let mut last: (Documents, Vec<Violation>) = Default::default();
     let Some((_, client)) = nodes.first() else { return last };
@@ -98,7 +98,7 @@ fn look(nodes: &Nodes, index: &str) -> io::Result<BTreeMap<u32, BTreeMap<String,
             let figure = |name: &str| copy["seq_no"][name].as_i64().ok_or_else(|| io::Error::other(format!("no {name}: {copy}")));
             let checkpoints =
                 Checkpoints { max_seq_no: figure("max_seq_no")?, local: figure("local_checkpoint")?, global: figure("global_checkpoint")? };
-            // Only copies at rest are worth a look at their documents.
+            // Compare documents only once the copies are idle.
             let rests = checkpoints.local == checkpoints.max_seq_no && checkpoints.global == checkpoints.max_seq_no;
             let documents = if rests { documents(nodes, index, number, node)? } else { Documents::new() };
             shards.entry(number).or_insert_with(BTreeMap::new).insert(node.to_owned(), Copy { documents, checkpoints });
@@ -125,7 +125,7 @@ fn documents(nodes: &Nodes, index: &str, shard: u32, node: &str) -> io::Result<D
     Ok(found)
 }
 
-/// Waits until every node knows the same names; what is wrong in the end.
+/// Waits until every node knows the same aliases. Returns the remaining violations.
 pub fn metadata(nodes: &Nodes, added: &BTreeMap<String, Outcome>, limit: Duration) -> Vec<Violation> {
     let mut violations = Vec::new();
     within(nodes, limit, || {

@@ -1,4 +1,4 @@
-//! Convergence: once nothing happens any more, every copy of a shard holds the same.
+//! Convergence: once writes stop, all copies of a shard are equal.
 
 use super::{Kind, Violation};
 use crate::history::Written;
@@ -7,24 +7,24 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A copy of a shard, as its node shows it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Copy {
-    /// Every document: how its last operation is called, and its source.
+    /// Every document, with its last operation and its source.
     pub documents: BTreeMap<String, (Written, String)>,
-    /// How far its log goes.
+    /// Its checkpoints.
     pub checkpoints: Checkpoints,
 }
 
-/// How far a log goes.
+/// The checkpoints of a copy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Checkpoints {
     /// The last operation.
     pub max_seq_no: i64,
-    /// Everything up to here is durable on this copy.
+    /// The local checkpoint.
     pub local: i64,
-    /// Everything up to here is durable on all that count.
+    /// The global checkpoint.
     pub global: i64,
 }
 
-/// Holds the copies of one shard, by node, against each other, and each against what a log can be.
+/// Checks that the copies of one shard, given by node, are equal, and that the checkpoints of each are consistent.
 pub fn check(shard: &str, copies: &BTreeMap<String, Copy>) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (node, copy) in copies {

@@ -1,20 +1,20 @@
-//! Leases: what a follower still needs is kept by every copy of its leader, and nothing is kept for nobody.
+//! Leases: every copy of a leader shard retains the history that its followers need, and has no lease without a follower.
 
 use super::{Kind, Violation};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A copy of a leader's shard at rest.
+/// An idle copy of a leader shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Keeper {
     /// Its node.
     pub node: String,
-    /// The lowest operation that its log still has.
+    /// The lowest sequence number in its translog.
     pub lowest: i64,
-    /// Leases: the first operation that each keeps, by its id.
+    /// The retaining sequence number of each lease, by lease id.
     pub leases: BTreeMap<String, i64>,
 }
 
-/// Holds the copies of a leader's shard against the followers that there are: of each what its checkpoint is.
+/// Checks the copies of a leader shard against the checkpoints of its followers.
 pub fn check(shard: u32, copies: &[Keeper], followers: &[i64]) -> Vec<Violation> {
     let mut violations = Vec::new();
     let granted: BTreeSet<&String> = copies.iter().flat_map(|copy| copy.leases.keys()).collect();

@@ -1,4 +1,4 @@
-//! Loss: what a promotion says about one shard is what became of it.
+//! Loss: a promotion reports the true loss of each shard.
 
 use super::{Kind, Violation};
 
@@ -7,24 +7,24 @@ use super::{Kind, Violation};
 pub struct Reported {
     /// Whether the leader answered.
     pub leader_answered: bool,
-    /// Up to where the leader was, as far as it is known.
+    /// The leader's last known checkpoint.
     pub leader_checkpoint: i64,
-    /// Up to where the follower was.
+    /// The follower's checkpoint.
     pub follower_checkpoint: i64,
     /// How many operations are missing.
     pub missing: i64,
 }
 
-/// What became of it.
+/// The true state of the shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Found {
     /// The last operation of the leader that the promoted shard has.
     pub fork: i64,
-    /// The last operation that the leader has, once everything there is known.
+    /// The leader's last operation.
     pub leader_end: i64,
 }
 
-/// Holds one against the other.
+/// Checks the report against the true state.
 pub fn check(shard: u32, reported: &Reported, found: &Found) -> Vec<Violation> {
     let mut wrong = Vec::new();
     if reported.follower_checkpoint != found.fork {

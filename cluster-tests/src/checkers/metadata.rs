@@ -1,13 +1,13 @@
-//! Metadata: names that were added to the cluster state, one after the other, are there on every node, in one state.
+//! Metadata: every acknowledged alias exists on every node, and all nodes agree.
 
 use super::{Kind, Violation, set};
 use crate::history::{Outcome, Written};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Names have no place in a log; each counts as the first and only version of itself.
+/// Aliases have no sequence numbers, so each is modelled as a document with one version.
 pub const NAMED: Written = Written { seq_no: 0, primary_term: 0, version: 1 };
 
-/// Holds the additions against the names that each node knows, and the nodes against each other.
+/// Checks the additions against the aliases of each node, and compares the nodes.
 pub fn check(added: &BTreeMap<String, Outcome>, known: &BTreeMap<String, BTreeSet<String>>) -> Vec<Violation> {
     let elements: BTreeMap<String, set::Element> =
         added.iter().map(|(name, added)| (name.clone(), set::Element { added: *added, removed: None })).collect();

@@ -1,10 +1,10 @@
-//! Prefix: whatever a follower shows is a state that its leader was in, and it does not go back.
+//! Prefix: every state that a follower shows is a state of its leader, and a follower never goes back.
 
 use super::{Kind, Violation};
 use crate::history::Written;
 use std::collections::BTreeMap;
 
-/// One operation of a leader's log; its place in the list is its sequence number.
+/// One operation of a leader's translog. Its position in the list is its sequence number.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation {
     /// The document.
@@ -26,19 +26,19 @@ pub type Documents = BTreeMap<String, (Written, u64)>;
 /// What one copy of a shard showed to one search.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Snapshot {
-    /// Who showed it. The snapshots of a copy follow each other.
+    /// The copy. Its snapshots are in order.
     pub copy: String,
     /// The shard.
     pub shard: u32,
-    /// The history that it named …
+    /// The history that it reported.
     pub history: String,
-    /// … and up to where it said to show it.
+    /// The checkpoint that it reported.
     pub checkpoint: i64,
     /// Everything that it showed.
     pub documents: Documents,
 }
 
-/// Holds each snapshot against the leader's operations up to its checkpoint.
+/// Checks each snapshot against the leader's operations up to its checkpoint.
 pub fn check(histories: &Histories, snapshots: &[Snapshot]) -> Vec<Violation> {
     let mut violations = Vec::new();
     let mut sorted: Vec<&Snapshot> = snapshots.iter().collect();
@@ -75,14 +75,14 @@ pub fn check(histories: &Histories, snapshots: &[Snapshot]) -> Vec<Violation> {
     violations
 }
 
-/// What is there after all of these operations.
+/// Returns the documents after all of these operations.
 pub fn replay(operations: &[Operation]) -> Documents {
     let mut state = Documents::new();
     (0..).zip(operations).for_each(|(seq_no, operation)| apply(&mut state, seq_no, operation));
     state
 }
 
-/// Whether the history of one of these shards has an acknowledged write where it was said to be.
+/// Whether one of these histories has an acknowledged write at its reported sequence number.
 pub fn has(histories: &[&[Operation]], id: &str, written: Written, value: Option<u64>) -> bool {
     let Ok(place) = usize::try_from(written.seq_no) else { return false };
     histories.iter().filter_map(|history| history.get(place)).any(|operation| {
@@ -91,8 +91,7 @@ pub fn has(histories: &[&[Operation]], id: &str, written: Written, value: Option
     })
 }
 
-/// Holds the checkpoints of each copy against those before. Between them the copy was neither made anew nor brought to another
-/// state as a whole.
+/// Checks that the checkpoints of each copy never decrease. No copy may have been replaced or resynced between the snapshots.
 pub fn goes_on(snapshots: &[Snapshot]) -> Vec<Violation> {
     let mut last: BTreeMap<(&str, u32, &str), i64> = BTreeMap::new();
     let mut violations = Vec::new();

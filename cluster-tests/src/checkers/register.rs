@@ -1,7 +1,7 @@
 //! Registers: few documents that many clients change and read at the same time.
 //!
-//! Every acknowledgement names the operation's place in the log of the shard. That order is a *witness*: nothing has to be
-//! searched for, each promise is looked at in that order, in the time that sorting takes.
+//! Every acknowledgement has a sequence number. These give the linearization order, so the check needs no search and takes the time of a
+//! sort.
 //!
 //! * one operation for each place, and terms that never fall;
 //! * what was acknowledged before something else was sent lies before it (whichever documents they change);
@@ -19,24 +19,24 @@ use std::collections::{BTreeMap, HashMap};
 pub struct Write {
     /// The document.
     pub key: String,
-    /// What it was to become; values are unique. `None`: deleted.
+    /// The new value, which is unique; `None` for a deletion.
     pub value: Option<u64>,
-    /// What it was to be.
+    /// The condition of the change.
     pub condition: Condition,
     /// When.
     pub span: Span,
-    /// What became of it.
+    /// Its outcome.
     pub outcome: Outcome,
-    /// What the client was told, if it is not written.
+    /// The error, if it was not applied.
     pub told: String,
 }
 
-/// What a document was to be for a change to happen.
+/// The condition of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Condition {
     /// Anything.
     None,
-    /// Last changed by the operation in this place (`if_seq_no`, `if_primary_term`).
+    /// The document's last operation is this one (`if_seq_no`, `if_primary_term`).
     Operation(i64, i64),
     /// Of a lower version than this (`version_type=external`).
     External(i64),
@@ -60,7 +60,7 @@ pub struct Read {
     pub found: Option<Found>,
     /// When.
     pub span: Span,
-    /// Whether it was to see everything that was known before it began; a search need not.
+    /// Whether it is a realtime read, which must see every earlier acknowledged write. A search need not.
     pub fresh: bool,
 }
 
@@ -75,21 +75,21 @@ pub struct History {
     pub end: BTreeMap<String, Found>,
 }
 
-/// Something that was in a place of the log for sure.
+/// An operation whose sequence number is known.
 #[derive(Clone, Copy)]
 struct Placed<'a> {
     written: Written,
     write: &'a Write,
 }
 
-/// Checks the history of one shard. A read, and a refusal as well, may rest on something older than what was known
-/// `staleness_max` before it began: a primary that was cut off answers what it can answer alone for as long as its lease runs.
+/// Checks the history of one shard. A read or a refusal may be stale by up to `staleness_max`, because a partitioned primary answers them
+/// until its node lease expires.
 pub fn check(history: &History, staleness_max: Micros) -> Vec<Violation> {
     let mut violations = Vec::new();
     let by_value: HashMap<u64, &Write> = history.writes.iter().filter_map(|write| Some((write.value?, write))).collect();
     let mut placed: Vec<Placed<'_>> =
         history.writes.iter().filter_map(|write| Some(Placed { written: write.outcome.written()?, write })).collect();
-    // What was read is in the log too, also when its writer never learnt of it.
+    // A value that was read is in the translog, even if its write was never acknowledged.
     let ends = history.end.iter().map(|(key, found)| (key, *found, None));
     let reads = history.reads.iter().filter_map(|read| Some((&read.key, read.found?, Some(read.span))));
     for (key, found, span) in ends.chain(reads) {
@@ -124,7 +124,7 @@ pub fn check(history: &History, staleness_max: Micros) -> Vec<Violation> {
     violations
 }
 
-/// One operation for each place, one place for each operation, terms that never fall.
+/// Sequence numbers and operations map one to one, and terms never decrease.
 fn check_places(placed: &[Placed<'_>], violations: &mut Vec<Violation>) {
     let mut places: HashMap<*const Write, Written> = HashMap::new();
     for one in placed {
@@ -145,7 +145,7 @@ fn check_places(placed: &[Placed<'_>], violations: &mut Vec<Violation>) {
     }
 }
 
-/// What was answered before something else was sent lies before it.
+/// A write that was acknowledged before another was sent has the lower sequence number.
 fn check_time(placed: &[Placed<'_>], violations: &mut Vec<Violation>) {
     let mut earliest: Option<Placed<'_>> = None;
     for one in placed.iter().rev() {
@@ -170,7 +170,7 @@ fn check_conditions(history: &History, by_key: &BTreeMap<&str, Vec<Placed<'_>>>,
             let before = position.checked_sub(1).and_then(|before| operations.get(before));
             let broken = match one.write.condition {
                 Condition::None => false,
-                // What was there may be known only to whoever named it.
+                // The previous operation may be known only from this condition.
                 Condition::Operation(seq_no, term) => before.is_some_and(|before| {
                     before.written.seq_no > seq_no || (before.written.seq_no == seq_no && before.written.primary_term != term)
                 }),
@@ -190,7 +190,7 @@ fn check_conditions(history: &History, by_key: &BTreeMap<&str, Vec<Placed<'_>>>,
         let mut others = history.writes.iter().filter(|other| other.key == write.key && other.span.sent < write.span.answered);
         let false_conflict = match write.condition {
             Condition::None => true,
-            // Another operation behind the named one, or one that may be there.
+            // Look for an operation after the named one, acknowledged or with an unknown outcome.
             Condition::Operation(seq_no, _) => {
                 let known = operations.iter().any(|one| one.written.seq_no > seq_no && one.write.span.sent < write.span.answered);
                 let named = operations.iter().find(|one| one.written.seq_no == seq_no && one.write.outcome.written().is_some());
@@ -218,7 +218,7 @@ fn around<'a>(history: &'a History, write: &Write) -> Vec<&'a Write> {
     same.split_off(same.len().saturating_sub(SHOWN))
 }
 
-/// At the end each document is what its last operation made it, or one that nobody knows of, behind that.
+/// The final state of a document is that of its last acknowledged operation, or of a later one with an unknown outcome.
 fn check_end(history: &History, by_key: &BTreeMap<&str, Vec<Placed<'_>>>, violations: &mut Vec<Violation>) {
     for (key, operations) in by_key {
         let Some(last) = operations.last() else { continue };
@@ -254,7 +254,7 @@ fn check_freshness(history: &History, by_key: &BTreeMap<&str, Vec<Placed<'_>>>, 
     }
     for (key, mut reads) in reads_of {
         let operations = by_key.get(key).unwrap_or(&none);
-        // (known from when on, place, whether it deleted)
+        // (when it became known, sequence number, whether it deleted)
         let mut known: Vec<(Micros, i64, bool)> = operations
             .iter()
             .filter(|one| one.write.outcome.written().is_some())
@@ -284,7 +284,7 @@ fn check_freshness(history: &History, by_key: &BTreeMap<&str, Vec<Placed<'_>>>, 
     }
 }
 
-/// Whether the document may have been deleted behind this operation, while the read went on at the latest.
+/// Whether the document may have been deleted after this operation and before the read ended.
 fn may_be_deleted(history: &History, key: &str, seq_no: i64, read: Span) -> bool {
     let deletions = history.writes.iter().filter(|write| write.key == key && write.value.is_none() && write.span.sent < read.answered);
     deletions.into_iter().any(|write| match write.outcome {

@@ -1,4 +1,4 @@
-//! Sessions: whoever reads the same copy again sees at least what it saw before.
+//! Sessions: reads of one copy are monotonic.
 
 use super::{Kind, Violation};
 use std::collections::BTreeMap;
@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 /// One read of a session.
 #[derive(Clone, Debug)]
 pub struct Look {
-    /// Who read, of which copy; reads of one session follow each other.
+    /// The client and the copy. The reads of one session are in order.
     pub session: String,
     /// The last operation seen of each document; what was not found is left out.
     pub seen: BTreeMap<String, i64>,
 }
 
-/// Holds each look against the one before it. Documents in these histories are never deleted.
+/// Checks each read against the previous one. Documents in these histories are never deleted.
 pub fn check(looks: &[Look]) -> Vec<Violation> {
     let mut violations = Vec::new();
     let mut before: BTreeMap<&str, BTreeMap<&str, i64>> = BTreeMap::new();

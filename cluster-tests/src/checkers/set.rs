@@ -1,4 +1,4 @@
-//! A set: elements that are added once, each under a name of its own, some of them removed again, by whoever added them.
+//! A set: each element is added once under a unique id, and may be removed by the client that added it.
 
 use super::{Kind, Violation};
 use crate::history::{Outcome, Written};
@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 /// What was done with one element.
 #[derive(Clone, Debug)]
 pub struct Element {
-    /// What became of adding it.
+    /// The outcome of adding it.
     pub added: Outcome,
-    /// What became of removing it, if that was tried. It was tried only after the addition had an answer.
+    /// The outcome of removing it, if that was tried. A removal starts only after the addition was answered.
     pub removed: Option<Outcome>,
 }
 
-/// Holds what was done against what is there at the end, by name. Unknown outcomes count as both.
+/// Checks the operations against the final elements. An unknown outcome allows either result.
 pub fn check(elements: &BTreeMap<String, Element>, found: &BTreeMap<String, Written>) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (name, element) in elements {

@@ -1,4 +1,4 @@
-//! What a step expects of an answer, and the judgement whether it got it.
+//! The expectations of a step, and their evaluation.
 
 use std::collections::BTreeMap;
 
@@ -53,7 +53,7 @@ pub struct ExpectedError {
     pub kind: String,
     /// The exact reason.
     pub reason: Option<String>,
-    /// A regular expression for the reason, where its wording depends on the server's innards.
+    /// A regular expression for the reason, where its wording differs between servers.
     pub like: Option<String>,
     /// The type of `caused_by`.
     pub cause: Option<String>,
@@ -62,7 +62,7 @@ pub struct ExpectedError {
 }
 
 impl Expect {
-    /// Every expectation that does not hold, in words.
+    /// Describes each expectation that fails.
     pub fn judge(&self, response: &Response) -> Vec<String> {
         let mut problems = Vec::new();
         if let Some(status) = self.status
@@ -243,7 +243,7 @@ fn equal(expected: &Value, found: &Value) -> bool {
 }
 
 fn is_match(pattern: &str, text: &str) -> bool {
-    // Patterns were compiled once when the file was loaded; one that variables have spoilt simply matches nothing.
+    // The patterns were validated at loading. One that variable substitution has made invalid matches nothing.
     Regex::new(pattern).is_ok_and(|regex| regex.is_match(text))
 }
 

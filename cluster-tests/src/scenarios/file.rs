@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 
 use super::expect::{Expect, TYPES};
 
-/// One file: what it is about, what its scenarios leave behind, and the scenarios.
+/// A scenario file: its subject, its cleanup and its scenarios.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ScenarioFile {
@@ -90,7 +90,7 @@ pub enum Body {
     Repeat(Repeat),
 }
 
-/// Something too long to write down: `before` and `after` many times, around `middle`.
+/// A generated body: `before` and `after` repeated around `middle`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Repeat {
@@ -102,7 +102,7 @@ pub struct Repeat {
     pub after: String,
 }
 
-/// Expectations that depend on who answers.
+/// Expectations that depend on the kind of server.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Differs {
@@ -210,7 +210,7 @@ fn collect(path: &Path, found: &mut Vec<PathBuf>) -> Result<(), String> {
     Ok(())
 }
 
-/// One file, with its faults found now and not while it runs.
+/// Loads and validates one file.
 pub fn load(root: &Path, path: &Path) -> Result<ScenarioFile, String> {
     let text = fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))?;
     let mut file: ScenarioFile = serde_norway::from_str(&text).map_err(|error| format!("{}: {error}", path.display()))?;

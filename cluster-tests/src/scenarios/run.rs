@@ -18,10 +18,10 @@ use super::{
 };
 use crate::client::{Client, Request, Response};
 
-/// The pause between two looks at something that is awaited.
+/// The polling interval of `within_seconds`.
 const POLL_PAUSE: Duration = Duration::from_millis(50);
 
-/// Who answers; it decides which side of a named difference holds.
+/// The kind of server. It selects one side of each named difference.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Server {
     Tandem,
@@ -41,14 +41,14 @@ pub enum Outcome {
 pub struct Runner {
     pub leader: Client,
     pub server: Server,
-    /// A second cluster, and the transport address of the first as the second must be told it.
+    /// A second cluster, and the transport address at which it reaches the first.
     pub follower: Option<(Client, String)>,
 }
 
 /// What a scenario has captured so far.
 type Variables = BTreeMap<String, Value>;
 
-/// How many scenarios ended in which way.
+/// The number of scenarios by outcome.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub struct Tally {
     pub passed: usize,
@@ -59,7 +59,7 @@ pub struct Tally {
 }
 
 impl Runner {
-    /// Runs them all and tells of each as soon as it has ended.
+    /// Runs all scenarios, and reports each as it ends.
     pub fn run_all(&self, files: &[ScenarioFile], mut tell: impl FnMut(&str, &Outcome)) -> Tally {
         let mut tally = Tally::default();
         for file in files {
@@ -90,7 +90,7 @@ impl Runner {
         }
         let result =
             self.clean(file).and_then(|()| file.before.iter().chain(&scenario.steps).try_for_each(|step| self.take(step, &mut variables)));
-        // What a scenario left behind must not trip the next one, whether it passed or not.
+        // Clean up after every scenario, also a failed one, so that it cannot affect the next.
         match result.and(self.clean(file)) {
             Ok(()) => Outcome::Passed,
             Err(problem) => Outcome::Failed(problem),
@@ -137,7 +137,7 @@ impl Runner {
                 delete_rules(follower)?;
             }
             for index in &file.follower_indices {
-                // Answers 400 when nothing replicates into the index, which is as good.
+                // A 400 means that the index is not a follower.
                 ask(follower, "POST", &format!("/_plugins/_replication/{index}/_stop"), Some(&json!({})), &[200, 400])?;
                 ask(follower, "DELETE", &format!("/{index}"), None, &[200, 404])?;
             }
@@ -158,7 +158,7 @@ impl Runner {
     }
 }
 
-/// Deletes the rules that follow new indices: a rule that stays would follow again what is stopped and deleted here.
+/// Deletes the auto-follow rules, which would otherwise follow the cleaned-up indices again.
 fn delete_rules(follower: &Client) -> Result<(), String> {
     const RULES: &str = "/_plugins/_replication/_autofollow";
     let (_, answer) = follower.json("GET", RULES, None).map_err(|error| format!("cleaning up: GET {RULES}: {error}"))?;
@@ -169,7 +169,7 @@ fn delete_rules(follower: &Client) -> Result<(), String> {
     Ok(())
 }
 
-/// A cluster that takes no changes takes one that does nothing but end that.
+/// A read-only cluster accepts only a request that lifts the block and changes nothing else.
 fn lift_blocks(client: &Client, settings: &[String]) -> Result<(), String> {
     settings
         .iter()
@@ -279,7 +279,7 @@ fn fill_expect(expect: &Expect, variables: &Variables) -> Result<Expect, String>
     Ok(filled)
 }
 
-/// Puts values in the place of `${name}`; a string that is nothing else takes the value with its type.
+/// Substitutes `${name}`. A string that is only a variable takes the type of its value.
 fn fill(value: &Value, variables: &Variables) -> Result<Value, String> {
     Ok(match value {
         Value::String(text) => match text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')).and_then(|name| variables.get(name)) {

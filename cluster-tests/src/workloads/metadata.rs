@@ -1,4 +1,4 @@
-//! Metadata: names that are added to the cluster state one by one.
+//! Metadata: aliases that are added to the cluster state one by one.
 
 use super::Worker;
 use crate::checkers::metadata::NAMED;
@@ -6,9 +6,9 @@ use crate::history::Outcome;
 use serde_json::json;
 use std::time::Duration;
 
-/// The index whose aliases the names are.
+/// The index that gets the aliases.
 pub const INDEX: &str = "meta";
-/// A pause more than the others make: each name stays for the whole run.
+/// An extra pause, because every alias stays for the whole run.
 const PAUSE: Duration = Duration::from_millis(150);
 
 pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
@@ -17,7 +17,7 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
     let body = json!({"actions": [{"add": {"index": INDEX, "alias": name}}]});
     let answer = worker.json("POST", "/_aliases?timeout=5s&cluster_manager_timeout=5s", Some(&body));
     let outcome = answer.map_or(Outcome::Unknown, |(status, _)| match status {
-        // Agreed on, whether or not every node has it already.
+        // Committed, though not every node may have applied it.
         200 => Outcome::Acknowledged(NAMED),
         _ => Outcome::of(u64::from(status), None),
     });

@@ -1,10 +1,9 @@
-//! Workloads: clients that use a cluster while faults happen, and write down what they were told.
+//! Workloads: clients that use a cluster during faults, and record the outcomes.
 //!
 //! *What it is*: threads, each with one request at a time at any node, and the history of what they did. · *Types to know*:
-//! [`Workloads`], [`Shared`], [`Records`]. · **Invariants**: a request is never sent twice by a client, so whatever is applied
-//! twice was applied twice by the cluster; a request is written down whatever becomes of it; whoever holds the gate sees a
-//! history in which nothing is under way. · *How it fails*: a request that fails is part of the history. · *How it is tested*:
-//! by the checkers, on clusters with planted bugs.
+//! [`Workloads`], [`Shared`], [`Records`]. · **Invariants**: a client never retries, so any duplicate is the cluster's; every request is
+//! recorded, whatever its outcome; no request is in flight while the gate is held for writing. · *How it fails*: a failed request is part
+//! of the history. · *How it is tested*: by the checkers, on clusters with planted bugs.
 
 pub mod metadata;
 pub(crate) mod register;
@@ -24,19 +23,19 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
-/// How long the cluster may try to write something.
+/// The timeout of a write in the cluster.
 pub const WRITE_TIMEOUT: &str = "5s";
-/// How long a client waits for any answer: longer than the cluster may try.
+/// The timeout of a client, which is longer than that of a write.
 const PATIENCE: Duration = Duration::from_secs(8);
 /// The pause of a client whose node does not answer at all.
 const REFUSED_PAUSE: Duration = Duration::from_millis(15);
 
-/// What the clients of one kind do in a run.
+/// The load of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Load {
     /// Threads that add to the set and remove from it.
     pub set: usize,
-    /// Documents of a bulk, at most.
+    /// The maximum number of documents in a bulk.
     pub bulk: usize,
     /// Threads that change and read registers.
     pub registers: usize,
@@ -48,7 +47,7 @@ pub struct Load {
     pub pause: Duration,
 }
 
-/// Everything that was written down. The first four are of one generation of indices.
+/// The recorded history. The first four fields belong to one generation of indices.
 #[derive(Debug, Default)]
 pub struct Records {
     /// Which indices are in use.
@@ -82,7 +81,7 @@ impl Records {
         format!("ses-{}", self.generation)
     }
 
-    /// Goes on with other indices.
+    /// Switches to the next generation of indices.
     pub fn next_generation(&mut self) {
         *self = Self { generation: self.generation + 1, metadata: std::mem::take(&mut self.metadata), ..Self::default() };
     }
@@ -95,22 +94,22 @@ pub struct Shared {
     pub clock: RunClock,
     /// The nodes: name and URL.
     pub nodes: Vec<(String, String)>,
-    /// How much they do.
+    /// The load.
     pub load: Load,
-    /// Held for reading while a request is under way.
+    /// Held for reading while a request is in flight.
     pub gate: RwLock<()>,
     records: Mutex<Records>,
     stop: AtomicBool,
     /// Documents written and acknowledged.
     pub acknowledged: AtomicU64,
-    /// Requests that had the answer that was hoped for, and all.
+    /// The numbers of successful requests and of all requests.
     pub requests: (AtomicU64, AtomicU64),
     last_acknowledged: AtomicU64,
     gap: AtomicU64,
 }
 
 impl Shared {
-    /// What was written down.
+    /// The recorded history.
     pub fn records(&self) -> MutexGuard<'_, Records> {
         self.records.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -127,13 +126,13 @@ impl Shared {
         }
     }
 
-    /// The longest time without an acknowledged write since this was asked last.
+    /// Returns the longest time without an acknowledged write since the last call.
     pub fn take_gap(&self) -> Duration {
         let gap = self.gap.swap(0, Ordering::Relaxed);
         Duration::from_micros(gap.max(self.clock.now().saturating_sub(self.last_acknowledged.load(Ordering::Relaxed))))
     }
 
-    /// What was before does not count as a gap.
+    /// Restarts the measurement of gaps.
     pub fn forget_gap(&self) {
         self.last_acknowledged.store(self.clock.now(), Ordering::Relaxed);
         self.gap.store(0, Ordering::Relaxed);
@@ -142,7 +141,7 @@ impl Shared {
 
 /// Threads that use a cluster.
 pub struct Workloads {
-    /// What they share with whoever watches.
+    /// The state that they share with the checkers.
     pub shared: Arc<Shared>,
     threads: Vec<std::thread::JoinHandle<()>>,
 }
@@ -157,18 +156,18 @@ struct Worker {
 }
 
 impl Workloads {
-    /// Starts the clients. The indices of the first generation are there.
+    /// Starts the clients. The indices of the first generation must exist.
     ///
     /// # Panics
-    /// With a URL that is none.
+    /// When a URL is invalid.
     pub fn start(clock: RunClock, nodes: Vec<(String, String)>, load: Load, seed: u64) -> Self {
         Self::start_through(clock, nodes, load, seed, |client, _| client)
     }
 
-    /// The same with clients that are changed, by the number of their thread: each way into a world is for one thread.
+    /// Like `start`, but adapts the client of each thread. In a simulation every thread needs its own connection.
     ///
     /// # Panics
-    /// With a URL that is none.
+    /// When a URL is invalid.
     pub fn start_through(
         clock: RunClock,
         nodes: Vec<(String, String)>,
@@ -200,7 +199,7 @@ impl Workloads {
                 let mut worker = Worker { shared: Arc::clone(&shared), number, random, at: number, clients };
                 threads.push(std::thread::spawn(move || {
                     let mut counter = 0;
-                    // In a simulation everybody is under way before the first does something.
+                    // In a simulation, all threads must have started before the first sends a request.
                     worker.pause(Duration::ZERO);
                     while !worker.shared.stop.load(Ordering::Relaxed) {
                         let shared = Arc::clone(&worker.shared);
@@ -216,7 +215,7 @@ impl Workloads {
         Self { shared, threads }
     }
 
-    /// Lets each client finish what it is at.
+    /// Waits for each client to finish its request.
     pub fn finish(&self) {
         self.shared.stop.store(true, Ordering::Relaxed);
     }
@@ -225,14 +224,14 @@ impl Workloads {
     pub fn stop(self) {
         self.finish();
         for thread in self.threads {
-            // A client that panicked has said so.
+            // A client that panicked has printed its message.
             let _ = thread.join();
         }
     }
 }
 
 impl Worker {
-    /// Waits, in the world of the cluster.
+    /// Sleeps on the cluster's clock, which may be simulated.
     fn pause(&self, duration: Duration) {
         match self.clients.first() {
             Some(client) => client.pause(duration),
@@ -240,7 +239,7 @@ impl Worker {
         }
     }
 
-    /// Sends something to the node that this client uses now; goes to another one when that does not answer.
+    /// Sends a request to this client's current node, and switches to another node if it fails.
     fn send(&mut self, method: &str, target: &str, content_type: &str, body: Option<String>) -> io::Result<(u16, Value)> {
         let request = Request {
             method: method.to_owned(),

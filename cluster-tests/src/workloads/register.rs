@@ -1,4 +1,4 @@
-//! Registers: a few documents that everybody writes, with and without conditions, deletes and reads.
+//! Registers: a few documents that all clients write, with and without conditions, delete and read.
 
 use super::{WRITE_TIMEOUT, Worker};
 use crate::checkers::register::{Condition, Found, Read, Write};
@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 /// Hits of a search: more than there are documents.
 const SEARCHED: usize = 50;
-/// Documents without versions of their own.
+/// The documents with internal versions.
 const KEYS: usize = 12;
-/// Documents whose versions the clients give.
+/// The documents with external versions.
 const EXTERNAL_KEYS: usize = 3;
 
 pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
@@ -24,7 +24,7 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
         32..=54 => write(worker, &index, &key, counter, true, Condition::None),
         55..=62 => write(worker, &index, &key, counter, false, Condition::None),
         63..=89 => {
-            // What was read names the condition; somebody else may be faster.
+            // The condition comes from this read. Another client may change the document first.
             let Some(Some(found)) = read(worker, &index, &key) else { return };
             let condition = Condition::Operation(found.written.seq_no, found.written.primary_term);
             let stays = worker.random.percent(85);
@@ -32,7 +32,7 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
         }
         _ => {
             let key = format!("x{:02}", worker.random.below(EXTERNAL_KEYS));
-            // Later requests mostly have higher versions, and not always.
+            // Later requests usually, but not always, have higher versions.
             let jitter = worker.random.below(2_000) as i64;
             let version = i64::try_from(worker.shared.clock.now() / 16).unwrap_or(0) * 16 + jitter * 16 + worker.number as i64;
             write(worker, &index, &key, counter, true, Condition::External(version));
@@ -56,7 +56,7 @@ fn read(worker: &mut Worker, index: &str, key: &str) -> Option<Option<Found>> {
     Some(found)
 }
 
-/// Looks at what one copy, which may be the one of a node that was cut off, shows to a search.
+/// Searches one copy, which may be on a partitioned node.
 fn search(worker: &mut Worker, index: &str) {
     let body = json!({"size": SEARCHED, "version": true, "seq_no_primary_term": true});
     let sent = worker.shared.clock.now();

@@ -1,13 +1,13 @@
-//! Sessions: one client that keeps changing some documents and looks at one copy of them again and again.
+//! Sessions: one client changes a few documents and repeatedly searches one copy for them.
 
 use super::{WRITE_TIMEOUT, Worker};
 use crate::checkers::sessions::Look;
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// How many documents a session looks at.
+/// The number of documents of a session.
 const DOCUMENTS: usize = 5;
-/// How many more the others of a run may have.
+/// The limit on the documents of all other sessions of a run.
 const SIZE: usize = 50;
 
 /// `counter` counts the sessions of this client: whatever goes wrong ends one, because another copy may answer then.

@@ -5,9 +5,9 @@ use crate::checkers::set::Element;
 use crate::history::{Outcome, Written};
 use serde_json::{Value, json};
 
-/// Of a hundred requests so many are for one document.
+/// The percentage of single-document requests.
 const SINGLE: usize = 25;
-/// Of a hundred documents so many are removed again.
+/// The percentage of documents that are removed again.
 const REMOVED: usize = 6;
 
 pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
@@ -30,7 +30,7 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
     let answer = worker.send("POST", &format!("/{index}/_bulk?timeout={WRITE_TIMEOUT}"), "application/x-ndjson", Some(lines));
     let items: Option<Vec<Value>> = match answer {
         Ok((200, mut answer)) => answer["items"].as_array_mut().map(std::mem::take),
-        // Refused as a whole: nothing of it is applied.
+        // The whole bulk was refused, so nothing is applied.
         Ok((status @ 400..=499, _)) => Some(vec![json!({"x": {"status": status}}); sent.len()]),
         _ => None,
     };
@@ -62,7 +62,7 @@ fn single(worker: &mut Worker, counter: &mut u64, index: &str) {
     worker.shared.count(acknowledged > 0, acknowledged);
 }
 
-/// What is removed was acknowledged before: that it is not found is a conflict with nobody.
+/// Only acknowledged elements are removed, so a 404 means that the element was lost.
 fn outcome(status: u64, answer: &Value, removal: bool) -> Outcome {
     match (status, removal) {
         (404, true) => Outcome::Conflict,
@@ -84,7 +84,7 @@ fn next_id(worker: &Worker, counter: &mut u64) -> String {
     format!("{}-{counter:06}", worker.number)
 }
 
-/// Some of the elements that this worker added and nobody has removed, for so many new ones.
+/// Picks some of this worker's elements to remove, in proportion to the number of new ones.
 fn removable(worker: &mut Worker, count: usize) -> Vec<String> {
     let wanted = count * REMOVED / 100 + usize::from(worker.random.percent(REMOVED));
     let own = format!("{}-", worker.number);

@@ -1,5 +1,5 @@
-//! Clusters under load live through faults, and mistakes that are planted in them are found. Each of these needs the machine for
-//! itself, so they are a target of their own that only runs when it is named: `scripts/chaos.sh`.
+//! Chaos tests of one cluster, with and without planted bugs. Each needs the whole machine, so this target runs only when it is named:
+//! `scripts/chaos.sh`.
 
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with the real clock and real files")]
 

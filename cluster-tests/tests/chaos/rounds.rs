@@ -1,17 +1,15 @@
-//! One fault after the other, under load: nothing that was acknowledged is lost, no promise is broken, every copy is equal
-//! after each.
+//! Injects one fault after another under load. No acknowledged write may be lost, and all copies must converge after each fault.
 //!
-//! The faults are dealt to tests of a minute or so each, so that a check can run one of them; each gets killed nodes as well as
-//! disks and networks.
+//! The faults are split into tests of about a minute, so that a check can run one of them. Each has node, disk and network faults.
 
 use crate::NODE;
 use std::time::Duration;
 use tandem_cluster_tests::chaos::nemesis::Fault;
 use tandem_cluster_tests::chaos::{self, Options, Until};
 
-/// So many tests share the faults.
+/// The number of tests.
 const PARTS: usize = 4;
-/// Rounds of each, and what they have to bring to prove anything.
+/// The rounds of each test, and the minimum work for a meaningful run.
 const ROUNDS: usize = 10;
 const WRITES_MIN: u64 = 25_000;
 const SUCCESS_PERCENT_MIN: u64 = 50;

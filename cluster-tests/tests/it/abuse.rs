@@ -1,4 +1,4 @@
-//! Input that is too large, too deep or not what it should be: an answer, and the node is still there.
+//! Oversized, deeply nested and malformed input gets an error, and the node survives.
 
 use crate::NODE;
 use serde_json::json;
@@ -21,7 +21,7 @@ fn a_document_of_nearly_a_hundred_megabytes_is_kept_and_a_larger_body_is_refused
     let found = node.client().send(&Request { method: "GET".into(), target: "/big/_source/1".into(), ..Request::default() }).unwrap();
     assert_eq!((found.status, found.body.len()), (200, document(99).len()));
 
-    // Past the limit the answer may come before the body is read: what matters is that nothing was written.
+    // Above the limit the response may arrive before the body is read. Nothing may be written.
     match node.client().send(&put("/big/_doc/2", document(101))) {
         Ok(answer) => assert_eq!(answer.status, 413, "{}", answer.text()),
         Err(error) => assert!(matches!(error.kind(), std::io::ErrorKind::BrokenPipe | std::io::ErrorKind::ConnectionReset), "{error}"),

@@ -1,4 +1,4 @@
-//! Two clusters: what follows, document by document, and what happens when one side goes.
+//! Replication between two single-node clusters, and the loss of either.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -82,7 +82,7 @@ fn answers_as(leader: &TestNode, follower: &TestNode, index: &str) {
     }
 }
 
-/// Writes, changes and deletes the same few documents until it is told to stop; how often it did.
+/// Writes, updates and deletes a few documents until it is stopped. Returns the number of rounds.
 fn quarrel(node: &TestNode, index: &str, writer: usize, stop: &AtomicBool) -> usize {
     let mut rounds = 0;
     while !stop.load(Ordering::Relaxed) {
@@ -97,7 +97,7 @@ fn quarrel(node: &TestNode, index: &str, writer: usize, stop: &AtomicBool) -> us
                 _ => lines.push_str(&format!("{{\"index\":{{\"_id\":\"q{id}\"}}}}\n{{\"id\":\"q{id}\",\"w\":{writer},\"n\":{rounds}}}\n")),
             }
         }
-        // That another writer was faster is an answer for one document.
+        // A version conflict with another writer fails only that item.
         assert_eq!(node.bulk(index, &lines).unwrap().len(), 40);
     }
     rounds
@@ -149,7 +149,7 @@ fn a_copy_is_made_no_faster_than_it_may_be() {
     let recovery = follower.must(200, "GET", "/p/_recovery", None);
     let shards = recovery["p"]["shards"].as_array().unwrap();
     let bytes: f64 = shards.iter().map(|shard| shard["index"]["size"]["total_in_bytes"].as_f64().unwrap()).sum();
-    // Nothing waits behind the last file, which is one shard's.
+    // The rate limit does not delay the last file of a shard.
     assert!(bytes > BYTES_PER_SECOND && took > bytes * 0.7 / BYTES_PER_SECOND, "{bytes} bytes in {took} s");
     assert_same(&leader.documents("p"), &follower.documents("p"));
 }
@@ -277,14 +277,14 @@ fn a_leader_index_that_was_deleted_and_made_anew_is_not_followed() {
     eventually(Duration::from_secs(60), "the follower pauses", || replication_status(&follower, "x")["status"] == "PAUSED");
     let reason = replication_status(&follower, "x")["reason"].as_str().unwrap().to_owned();
     assert!(reason.contains("IndexNotFoundException") && reason.contains("no such index [x]"), "{reason}");
-    // Nothing of the new index was merged.
+    // No document of the new index has reached the follower.
     assert_same(&follower.documents("x"), &had);
 }
 
 #[test]
 fn a_leader_that_was_put_back_to_an_older_state_is_not_followed_any_further() {
     let (mut leader, follower) = (TestNode::start(NODE, "older-leader"), TestNode::start(NODE, "older-follower"));
-    // Whether or not the leader has written again what its follower has seen.
+    // This holds whether or not the leader has reused the sequence numbers that its follower has seen.
     for (index_name, written_after) in [("o1", 0), ("o2", 120)] {
         leader.must(200, "PUT", &format!("/{index_name}"), Some(&index(1)));
         load(&leader, index_name, 0, 30);
@@ -307,12 +307,12 @@ fn a_leader_that_was_put_back_to_an_older_state_is_not_followed_any_further() {
         let resume = format!("/_plugins/_replication/{index_name}/_resume");
         let (status, refused) = follower.client().json("POST", &resume, Some(&json!({}))).unwrap();
         assert!((400..500).contains(&status) && refused.to_string().contains("force_resume=true"), "{status} {refused}");
-        // Nothing of what the leader went on with was merged.
+        // None of the leader's later writes has reached the follower.
         assert_same(&follower.documents(index_name), &had);
     }
 }
 
-/// An address that neither takes connections nor refuses them, as long as the values live: nobody accepts, and the queue is full.
+/// Returns an address at which connecting hangs while the returned values live: the listener's backlog is full.
 fn silent_address() -> (String, TcpListener, Vec<TcpStream>) {
     const QUEUE_MAX: usize = 10_000;
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -388,7 +388,7 @@ fn a_connection_to_a_rest_port_is_told_the_transport_port() {
     assert_eq!(follower.must(200, "GET", "/_remote/info", None), json!({}));
     connect(200, json!({"partly.seeds": [rest, transport]}));
 
-    // While the cluster is down nobody can tell; the first use does.
+    // A cluster that is down cannot be identified yet. Its first use reveals it.
     leader.kill();
     connect(200, json!({"a.seeds": [rest]}));
     leader.restart();

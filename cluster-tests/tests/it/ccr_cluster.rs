@@ -1,4 +1,4 @@
-//! Three nodes follow three nodes: any node of either cluster may die, and the follower is what the leader is.
+//! Replication between clusters of three nodes. Any node may die, and the follower still converges to the leader.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ use tandem_cluster_tests::process::{TestNode, assert_same, eventually};
 /// How often a node is killed.
 const KILLS: usize = 8;
 
-/// The highest sequence number of each shard, as its primary tells it.
+/// Returns `max_seq_no` of each primary.
 fn ends(node: &TestNode, index: &str) -> Vec<i64> {
     let stats = node.must(200, "GET", &format!("/{index}/_stats?level=shards"), None);
     let shards = stats["indices"][index]["shards"].as_object().cloned().unwrap_or_default();
@@ -19,7 +19,7 @@ fn ends(node: &TestNode, index: &str) -> Vec<i64> {
     shards.values().filter_map(primary).map(|copy| copy["seq_no"]["max_seq_no"].as_i64().unwrap_or(-2)).collect()
 }
 
-/// Waits until the follower holds what the leader has; nobody writes meanwhile.
+/// Waits until the follower has caught up. There must be no concurrent writes.
 fn level(leader: &TestNode, follower: &TestNode) {
     let wanted = ends(leader, "w");
     eventually(Duration::from_secs(60), "the follower is level with its leader", || {
@@ -101,7 +101,7 @@ fn any_node_of_either_cluster_may_die_while_one_follows_the_other() {
     for node in leader.running().chain(follower.running()) {
         assert_same(&documents, &node.documents("w"));
     }
-    // The leader is lost as a whole: the follower goes on by itself.
+    // The whole leader cluster is lost, and the follower is promoted.
     for node in &mut leader.nodes {
         node.kill();
     }
@@ -161,11 +161,11 @@ fn a_follower_whose_primary_dies_as_it_is_stopped_opens_for_writes_without_it() 
     let start = json!({"leader_alias": "leader", "leader_index": "w"});
     follower.any().must(200, "PUT", "/_plugins/_replication/w/_start?wait_for_restore=true", Some(&start));
     follower.wait_for_green();
-    // The manager has to be there: the stop is to be agreed on before the loss of the node is.
+    // The cluster manager must survive, so that the stop is committed before the node's removal.
     let manager = follower.manager();
     let victim = (0..3).map(|shard| follower.primary_of("w", shard)).find(|node| *node != manager).expect("not every primary is there");
     follower.nodes[victim].kill();
-    // It comes back without what it was, and must not be waited for.
+    // It restarts with an empty disk, and the stop must not wait for it.
     follower.nodes[victim].spawn();
     let began = Instant::now();
     follower.nodes[manager].must(200, "POST", "/_plugins/_replication/w/_stop", Some(&json!({})));

@@ -46,7 +46,7 @@ fn the_copies_of_a_closed_index_are_replaced_and_moved() {
     cluster.wait_for_nodes(2);
     cluster.wait_for_green();
 
-    // The other of the first two copies goes as well.
+    // Kill the other of the two original copies too.
     cluster.nodes[lost].wipe();
     cluster.nodes[lost].spawn();
     cluster.wait_for_nodes(3);

@@ -1,4 +1,4 @@
-//! Copies and nodes that count: what is acknowledged without them, and what is answered.
+//! Which writes and reads succeed while in-sync copies or nodes are missing.
 
 use crate::NODE;
 use serde_json::json;
@@ -19,7 +19,7 @@ fn a_write_that_too_few_copies_hold_is_not_acknowledged() {
     let replica = cluster.place_of(&replica);
     assert_ne!(primary, replica);
     cluster.nodes[replica].kill();
-    // The primary does not know yet that the copy is lost when this is sequenced.
+    // This write is sequenced before the primary learns that the copy is lost.
     let refused = cluster.nodes[primary].must(503, "PUT", "/f/_doc/2?timeout=5s", Some(&json!({})));
     assert!(refused.to_string().contains("index.write.min_in_sync_copies"), "{refused}");
     cluster.nodes[replica].restart();
@@ -75,7 +75,7 @@ fn a_cluster_manager_that_is_to_have_no_vote_hands_over() {
     let manager = cluster.manager();
     let name = cluster.nodes[manager].name();
     cluster.any().must(200, "POST", &format!("/_cluster/voting_config_exclusions?node_names={name}"), None);
-    // For a moment nobody does.
+    // Briefly, no node is the cluster manager.
     eventually(Duration::from_secs(20), "another node manages the cluster", || {
         let rows = cluster.any().client().json("GET", "/_cat/nodes?format=json&h=name,cluster_manager", None);
         let other = |rows: &serde_json::Value| {
@@ -104,7 +104,7 @@ fn a_primary_that_has_lost_documents_makes_way_for_a_copy_that_has_them() {
         cluster.wait_for_nodes(2);
         cluster.wait_for_green();
     };
-    // Either copy may become the primary when both are back, so each has its turn to have lost something.
+    // Either copy may become the primary when both are back, so each in turn is the one that lost writes.
     for round in 1..=4 {
         let shard = cluster.nodes[round as usize % 2].data().join("indices").join(&uuid).join("0");
         let saved = shard.with_extension("saved");
@@ -115,7 +115,7 @@ fn a_primary_that_has_lost_documents_makes_way_for_a_copy_that_has_them() {
         copy_folder(&shard, &saved);
         start(&mut cluster);
         write(&cluster, round * 100..(round + 1) * 100);
-        // Without a sync no copy knows what was acknowledged.
+        // Without a sync, no copy has persisted the global checkpoint.
         if durability == "request" {
             eventually(Duration::from_secs(10), "both copies know what was acknowledged", || {
                 let stats = cluster.any().must(200, "GET", "/l/_stats?level=shards", None);

@@ -1,5 +1,4 @@
-//! `kill -9` at any moment: nothing that was acknowledged is missing, nothing that was never sent is there, and a follower
-//! goes on by itself.
+//! `kill -9` at any moment loses no acknowledged write and invents none, and a follower resumes by itself.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -11,11 +10,11 @@ use tandem_cluster_tests::process::{TestNode, assert_same, eventually, follow, l
 
 /// How often a node is killed.
 const KILLS: usize = 32;
-/// How many different documents each writer changes, again and again.
+/// The number of documents that each writer updates repeatedly.
 const IDS: usize = 150;
 const WRITERS: usize = 3;
 
-/// What a document may be: the last acknowledged state and what was sent after it without an answer.
+/// The allowed states of a document: the last acknowledged one, and later writes with an unknown outcome.
 #[derive(Clone, Default)]
 struct Known {
     acknowledged: Option<(i64, Option<u64>)>,
@@ -25,7 +24,7 @@ struct Known {
 /// A writer's view of its documents: value by id, `None` for deleted.
 type View = BTreeMap<String, Known>;
 
-/// Writes bulks until told to stop; a bulk without an answer leaves its documents unknown until the next answer.
+/// Writes bulks until it is stopped. After an unanswered bulk, its documents are unknown until their next acknowledged write.
 fn write(url: &str, writer: usize, stop: &AtomicBool, acknowledged: &AtomicUsize) -> View {
     let client = tandem_cluster_tests::client::Client::new(url).unwrap();
     let mut view = View::new();
@@ -68,7 +67,7 @@ fn write(url: &str, writer: usize, stop: &AtomicBool, acknowledged: &AtomicUsize
                     *known = Known { acknowledged: item["_seq_no"].as_i64().map(|seq_no| (seq_no, written)), unanswered: Vec::new() };
                     acknowledged.fetch_add(1, Ordering::Relaxed);
                 }
-                // Refused or unanswered: it may be there, or may yet come.
+                // Refused or unanswered: the write may have been applied, or may still be.
                 _ => known.unanswered.push(written),
             }
         }
@@ -116,7 +115,7 @@ fn acknowledged_writes_survive_kills_and_the_follower_goes_on() {
         .collect();
     for round in 0..KILLS {
         let before = acknowledged.load(Ordering::Relaxed);
-        // A moment that differs from round to round, somewhere within a few bulks; and never without a write in between.
+        // Vary the moment of the kill from round to round, but always allow at least one write.
         let moment = Instant::now() + Duration::from_millis(40 + (round as u64 * 37) % 190);
         eventually(Duration::from_secs(30), "writes are acknowledged between two kills", || {
             Instant::now() >= moment && acknowledged.load(Ordering::Relaxed) > before

@@ -1,4 +1,4 @@
-//! Three nodes are one: any of them may die at any moment, and nothing that was acknowledged is missing.
+//! Any of three nodes may die at any moment without losing an acknowledged write.
 
 use crate::NODE;
 use serde_json::json;
@@ -12,7 +12,7 @@ use tandem_cluster_tests::process::eventually;
 
 const WRITERS: usize = 6;
 
-/// Writes one document after the other, each with an id of its own, at whichever node answers.
+/// Writes documents with unique ids, one at a time, to any node that answers.
 fn write(urls: &[String], writer: usize, stop: &AtomicBool, count: &AtomicUsize) -> BTreeMap<String, u64> {
     let clients: Vec<Client> = urls.iter().map(|url| Client::new(url).unwrap()).collect();
     let mut acknowledged = BTreeMap::new();
@@ -102,7 +102,7 @@ fn a_node_with_primaries_whose_other_copies_are_gone_ends_when_it_is_asked_to() 
     cluster.wait_for_green();
     let (asked, gone) = (cluster.manager(), (cluster.manager() + 1) % 3);
     cluster.nodes[gone].kill();
-    // Nothing is written, so the copies count still, without a node.
+    // Nothing is written, so the unassigned copies stay in the in-sync set.
     eventually(Duration::from_secs(20), "the loss of the copies is known", || {
         let health = cluster.nodes[asked].client().json("GET", "/_cluster/health", None);
         health.is_ok_and(|(_, health)| health["status"] == "yellow" && health["number_of_nodes"] == 2)
@@ -112,7 +112,7 @@ fn a_node_with_primaries_whose_other_copies_are_gone_ends_when_it_is_asked_to() 
     assert!(took < Duration::from_secs(5), "{took:?}");
 }
 
-/// What each copy finds.
+/// Returns the hit count of each copy.
 fn found(cluster: &TestCluster) -> Vec<u64> {
     let rows = cluster.any().must(200, "GET", "/_cat/shards/s?format=json&h=node", None);
     let nodes = rows.as_array().unwrap().iter().map(|row| row["node"].as_str().unwrap());
@@ -120,7 +120,7 @@ fn found(cluster: &TestCluster) -> Vec<u64> {
     nodes.map(|node| count(node).unwrap()).collect()
 }
 
-/// Writes a hundred documents and has them shown.
+/// Writes a hundred documents and refreshes.
 fn write_shown(cluster: &TestCluster) {
     let lines = "{\"index\":{}}\n{}\n".repeat(100);
     assert_eq!(cluster.any().bulk("s", &lines).unwrap().len(), 100);
@@ -130,7 +130,7 @@ fn write_shown(cluster: &TestCluster) {
 #[test]
 fn a_copy_that_comes_back_finds_at_once_what_the_others_find() {
     let mut cluster = TestCluster::start(NODE, "shown", 3);
-    // Nothing is shown unasked, so what a copy does not show when it starts stays away.
+    // Scheduled refreshes are off, so a copy must make its documents searchable when it starts.
     let body = json!({"settings": {"number_of_shards": 1, "number_of_replicas": 2, "refresh_interval": "-1"}});
     cluster.any().must(200, "PUT", "/s", Some(&body));
     cluster.wait_for_green();
@@ -157,7 +157,7 @@ fn a_node_without_a_quorum_still_reads_unless_it_shall_not() {
         let settings = json!({"persistent": {"cluster.no_cluster_manager_block": block}});
         cluster.any().must(200, "PUT", "/_cluster/settings", Some(&settings));
         cluster.wait_for_green();
-        // Once the node with the primary: it cannot know whether another has taken over.
+        // Once it is the primary's node, which cannot know whether another copy was promoted.
         let left = (cluster.primary_of("a", 0) + usize::from(block == "all")) % cluster.nodes.len();
         let others: Vec<usize> = (0..cluster.nodes.len()).filter(|node| *node != left).collect();
         for node in &others {

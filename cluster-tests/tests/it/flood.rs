@@ -1,4 +1,4 @@
-//! More requests than the memory that they may take: some are refused at once, and what was acknowledged is kept.
+//! Requests beyond the indexing pressure limit are refused at once, and acknowledged writes are kept.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -10,14 +10,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 use tandem_cluster_tests::process::{TestNode, eventually};
 
-/// What all writes in flight may take.
+/// The memory limit for all writes in flight.
 const WRITES_LIMIT_BYTES: usize = 4 << 20;
-/// The size of one bulk, in documents and bytes: four times eight of them are more than ten times the limit.
+/// The size of one bulk, in documents and bytes. The 32 bulks together exceed the limit tenfold.
 const DOCUMENTS: usize = 10;
 const DOCUMENT_BYTES: usize = 128 << 10;
 const CONNECTIONS: usize = 40;
-/// What the process may grow by: the bodies let in, held a few times over, what waits to be searchable, what the allocator keeps.
-/// The bodies of all connections together, which it would hold without a limit, are more than that even when held once.
+/// The allowed growth of the process: a few copies of the admitted bodies, the indexing buffer and the allocator's slack. Without the
+/// limit, one copy of all bodies would exceed it.
 const GROWTH_BYTES_MAX: u64 = 40 << 20;
 
 /// A bulk request of which the first half of the body can be sent before the rest.
@@ -55,7 +55,7 @@ impl HalfSent {
     }
 }
 
-/// What the process has in memory.
+/// Returns the resident memory of the process.
 fn resident_bytes(node: &TestNode) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{}/status", node.process_id().unwrap())).unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
@@ -79,7 +79,7 @@ fn a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledged(
         "mappings": {"properties": {"id": {"type": "keyword"}, "t": {"type": "keyword", "index": false, "doc_values": false}}}
     });
     node.must(200, "PUT", "/flood", Some(&mapping));
-    // What is needed once is there before the measurement.
+    // Warm up, so that one-time allocations are not measured.
     let warm = half_sent(&node, &bulk((0..DOCUMENTS).map(|n| format!("warm-{n}")))).unwrap().finish().unwrap();
     let mut expected: BTreeSet<String> = acknowledged(&warm).into_iter().collect();
     assert_eq!(expected.len(), DOCUMENTS, "{warm}");
@@ -118,7 +118,7 @@ fn a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledged(
     assert!(refused > 0 && taken > 0, "{refused} refused, {taken} taken");
     assert!(grown < GROWTH_BYTES_MAX, "the process grew by {} MiB", grown >> 20);
 
-    // The room is there again for whoever tries again.
+    // The memory is released, so a retry succeeds.
     eventually(Duration::from_secs(10), "a bulk is taken again", || {
         let again = half_sent(&node, &bulk(std::iter::once("again".to_owned()))).and_then(HalfSent::finish).unwrap_or_default();
         again.starts_with("HTTP/1.1 200") && { !acknowledged(&again).is_empty() || again.contains("\"status\":200") }
@@ -128,7 +128,7 @@ fn a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledged(
     assert!(expected.is_subset(&found), "lost: {:?}", expected.difference(&found).collect::<Vec<_>>());
 }
 
-/// What all aggregations may take.
+/// The memory limit for all aggregations.
 const AGGREGATIONS_LIMIT_BYTES: u64 = 8 << 20;
 
 #[test]

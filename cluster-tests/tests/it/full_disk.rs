@@ -1,5 +1,4 @@
-//! The disks of all nodes are full: what is there is served, the cluster still agrees on what frees them, and goes on by itself
-//! once there is space.
+//! With all disks full, the cluster still serves reads and commits deletions. It accepts writes again once there is space.
 
 use crate::NODE;
 use serde_json::json;
@@ -50,7 +49,7 @@ fn a_cluster_whose_disks_are_full_serves_reads_deletes_indices_and_heals() {
         let body = json!({"template": {}, "_meta": {"text": "x".repeat(CHANGE_BYTES)}});
         cluster.any().must(200, "PUT", &format!("/_component_template/c{number}"), Some(&body));
     }
-    // The manager dies and comes back on its full disk.
+    // The cluster manager is killed and restarts on its full disk.
     let manager = cluster.manager();
     cluster.nodes[manager].kill();
     fill(&cluster);

@@ -1,4 +1,4 @@
-//! Whoever reaches the port for other clusters may ask anything: a leader answers, with an error if need be, and goes on.
+//! A leader survives arbitrary requests on its transport port, and answers each with a result or an error.
 
 use crate::NODE;
 use serde_json::json;
@@ -8,12 +8,12 @@ use tandem_proto::history::history_client::HistoryClient;
 use tandem_proto::history::read_delta_request::Part;
 use tandem_proto::history::*;
 
-/// Places in a log that nobody asks for in good faith, and some that they do.
+/// Valid and nonsensical sequence numbers.
 const PLACES: [i64; 8] = [i64::MIN, i64::MIN + 1, -2, -1, 0, 40, i64::MAX - 1, i64::MAX];
 /// No answer may take longer.
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// Sends one question; an error is an answer too.
+/// Sends one request. An error counts as a response.
 macro_rules! ask {
     ($client:expr, $call:ident, $request:expr) => {{
         let request = $request;

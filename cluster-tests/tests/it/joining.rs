@@ -1,5 +1,5 @@
-//! Who may not join, and is told why: a node whose data folder was put back from a copy, and so has forgotten what it confirmed, and a
-//! node whose data belong to another cluster.
+//! Nodes that are refused with a reason: one whose data folder was restored from an older copy and so lacks Raft entries that it
+//! acknowledged, and one whose data belongs to another cluster.
 
 use crate::NODE;
 use serde_json::json;
@@ -11,7 +11,7 @@ use tandem_cluster_tests::process::{TestNode, copy_folder, eventually};
 
 const FORGOTTEN: &str = "older than what it has confirmed";
 
-/// Has the cluster agree on a few things.
+/// Commits a few changes of the cluster state.
 fn change(node: &TestNode, from: u32) {
     for n in from..from + 5 {
         let settings = json!({"persistent": {"cluster.max_shards_per_node": 1_000 + n}});
@@ -19,7 +19,7 @@ fn change(node: &TestNode, from: u32) {
     }
 }
 
-/// Ends a node and puts its data back as they were in `copied`.
+/// Stops a node and restores its data from `copied`.
 fn put_back(node: &mut TestNode, copied: &Path) {
     node.terminate();
     node.wipe();
@@ -44,7 +44,7 @@ fn a_node_that_was_put_back_from_a_copy_is_refused_and_joins_when_its_folder_is_
         change(&cluster.nodes[victim], 10 * u32::try_from(round).unwrap());
         put_back(&mut cluster.nodes[victim], &copied);
         if round == 1 {
-            // The others remember it when they have started anew, too.
+            // The other nodes still refuse it after their own restart.
             for other in [(victim + 1) % 3, (victim + 2) % 3] {
                 cluster.nodes[other].terminate();
             }
@@ -86,7 +86,7 @@ fn a_cluster_of_copies_from_different_times_is_refounded_only_when_told_so() {
     for (at, node) in cluster.nodes.iter_mut().enumerate() {
         put_back(node, &copies.path().join(at.to_string()));
     }
-    // The one that knows most is there first.
+    // Start the node with the longest Raft log first.
     cluster.nodes[2].spawn();
     eventually(Duration::from_secs(20), "it answers other nodes", || TcpStream::connect(cluster.nodes[2].seed()).is_ok());
     cluster.nodes[..2].iter_mut().for_each(TestNode::spawn);

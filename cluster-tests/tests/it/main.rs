@@ -1,4 +1,4 @@
-//! Whole nodes as processes: what clients are answered, what crashes leave, how clusters follow each other.
+//! Process tests: the responses of whole nodes, crash recovery, and replication between clusters.
 
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with the real clock and real files")]
 

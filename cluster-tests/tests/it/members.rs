@@ -1,4 +1,4 @@
-//! What nodes are for, who votes, and that a node is known by its data, not by its address.
+//! Node roles, the voting configuration, and node identity across address changes.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -7,7 +7,7 @@ use std::time::Duration;
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
-/// The names of those that vote.
+/// Returns the names of the voters.
 fn voters(node: &TestNode) -> Option<BTreeSet<String>> {
     let (_, state) = node.client().json("GET", "/_cluster/state/nodes,metadata", None).ok()?;
     let ids = state["metadata"]["cluster_coordination"]["last_committed_config"].as_array()?;
@@ -55,7 +55,7 @@ fn nodes_do_what_their_roles_say_and_may_change_their_address() {
     assert_eq!(node_id(&cluster.nodes[moved]), id);
     assert_eq!(cluster.nodes[moved].must(200, "GET", "/m/_doc/1?preference=_local", None)["_source"], json!({"n": 1}));
 
-    // The others reach it where it is now: with it they elect another cluster manager.
+    // The others reach it at its new address, which they need to elect a new cluster manager.
     let manager = cluster.manager();
     cluster.nodes[manager].kill();
     eventually(Duration::from_secs(20), "another node manages the cluster", || {

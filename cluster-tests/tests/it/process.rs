@@ -1,4 +1,4 @@
-//! The life of one process.
+//! Startup and shutdown of a node's process.
 
 mod word_files;
 
@@ -82,7 +82,7 @@ fn root_hands_its_data_to_the_user_that_it_runs_as() {
     node.restart();
 
     node.must(200, "PUT", "/a/_doc/1", Some(&json!({"n": 2})));
-    // Anybody but root stays who they are.
+    // Only root changes its user.
     let uid = if tester == 0 { 4321 } else { tester };
     let status = std::fs::read_to_string(format!("/proc/{}/status", node.process_id().unwrap())).unwrap();
     assert!(status.contains(&format!("Uid:\t{uid}\t{uid}\t{uid}\t{uid}")), "{status}");

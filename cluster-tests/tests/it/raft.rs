@@ -1,4 +1,4 @@
-//! The cluster state over long links, at its limits, and when its leader is lost at a bad moment.
+//! The cluster state over slow links, at its size limits, and when the cluster manager is lost during a membership change.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -17,7 +17,7 @@ fn three_nodes(name: &str, links: Shape) -> TestCluster {
     TestCluster::start_as(NODE, name, 3, &Plan { links: Some(links), ..Plan::default() })
 }
 
-/// Stores a note of so many bytes in the cluster state; the status and the error of the answer.
+/// Stores user metadata of this size in the cluster state. Returns the status and the error.
 fn put_note(node: &TestNode, name: &str, bytes: usize) -> (u16, Value) {
     let body = json!({"persistent": {format!("cluster.metadata.{name}"): "x".repeat(bytes)}});
     let (status, mut answer) = node.client().with_silence_limit(LONG).json("PUT", "/_cluster/settings?timeout=170s", Some(&body)).unwrap();
@@ -37,7 +37,7 @@ fn a_change_beyond_the_limits_is_refused_and_ends_no_node() {
     let (status, error) = put_note(&node, "a", 70 << 20);
     let reason = error["reason"].as_str().unwrap();
     assert!(status == 413 && reason.contains("/70mb]") && reason.contains("/64mb]"), "{status} {error}");
-    // The log could write the deepest of these, but not read them again.
+    // The Raft log could serialize the deepest of these, but not parse them again.
     let statuses: Vec<u16> = (105..130)
         .map(|levels| {
             let meta = (0..levels).fold(json!(1), |inner, _| json!({"a": inner}));
@@ -67,7 +67,7 @@ fn distant_nodes_form_a_cluster_and_replace_their_manager() {
 
 #[test]
 fn a_large_change_reaches_distant_nodes() {
-    // At the limit it takes an unoptimised build a minute.
+    // A change at the size limit takes a minute in an unoptimised build.
     let bytes = if std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") { LIMIT_BYTES - 100 } else { 10 << 20 };
     let cluster = three_nodes("large", FAR);
     let follower = &cluster.nodes[(cluster.manager() + 1) % 3];
@@ -75,7 +75,7 @@ fn a_large_change_reaches_distant_nodes() {
     cluster.nodes.iter().for_each(|node| wait_for_note(node, "a", bytes));
 }
 
-/// A node behind a link that is to join `first`; not started yet.
+/// Creates a node that joins `first` through a slow link. It is not started yet.
 fn newcomer(first: &TestNode, cluster: &str, name: &str, shape: Shape) -> (TestNode, Link) {
     let mut node = TestNode::new(NODE, cluster, name, vec![format!("discovery.seed_hosts={}", first.seed())]);
     let link = Link::to(&mut node, shape);
@@ -101,7 +101,7 @@ fn a_snapshot_and_entries_cross_a_link_on_which_each_takes_seconds() {
 fn a_change_of_voters_is_completed_by_the_next_manager() {
     let mut first = TestNode::start(NODE, "joint");
     let mut others = ["second", "third"].map(|name| newcomer(&first, "joint", name, NEAR));
-    // The joint configuration is in the manager's log and gets no further, so its second step is never proposed.
+    // The joint configuration stays uncommitted in the cluster manager's log, so the final one is never proposed.
     let joint = regex::Regex::new(r#""configs":\[\[\d+\],\["#).unwrap();
     let (tell, told) = mpsc::channel();
     for (node, link) in &mut others {
@@ -135,10 +135,10 @@ fn a_leader_without_a_quorum_sends_nothing_until_one_is_back() {
         true
     });
     cluster.nodes[paused].pause();
-    // The manager proposes that this node has left: an entry is pending from now on.
+    // The cluster manager proposes this node's removal, which stays uncommitted.
     cluster.nodes[killed].kill();
     eventually(Duration::from_secs(30), "no entry is sent any more", || last_append.lock().unwrap().elapsed() > Duration::from_secs(3));
-    // It comes back without that entry, so that it cannot be elected.
+    // The node restarts without that entry, so it cannot win the election.
     cluster.nodes[paused].kill();
     cluster.nodes[paused].spawn();
     cluster.wait_for_nodes(2);

@@ -1,4 +1,4 @@
-//! Copies move to other nodes while clients write: nothing is lost, and nobody is turned away.
+//! Shards relocate while clients write, without a lost or refused write.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -17,7 +17,7 @@ const MOVE_LIMIT: Duration = Duration::from_secs(60);
 
 type Written = BTreeMap<String, u64>;
 
-/// Writes one document after the other; what was acknowledged, and what was answered otherwise.
+/// Writes one document at a time. Returns the acknowledged ids and the failures.
 fn write(url: &str, writer: usize, stop: &AtomicBool, count: &AtomicUsize) -> (Written, Vec<String>) {
     let client = Client::new(url).unwrap();
     let (mut acknowledged, mut failed) = (Written::new(), Vec::new());
@@ -87,7 +87,7 @@ fn the_copies_of_an_excluded_node_move_away_under_writes() {
     assert_eq!(total["count"], acknowledged.len(), "each was written once");
 }
 
-/// Whether a folder of indices has one of a shard.
+/// Whether a node's `indices` folder holds a copy of a shard.
 fn has_shard_data(indices: &std::path::Path) -> bool {
     let Ok(folders) = fs::read_dir(indices) else { return false };
     folders.filter_map(Result::ok).any(|folder| fs::read_dir(folder.path()).is_ok_and(|mut shards| shards.next().is_some()))
@@ -96,7 +96,7 @@ fn has_shard_data(indices: &std::path::Path) -> bool {
 #[test]
 fn a_stale_copy_becomes_the_primary_only_by_hand() {
     let mut cluster = TestCluster::start(NODE, "stale", 3);
-    // The index keeps off the third node, which only votes.
+    // The index is excluded from the third node, which only votes.
     let third = cluster.nodes[2].name().to_owned();
     let settings = json!({"number_of_replicas": 1, "index.unassigned.node_left.delayed_timeout": "10m", "index.routing.allocation.exclude._name": third});
     cluster.any().must(200, "PUT", "/s", Some(&json!({"settings": settings})));
@@ -131,7 +131,7 @@ fn a_stale_copy_becomes_the_primary_only_by_hand() {
     cluster.nodes[2].must(404, "GET", "/s/_doc/new", None);
     let written = cluster.nodes[2].must(201, "PUT", "/s/_doc/after", Some(&json!({"v": 3})));
     assert!(written["_primary_term"].as_u64().unwrap() > 1 << 20, "{written}");
-    // The copy that had more gives it up, and nothing else comes anew.
+    // The copy with additional operations truncates them, and no files are copied again.
     cluster.nodes[fresh].restart();
     cluster.wait_for_green();
     cluster.any().must(200, "POST", "/s/_refresh", None);

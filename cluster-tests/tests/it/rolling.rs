@@ -1,5 +1,4 @@
-//! Every node is stopped and started again in turn, as an upgrade does, while clients write and read: with one retry at another
-//! node, no client sees a failure.
+//! A rolling restart while clients write and read. With one retry at another node, no request fails.
 
 use crate::NODE;
 use serde_json::json;

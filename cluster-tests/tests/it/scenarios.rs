@@ -1,4 +1,4 @@
-//! Every scenario, against two clusters of one node each; those of replication between clusters of three as well.
+//! Runs every scenario against two single-node clusters, and the replication scenarios also against clusters of three nodes.
 
 use crate::NODE;
 use tandem_cluster_tests::cluster::TestCluster;
@@ -15,13 +15,13 @@ fn every_scenario_is_answered_as_it_says() {
 #[test]
 fn replication_is_the_same_between_clusters_of_three() {
     let (leader, follower) = (TestCluster::start(NODE, "three-leader", 3), TestCluster::start(NODE, "three-follower", 3));
-    // Neither node that is asked manages its cluster all the time.
+    // The nodes that get the requests are not always the cluster managers.
     let (asked, other) = (&leader.nodes[1], &follower.nodes[2]);
     let runner = Runner { leader: asked.client(), server: Server::Tandem, follower: Some((other.client(), asked.seed())) };
     assert!(run(&runner, "ccr") >= 100, "the scenarios send few requests");
 }
 
-/// Runs the scenarios of a folder; the number of their requests.
+/// Runs the scenarios of a folder. Returns the number of requests.
 fn run(runner: &Runner, folder: &str) -> usize {
     let root = crate_path("scenarios");
     let files = load_all(&root, &root.join(folder)).unwrap();

@@ -1,4 +1,4 @@
-//! What earlier releases stored opens whole and answers the same.
+//! The data of earlier releases opens whole and gives the recorded answers.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -8,7 +8,7 @@ use std::time::Duration;
 use tandem_cluster::state::FEATURE_LEVEL;
 use tandem_cluster_tests::process::{TestNode, crate_path, eventually, replication_status};
 
-/// By which port the answers of a sample name the cluster `east`.
+/// The port that stands for the cluster `east` in a sample's recorded requests.
 const EAST: u16 = 9872;
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -120,7 +120,7 @@ fn data_of_the_first_format_answers_aggregations() {
     let counts: Vec<_> = buckets.map(|bucket| (bucket["key"].as_u64().unwrap(), bucket["doc_count"].as_u64().unwrap())).collect();
     assert_eq!(counts, [(200, 500), (201, 100), (404, 500), (500, 500)]);
     assert!(found["texts"]["value"].as_u64().unwrap() > 1_000 && found["last"]["value"].is_number(), "{found}");
-    // A field that the format did not know is there from the first write on.
+    // A field of a newer type is searchable from its first write.
     node.must(201, "POST", "/logs-a/_doc?refresh=true", Some(&json!({"status": 201, "_doc_count": 10})));
     let found = node.must(200, "POST", "/logs-a/_search", Some(&json!({"size": 0, "aggs": {"a": {"terms": {"field": "status"}}}})));
     assert!(found["aggregations"]["a"]["buckets"].as_array().unwrap().iter().any(|bucket| bucket["doc_count"] == 110), "{found}");

@@ -1,4 +1,4 @@
-//! What runs on one node of a cluster is seen, waited for and ended from another.
+//! A task on one node can be listed, awaited and cancelled from another.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -17,7 +17,7 @@ fn a_search_on_one_node_is_seen_and_cancelled_from_another() {
     let written = there.client().send(&write).unwrap();
     let (history, _) = written.header("x-tandem-checkpoint").unwrap().rsplit_once(':').unwrap();
 
-    // An operation that never comes is waited for until somebody ends it.
+    // This search waits for a checkpoint that is never reached, so it runs until it is cancelled.
     let target = format!("/t/_search?wait_for_checkpoint={history}:1000&wait_for_checkpoint_timeout=50s");
     let client = there.client();
     let search = std::thread::spawn(move || client.json("GET", &target, None).unwrap());
@@ -35,7 +35,7 @@ fn a_search_on_one_node_is_seen_and_cancelled_from_another() {
     let (status, answer) = search.join().unwrap();
     assert_eq!((status, answer["error"]["type"].as_str()), (500, Some("task_cancelled_exception")), "{answer}");
 
-    // What nobody waited for is known to every node, too.
+    // The result of a background task can be read through every node too.
     let merge = there.must(200, "POST", "/t/_forcemerge?wait_for_completion=false", None);
     let merged = here.must(200, "GET", &format!("/_tasks/{}?wait_for_completion=true", merge["task"].as_str().unwrap()), None);
     assert_eq!((&merged["completed"], &merged["response"]["_shards"]["failed"]), (&json!(true), &json!(0)), "{merged}");

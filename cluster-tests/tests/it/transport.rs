@@ -1,4 +1,4 @@
-//! The port for other nodes: large errors, no file descriptors, nobody to reach.
+//! The transport port with large errors, exhausted file descriptors and unreachable seeds.
 
 use crate::NODE;
 use serde_json::json;

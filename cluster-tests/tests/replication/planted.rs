@@ -1,4 +1,4 @@
-//! Mistakes are planted in the nodes of one of two clusters, and a run has to find each by the promise that it breaks.
+//! Each test plants a bug in the nodes of one of two clusters. A chaos run must find it through the guarantee that it breaks.
 //!
 //! | bug | in | what finds it |
 //! |---|---|---|
@@ -22,7 +22,7 @@ use tandem_cluster_tests::checkers::Kind;
 /// After so many rounds a bug counts as not found.
 const ROUNDS_MAX: usize = 10;
 
-/// Where a bug is.
+/// The cluster that has the bug.
 #[derive(Clone, Copy)]
 enum In {
     Leader,

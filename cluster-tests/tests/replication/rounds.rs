@@ -1,11 +1,10 @@
-//! Everything that can be under way between two clusters meets everything that can go wrong: whatever a follower shows is a state
-//! that its leader was in, and in the end both are equal.
+//! Every replication phase meets every fault. Each state that the follower shows must be a state of its leader, and both must converge.
 
 use crate::NODE;
 use tandem_cluster_tests::chaos::Until;
 use tandem_cluster_tests::chaos::replication::{self, Fault, Options, Phase};
 
-/// What the rounds of a phase have to bring to prove anything.
+/// The minimum work of a phase for a meaningful run.
 const SNAPSHOTS_MIN: usize = 1_000;
 const WRITES_MIN: usize = 1_600;
 

@@ -1,27 +1,26 @@
-//! The time of day and the monotonic time of the simulation, for what asks the system and not the seam: dates in heads of
-//! answers, and how long HTTP/2 remembers a stream that was reset.
+//! Simulated wall and monotonic clocks for code that bypasses `env`: HTTP's `Date` header, and the timer of reset streams in HTTP/2.
 
 use nix::libc::{CLOCK_MONOTONIC, CLOCK_REALTIME, SYS_clock_gettime, c_int, clockid_t, syscall, timespec};
 use std::cell::Cell;
 use std::time::Duration;
 
-/// The moment at which every simulation begins, since 1970.
+/// The start of every simulation, since the epoch.
 pub(crate) const BEGINNING: Duration = Duration::from_secs(1_700_000_000);
-/// What the monotonic clock shows then: nothing is before it.
+/// The monotonic clock at the start. It is far enough from zero for subtractions.
 const MONOTONIC_BEGINNING: Duration = Duration::from_secs(1_000_000);
 
 thread_local! {
-    /// How long the simulation of this thread goes already; none on the threads outside of it.
+    /// The elapsed simulated time of this thread; none outside the simulation.
     static ELAPSED: Cell<Option<Duration>> = const { Cell::new(None) };
 }
 
-/// From now on this thread lives at this moment of its simulation.
+/// Sets the elapsed simulated time of this thread.
 pub(crate) fn set(elapsed: Duration) {
     ELAPSED.set(Some(elapsed));
 }
 
 #[allow(unsafe_code, reason = "what the C library calls time is to be that of the simulation, for code that asks it directly")]
-/// Takes the place of the C library's function of this name in this program.
+/// Overrides the C library's function in this program.
 ///
 /// # Safety
 /// As the C library has it: `time` points to a time that may be written.

@@ -1,5 +1,4 @@
-//! Entropy that follows from the seed, for what asks the system and not the seam: hash maps of the standard library and the
-//! numbers of the runtime.
+//! Seeded entropy for code that bypasses `env`: the standard library's hash maps and the runtime's random numbers.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -8,18 +7,18 @@ use std::sync::{Mutex, PoisonError};
 
 /// The seed; 0 while there is none.
 static SEED: AtomicU64 = AtomicU64::new(0);
-/// How many threads of each name have drawn.
+/// The number of threads of each name that have drawn a number.
 static THREADS: Mutex<BTreeMap<String, u64>> = Mutex::new(BTreeMap::new());
-/// How far the state moves with each number.
+/// The increment of splitmix64.
 const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
 
 thread_local! {
-    /// The state of the generator of this thread; 0 before its first number. Each thread has one of its own: the index
-    /// library's threads draw when they begin, at a moment that no seed knows.
+    /// The generator state of this thread; 0 before its first number. Each thread has its own, because tantivy's threads draw a number when
+    /// they start, at an unpredictable time.
     static STATE: Cell<u64> = const { Cell::new(0) };
 }
 
-/// From now on this process draws what follows from the seed.
+/// Seeds all later random numbers of this process.
 pub(crate) fn seed(seed: u64) {
     SEED.store(mix(seed.wrapping_mul(STEP)) | 1, Ordering::SeqCst);
 }
@@ -33,7 +32,7 @@ fn next(seed: u64) -> u64 {
     })
 }
 
-/// Where the generator of this thread begins.
+/// Returns the initial state of this thread's generator.
 fn first(seed: u64) -> u64 {
     let name = std::thread::current().name().unwrap_or_default().to_owned();
     let from_name = name.bytes().fold(seed, |mixed, byte| mix(mixed ^ u64::from(byte)));
@@ -51,7 +50,7 @@ const fn mix(mut mixed: u64) -> u64 {
 }
 
 #[allow(unsafe_code, reason = "what the C library calls entropy is to follow from the seed, for code that asks it directly")]
-/// Takes the place of the C library's function of this name in this program.
+/// Overrides the C library's function in this program.
 ///
 /// # Safety
 /// As the C library has it: `buffer` points to `length` bytes that may be written.

@@ -1,31 +1,31 @@
-//! What happens to the nodes and to the network between them.
+//! The faults of nodes and of the network.
 
 use crate::nodes::SimNode;
 use std::time::Duration;
 use tandem_cluster_tests::random::Random;
 use turmoil::Sim;
 
-/// How long a message takes on a slow network, at most.
+/// The maximum latency of a slow network.
 const SLOW: Duration = Duration::from_millis(400);
-/// How long a message takes otherwise, at most.
+/// The maximum latency otherwise.
 pub(crate) const LATENCY_MAX: Duration = Duration::from_millis(5);
-/// How often a message makes a lossy link lose it and what follows for a while.
+/// The probability that a message breaks a lossy link for a while.
 const LOSS: f64 = 0.01;
 
 /// One kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fault {
-    /// One node and the others do not hear each other: the halves of a cluster of three.
+    /// One node is partitioned from the other two.
     Isolate,
-    /// The same, but what is said is heard in the end.
+    /// The same, but the messages are delivered after the partition.
     Stall,
-    /// One node does not hear another, which hears it.
+    /// The link between two nodes is cut in one direction.
     OneWay,
-    /// Two nodes do not hear each other, and both hear the third.
+    /// The link between two nodes is cut, and both reach the third.
     Bridge,
-    /// Each node hears the next and is heard by the one before, and no more.
+    /// The only links form a one-way ring.
     Ring,
-    /// All nodes hear each other late.
+    /// All messages are delayed.
     Slow,
     /// Links between nodes break and come back.
     Lossy,
@@ -62,7 +62,7 @@ impl Fault {
     ];
 }
 
-/// What happens next, and after which wait.
+/// One step of a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Act {
     Cut(usize),
@@ -75,7 +75,7 @@ pub(crate) enum Act {
     Lossy(usize, usize),
 }
 
-/// What a fault is made of: each act after so many milliseconds of the fault.
+/// Returns the steps of a fault, each with its offset in milliseconds.
 pub(crate) fn plan(fault: Fault, count: usize, millis: usize, random: &mut Random) -> Vec<(usize, Act)> {
     let any = random.below(count);
     let other = (any + 1 + random.below(count - 1)) % count;
@@ -83,7 +83,7 @@ pub(crate) fn plan(fault: Fault, count: usize, millis: usize, random: &mut Rando
     let pairs = move || (0..count).flat_map(move |one| (one + 1..count).map(move |two| (one, two)));
     let at_once = |acts: Vec<Act>| acts.into_iter().map(|act| (0, act)).collect();
     match fault {
-        // At once, while the others have everything that it had.
+        // Wipe at once, while the other copies are still in sync.
         Fault::Replace => vec![(0, Act::Wipe(any)), (random.below(300), Act::Start(any))],
         Fault::Isolate => at_once(others().map(|one| Act::Part(any, one)).collect()),
         Fault::Stall => at_once(others().map(|one| Act::Hold(any, one)).collect()),
@@ -122,7 +122,7 @@ pub(crate) fn heal(sim: &mut Sim<'_>, nodes: &mut [SimNode]) {
             let (one, two) = (nodes[one].name().to_owned(), nodes[two].name().to_owned());
             sim.set_link_fail_rate(one.as_str(), two.as_str(), 0.0);
             sim.set_link_max_message_latency(one.as_str(), two.as_str(), LATENCY_MAX);
-            // Also repairs a link; what it holds is heard now.
+            // Also repairs a link, and delivers the messages that it held.
             sim.release(one.as_str(), two.as_str());
         }
     }

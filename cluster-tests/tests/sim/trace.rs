@@ -1,4 +1,4 @@
-//! What happened in a simulation, line by line: two runs of a seed have the same.
+//! The trace of a simulation. Two runs of a seed must have the same.
 
 use std::cell::RefCell;
 use std::fmt::Write as _;
@@ -16,7 +16,7 @@ impl Trace {
         let _ = writeln!(self.0.borrow_mut(), "{micros:>10} {what}");
     }
 
-    /// Notes an answer that a client has now: all of it, by its digest.
+    /// Records the digest of a response.
     pub(crate) fn note_answer(&self, client: &str, address: &str, request: &Request, answer: &io::Result<Response>) {
         let now = turmoil::sim_elapsed().unwrap_or_default().as_micros();
         let told = match answer {

@@ -1,4 +1,4 @@
-//! Those who use the two clusters: some write to the leader, others look at the follower.
+//! The clients of the two clusters: writers on the leader, and watchers that search the follower.
 
 use super::pair::NODES;
 use super::scribe::value_of;
@@ -12,21 +12,21 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
-/// Documents that everybody writes.
+/// The number of documents that all writers share.
 const KEYS: usize = 120;
-/// Operations of a bulk, at most.
+/// The maximum number of operations in a bulk.
 const BULK_MAX: usize = 14;
-/// How long the cluster may try to write something, and how long a client waits for it.
+/// The timeout of a write in the cluster, and that of the client.
 const WRITE_TIMEOUT: &str = "5s";
 const PATIENCE: Duration = Duration::from_secs(8);
-/// The pause after an answer that was none.
+/// The pause after a failed request.
 const REFUSED_PAUSE: Duration = Duration::from_millis(20);
-/// After so many looks a node is asked again which copies it has.
+/// The number of searches after which a watcher asks again which copies its node has.
 const LOOKS_OF_A_PLACE: usize = 20;
 /// More than there are documents.
 const SHOWN_MAX: usize = 1_000;
 
-/// A write that was acknowledged: the document, its operation, and what was written if it was not deleted.
+/// An acknowledged write.
 #[derive(Clone, Debug)]
 pub struct Acknowledged {
     /// The document.
@@ -37,22 +37,22 @@ pub struct Acknowledged {
     pub value: Option<u64>,
 }
 
-/// What writers and watchers share with whoever judges them.
+/// The state that writers and watchers share with the checkers.
 #[derive(Debug)]
 pub struct Shared {
-    /// Held for reading while something is written, and for writing while nothing may be.
+    /// Writers hold it for reading. Holding it for writing pauses them.
     pub gate: RwLock<()>,
-    /// Who writes where, and who looks where.
+    /// The nodes and the index that the clients use.
     places: Mutex<Places>,
     acknowledged: Mutex<Vec<Acknowledged>>,
     snapshots: Mutex<Vec<Snapshot>>,
     stop: AtomicBool,
     counter: AtomicU64,
-    /// Whether nothing moves, so that looking shows nothing new.
+    /// Whether the clusters are idle, so that a search shows nothing new.
     pub at_rest: AtomicBool,
     /// Searches that were not answered.
     pub unanswered: AtomicU64,
-    /// Whether whoever looks is to wait: between them two looks differ by more than what was written.
+    /// Whether watchers must wait, because a copy is being replaced or resynced.
     pub life: AtomicU64,
 }
 
@@ -77,22 +77,22 @@ impl Shared {
         *locked(&self.places) = places;
     }
 
-    /// What was acknowledged since this was asked last.
+    /// Takes the writes acknowledged since the last call.
     pub fn take_acknowledged(&self) -> Vec<Acknowledged> {
         std::mem::take(&mut *locked(&self.acknowledged))
     }
 
-    /// What was seen since this was asked last.
+    /// Takes the snapshots seen since the last call.
     pub fn take_snapshots(&self) -> Vec<Snapshot> {
         std::mem::take(&mut *locked(&self.snapshots))
     }
 
-    /// Adds to what was acknowledged.
+    /// Records acknowledged writes.
     pub fn note(&self, more: Vec<Acknowledged>) {
         locked(&self.acknowledged).extend(more);
     }
 
-    /// Operations for a bulk, none of which anybody else writes, and what each would be.
+    /// Returns the operations of a bulk with unique values, and the expected result of each.
     pub fn operations(&self, random: &mut Random) -> (String, Vec<(String, Option<u64>)>) {
         let (mut lines, mut wanted) = (String::new(), Vec::new());
         for _ in 0..=random.below(BULK_MAX) {
@@ -115,7 +115,7 @@ impl Shared {
     }
 }
 
-/// Threads that write and look.
+/// The writer and watcher threads.
 pub struct Clients {
     /// What they share.
     pub shared: Arc<Shared>,
@@ -172,7 +172,7 @@ impl Clients {
     pub fn stop(self) {
         self.shared.stop.store(true, Ordering::Relaxed);
         for thread in self.threads {
-            // One that panicked has said so.
+            // A thread that panicked has printed its message.
             let _ = thread.join();
         }
     }
@@ -190,10 +190,10 @@ fn write(shared: &Shared, places: &Places, random: &mut Random) {
     }
 }
 
-/// Writes, and tells what was acknowledged of it.
+/// Sends a bulk and returns its acknowledged writes.
 ///
 /// # Errors
-/// No answer to the whole.
+/// The whole request failed.
 pub fn bulk(client: &Client, index: &str, lines: String, wanted: Vec<(String, Option<u64>)>) -> io::Result<Vec<Acknowledged>> {
     let request = Request {
         method: "POST".into(),
@@ -213,7 +213,7 @@ pub fn bulk(client: &Client, index: &str, lines: String, wanted: Vec<(String, Op
     Ok(acknowledged.filter_map(|(item, (id, value))| Some(Acknowledged { id, written: Written::of(item)?, value })).collect())
 }
 
-/// Looks at one of the copies that a node holds; which those are is asked now and then.
+/// Searches one of a node's copies. The list of its copies is refreshed periodically.
 fn watch(shared: &Shared, number: usize, turn: usize, held: &mut Vec<u32>) {
     let (life, places) = (shared.life.load(Ordering::Relaxed), locked(&shared.places).clone());
     let Some((name, client)) = places.follower.get(number) else { return };
@@ -225,11 +225,11 @@ fn watch(shared: &Shared, number: usize, turn: usize, held: &mut Vec<u32>) {
     match look(&client, name, &places.index, shard) {
         Ok(Some(mut snapshot)) => {
             snapshot.copy = format!("{name}/{life}");
-            // What began before a change and ended after it is a snapshot all the same, but of neither life.
+            // A search that overlaps a change of the target belongs to neither the old nor the new one.
             if shared.life.load(Ordering::Relaxed) != life {
                 snapshot.copy = format!("{name}/{life}+/{}", shared.counter.load(Ordering::Relaxed));
             }
-            // Held, so that whoever sends the clients elsewhere knows that nothing of the old place comes later.
+            // Hold the lock, so that no snapshot of the old target is recorded after the target has changed.
             let now = locked(&shared.places);
             if now.index == places.index {
                 locked(&shared.snapshots).push(snapshot);
@@ -244,20 +244,20 @@ fn watch(shared: &Shared, number: usize, turn: usize, held: &mut Vec<u32>) {
     }
 }
 
-/// The shards of which a node has a copy that serves.
+/// Returns the shards of which a node has a started copy.
 ///
 /// # Errors
-/// It does not tell.
+/// The request fails.
 pub fn shards_of(client: &Client, name: &str, index: &str) -> io::Result<Vec<u32>> {
     let (_, rows) = client.json("GET", &format!("/_cat/shards/{index}?format=json"), None)?;
     let here = rows.as_array().into_iter().flatten().filter(|row| row["node"] == name && row["state"] == "STARTED");
     Ok(here.filter_map(|row| row["shard"].as_str()?.parse().ok()).collect())
 }
 
-/// Everything that a node's own copy of a shard shows; `None` when it has none.
+/// Returns all documents of a node's own copy of a shard; `None` if it has no copy.
 ///
 /// # Errors
-/// No answer, or one that is not whole.
+/// The request fails, or the response is partial.
 pub fn look(client: &Client, name: &str, index: &str, shard: u32) -> io::Result<Option<Snapshot>> {
     let target = format!("/{index}/_search?tandem=checkpoints&allow_partial_search_results=false&preference=_shards:{shard}%7C_only_local");
     let body = json!({"size": SHOWN_MAX, "version": true, "seq_no_primary_term": true, "sort": ["_doc"], "track_total_hits": true});

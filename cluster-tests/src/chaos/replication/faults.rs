@@ -1,23 +1,23 @@
-//! What happens to two clusters, and how it is undone.
+//! Injects and heals faults in two clusters.
 
 use super::pair::{Pair, Side};
 use crate::network::Cut;
 use crate::random::Random;
 use std::time::{Duration, Instant};
 
-/// How often a link comes and goes.
+/// The number of times that a flapping link is cut.
 const FLAPS: u32 = 4;
 
 /// One kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
-    /// The clusters do not hear each other.
+    /// The clusters are partitioned.
     LinkCut,
-    /// They do and do not, in turn.
+    /// The link between them flaps.
     LinkFlapping,
-    /// One does not hear the other, which hears it.
+    /// The link between them is cut in one direction.
     LinkOneWay,
-    /// A third of what they send each other is lost.
+    /// A third of the packets between them are lost.
     LinkSlow,
     /// `kill -9` of the node with a primary of the follower.
     KillFollowerPrimary,
@@ -48,10 +48,10 @@ impl Fault {
     }
 }
 
-/// Makes a fault, does something in the middle of it, leaves it for this long in all, and undoes it; says what was done.
+/// Injects a fault, runs an action halfway through it, and heals it. Returns a description.
 ///
 /// # Panics
-/// When a node cannot be started, or a rule not be made.
+/// When a node cannot be started, or a firewall rule cannot be added.
 pub fn strike(pair: &mut Pair, fault: Fault, index: &str, limit: Duration, random: &mut Random, during: &mut dyn FnMut(&Pair)) -> String {
     let began = Instant::now();
     let shard = u32::from(random.percent(50));

@@ -10,25 +10,25 @@ use std::time::{Duration, Instant};
 
 /// Nodes of each cluster.
 pub const NODES: usize = 3;
-/// Under this name each cluster knows the other.
+/// The alias under which each cluster knows the other.
 const OTHER: &str = "other";
-/// How long a primary is looked for.
+/// The timeout for finding a primary.
 const LOOK_LIMIT: Duration = Duration::from_secs(10);
-/// The pause between two looks.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Two clusters of which either may lead.
 pub struct Pair {
     clusters: [TestCluster; 2],
     leads: usize,
-    /// Behind the clusters, so that it goes after them.
+    /// Declared after the clusters, so that it is dropped after them.
     network: Network,
 }
 
-/// One of the two, by its part.
+/// One of the two clusters, by its current role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Side {
-    /// It is written to.
+    /// The cluster that takes writes.
     Leader,
     /// It follows.
     Follower,
@@ -45,7 +45,7 @@ impl Side {
 }
 
 impl Pair {
-    /// Starts both, each with its own variables in the environment of its nodes: the leader's, the follower's.
+    /// Starts both clusters. The environment variables are those of the leader's nodes and of the follower's.
     ///
     /// # Panics
     /// When they do not come up, or this machine cannot have network namespaces.
@@ -81,7 +81,7 @@ impl Pair {
         &mut self.clusters[number]
     }
 
-    /// The place of the node that has a primary, as soon as there is one; the first when there is none in time.
+    /// Returns the position of a node with a primary. Waits for one, and falls back to the first node.
     pub fn primary(&self, side: Side, index: &str, shard: u32) -> usize {
         let end = Instant::now() + LOOK_LIMIT;
         while Instant::now() < end {
@@ -98,7 +98,7 @@ impl Pair {
         0
     }
 
-    /// From now on the other one is written to.
+    /// Swaps the roles of leader and follower.
     pub fn turn(&mut self) {
         self.leads = 1 - self.leads;
     }
@@ -108,10 +108,10 @@ impl Pair {
         self.cluster(side).nodes.iter().map(|node| (node.name().to_owned(), node.client())).collect()
     }
 
-    /// Changes what the clusters hear of each other; `None` for everything that one sends to the other.
+    /// Cuts the traffic from one cluster to the other; with `None`, all of it.
     ///
     /// # Panics
-    /// When a rule cannot be made.
+    /// When a firewall rule cannot be added.
     pub fn cut(&self, cut: Cut, deaf: Option<Side>) {
         for side in [Side::Leader, Side::Follower].into_iter().filter(|side| deaf.is_none_or(|deaf| deaf == *side)) {
             let [to, from] = [side, side.other()].map(|side| self.number(side) * NODES).map(|first| first..first + NODES);
@@ -120,7 +120,7 @@ impl Pair {
         }
     }
 
-    /// Everybody hears everybody again.
+    /// Restores all links.
     ///
     /// # Panics
     /// When the rules cannot be removed.
@@ -128,10 +128,10 @@ impl Pair {
         self.network.heal().expect("rules can be removed");
     }
 
-    /// Sends something to whichever node of a cluster answers, until the answer is 200 or the time is over: then the last answer.
+    /// Sends a request to any node of a cluster, and retries until the status is 200 or the time is up.
     ///
     /// # Errors
-    /// What was answered last.
+    /// The last response, if it is not 200.
     pub fn insist(&self, side: Side, method: &str, target: &str, body: Option<&Value>, limit: Duration) -> io::Result<Value> {
         let end = Instant::now() + limit;
         for attempt in 0.. {
@@ -153,7 +153,7 @@ impl Pair {
     /// Has one side follow an index of the other under the same name.
     ///
     /// # Errors
-    /// It was refused until the time was over.
+    /// The request still fails at the timeout.
     pub fn follow(&self, index: &str, limit: Duration) -> io::Result<()> {
         let start = json!({"leader_alias": OTHER, "leader_index": index});
         self.insist(Side::Follower, "PUT", &format!("/_plugins/_replication/{index}/_start"), Some(&start), limit).map(drop)

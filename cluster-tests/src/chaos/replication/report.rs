@@ -1,4 +1,4 @@
-//! What a run with two clusters did and what it found.
+//! The report of a replication chaos run.
 
 use super::{Fault, Options, Phase};
 use crate::checkers::Violation;
@@ -10,13 +10,13 @@ use std::time::Duration;
 /// How many violations are shown, and how many lines of each log.
 const SHOWN: usize = 8;
 const LOG_LINES: usize = 40;
-/// Of so many of the looks that a run needs, one at least has to show a state that no look before it has shown.
+/// At least one in this many snapshots must show a new state.
 const LOOKS_OF_A_STATE_MAX: usize = 20;
 
-/// What was under way and what went wrong, if that was in a round.
+/// The phase and the fault of a round, if there was one.
 pub type During = Option<(Phase, Fault)>;
 
-/// What a run did and what it found.
+/// The counts and violations of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
     /// Its seed.
@@ -25,23 +25,23 @@ pub struct Report {
     pub rounds: usize,
     /// How long they took.
     pub elapsed: Duration,
-    /// How often each fault happened while this was under way.
+    /// The number of injections of each fault in each phase.
     pub happened: BTreeMap<(Phase, Fault), usize>,
     /// Writes that were acknowledged and found in the leader's history.
     pub acknowledged: usize,
-    /// Looks at copies of the follower that were held against the leader's history.
+    /// Snapshots of follower copies that were checked against the leader's history.
     pub snapshots: usize,
     /// How many different states of shards they showed.
     pub states: usize,
-    /// Looks without an answer.
+    /// Searches that failed.
     pub unanswered: u64,
-    /// Promotions whose report was looked at, and operations of the leader that they lost.
+    /// Promotions whose report was checked, and the leader's operations that they lost.
     pub losses: (usize, i64),
-    /// The longest way to level after a fault.
+    /// The longest time to catch up after a fault.
     pub level: Duration,
-    /// Broken promises: round, what was under way, what went wrong, what.
+    /// The violations, each with its round, phase and fault.
     pub violations: Vec<(usize, During, Violation)>,
-    /// What the nodes said, when something is wrong.
+    /// The logs of the nodes, if there is a violation.
     pub logs: Vec<(String, String)>,
     planned: Vec<(Phase, Fault)>,
 }
@@ -88,7 +88,7 @@ impl Report {
         self.states += states.len();
     }
 
-    /// Why this run proves nothing: what it should have done and did not. Empty for a good run.
+    /// Returns the minimum counts that the run has missed. Empty for a meaningful run.
     pub fn shortcomings(&self, snapshots_min: usize, acknowledged_min: usize) -> Vec<String> {
         let mut shortcomings = Vec::new();
         if self.snapshots < snapshots_min {

@@ -1,6 +1,6 @@
-//! Writes down the history of the leader's shards, so that it is known what any of its states was.
+//! Records the history of the leader's shards, from which any of its states can be computed.
 //!
-//! It reads as a follower does, under a lease of its own, and believes what it reads once acknowledged writes were found in it.
+//! It reads as a follower does, under its own retention lease. The recording is validated against the acknowledged writes.
 
 use super::pair::{Pair, Side};
 use crate::checkers::prefix::{Histories, Operation};
@@ -15,11 +15,11 @@ use tandem_proto::history as wire;
 
 /// Its leases.
 pub const LEASE: &str = "scribe";
-/// The most of one answer.
+/// The maximum size of one response.
 const BATCH_BYTES: u32 = 4 << 20;
 /// How long a call may take.
 const CALL_LIMIT: Duration = Duration::from_secs(10);
-/// How long it may take to hear of everything.
+/// The timeout for reading a whole history.
 const READ_LIMIT: Duration = Duration::from_secs(30);
 
 /// Knows histories.
@@ -34,13 +34,13 @@ pub struct Scribe {
 pub struct Shard {
     /// Its index.
     pub index: String,
-    /// The identity of that.
+    /// The UUID of its index.
     pub uuid: String,
     /// Its number.
     pub number: u32,
-    /// The history that it is in.
+    /// Its history id.
     pub history: String,
-    /// The last operation that everybody has.
+    /// Its global checkpoint.
     pub end: i64,
 }
 
@@ -48,23 +48,23 @@ impl Scribe {
     /// Knows nothing yet.
     ///
     /// # Panics
-    /// When no thread can be had.
+    /// When no thread can be started.
     pub fn new() -> Self {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
         Self { runtime: runtime.expect("a runtime"), histories: Histories::new() }
     }
 
-    /// Takes a history for one that goes on from another behind an operation.
+    /// Records that a history forks from another after an operation.
     pub fn fork(&mut self, parent: &str, child: &str, shard: u32, last: i64) {
         let known = self.histories.get(&(parent.to_owned(), shard)).map(Vec::as_slice).unwrap_or_default();
         let shared = known[..usize::try_from(last + 1).unwrap_or(0).min(known.len())].to_vec();
         self.histories.insert((child.to_owned(), shard), shared);
     }
 
-    /// Reads everything that a cluster has of these shards, which nobody writes to meanwhile.
+    /// Reads the rest of the history of these shards. There must be no concurrent writes.
     ///
     /// # Errors
-    /// It cannot be had.
+    /// The history cannot be read.
     pub fn read(&mut self, pair: &Pair, side: Side, shards: &[Shard]) -> io::Result<()> {
         let seeds: Vec<String> = pair.cluster(side).nodes.iter().map(crate::process::TestNode::seed).collect();
         let mut settings = Settings::default();
@@ -98,7 +98,7 @@ impl Default for Scribe {
     }
 }
 
-/// Reads once, and moves the lease to where that ended.
+/// Reads one batch, and advances the retention lease past it.
 async fn read_on(remote: &tandem_cluster::transport::RemoteCluster, shard: &Shard, known: &mut Vec<Operation>) -> Result<(), Error> {
     let place =
         || Some(wire::ShardRef { index: shard.index.clone(), index_uuid: shard.uuid.clone(), shard: shard.number, role: String::new() });
@@ -129,7 +129,7 @@ async fn read_on(remote: &tandem_cluster::transport::RemoteCluster, shard: &Shar
     remote.renew_lease(renewal, CALL_LIMIT).await.map(drop)
 }
 
-/// What a document says was written.
+/// Returns the value that a document holds.
 pub fn value_of(source: &Value) -> u64 {
     source["v"].as_u64().unwrap_or(u64::MAX)
 }

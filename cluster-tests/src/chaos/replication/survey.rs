@@ -1,4 +1,4 @@
-//! Looking at two clusters at rest.
+//! Inspects two idle clusters.
 
 use super::clients;
 use super::pair::{Pair, Side};
@@ -11,35 +11,35 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, Instant};
 
-/// The pause between two looks.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(100);
-/// How long a copy that the cluster calls started may take to tell of itself.
+/// How long a started copy may take to report its statistics.
 const TOLD_LIMIT: Duration = Duration::from_secs(5);
-/// How the leases of followers begin.
+/// The prefix of the lease ids of followers.
 const OF_FOLLOWERS: &str = "replication:";
-/// What a running shard task is called.
+/// The action name of a shard task.
 const TASK: &str = "cluster:indices/shards/replication*";
 
-/// A copy of a shard, as its node tells.
+/// The statistics of a shard copy.
 #[derive(Clone, Debug)]
 pub struct CopyFigures {
     /// Whether it is the primary.
     pub primary: bool,
-    /// The last operation of its log.
+    /// The last operation of its translog.
     pub max_seq_no: i64,
-    /// What it knows everybody to have.
+    /// Its global checkpoint.
     pub global_checkpoint: i64,
     /// What it keeps.
     pub keeper: Keeper,
 }
 
-/// Looks until there is nothing to object to, or the time is over; what was objected to last.
+/// Polls until there are no violations or the time is up. Returns the last violations.
 pub fn settled(limit: Duration, mut look: impl FnMut() -> io::Result<Vec<Violation>>) -> Vec<Violation> {
     let objections = || look().unwrap_or_else(|error| vec![Violation::new(Kind::Stuck, error.to_string())]);
     look_until(limit, objections, Vec::is_empty)
 }
 
-/// Looks until what is seen is good, or the time is over; what was seen last.
+/// Polls until the result is accepted or the time is up. Returns the last result.
 fn look_until<T>(limit: Duration, mut look: impl FnMut() -> T, is_good: impl Fn(&T) -> bool) -> T {
     let end = Instant::now() + limit;
     loop {
@@ -58,10 +58,10 @@ fn ask(pair: &Pair, side: Side, target: &str) -> io::Result<Value> {
     }
 }
 
-/// Every copy of every shard of an index. The cluster knows of a copy that has just started a moment before its node tells of it.
+/// Returns every copy of every shard of an index. A copy is listed as started shortly before its node reports it.
 ///
 /// # Errors
-/// They cannot be told.
+/// The statistics are unavailable.
 pub fn figures(pair: &Pair, side: Side, index: &str) -> io::Result<BTreeMap<u32, Vec<CopyFigures>>> {
     look_until(TOLD_LIMIT, || figures_now(pair, side, index), io::Result::is_ok)
 }
@@ -94,7 +94,7 @@ fn copy_figures(copy: &Value) -> Option<CopyFigures> {
 /// The shards of an index with their histories and ends.
 ///
 /// # Errors
-/// They cannot be told, or are not at rest.
+/// The statistics are unavailable, or the shards are not idle.
 pub fn shards(pair: &Pair, side: Side, index: &str) -> io::Result<Vec<Shard>> {
     let figures = figures(pair, side, index)?;
     let uuid = ask(pair, side, &format!("/{index}/_settings"))?[index]["settings"]["index"]["uuid"].as_str().unwrap_or_default().to_owned();
@@ -112,10 +112,10 @@ pub fn shards(pair: &Pair, side: Side, index: &str) -> io::Result<Vec<Shard>> {
     }
 }
 
-/// Whether every copy on a side holds exactly what is in a history up to its end, once it was refreshed.
+/// Refreshes every copy in one cluster, and checks that it holds exactly the documents of the recorded history.
 ///
 /// # Errors
-/// A copy cannot be looked at.
+/// A copy cannot be searched.
 pub fn copies(pair: &Pair, side: Side, shards: &[Shard], histories: &Histories) -> io::Result<Vec<Violation>> {
     let Some(index) = shards.first().map(|shard| &shard.index) else { return Ok(Vec::new()) };
     pair.insist(side, "POST", &format!("/{index}/_refresh"), None, Duration::ZERO)?;
@@ -141,10 +141,10 @@ pub fn copies(pair: &Pair, side: Side, shards: &[Shard], histories: &Histories) 
     Ok(violations)
 }
 
-/// Whether a follower is where its leader ends, and says so.
+/// Checks that the follower has caught up, and that its status says so.
 ///
 /// # Errors
-/// It cannot be told.
+/// A request fails.
 pub fn level(pair: &Pair, index: &str, shards: &[Shard]) -> io::Result<Vec<Violation>> {
     let status = ask(pair, Side::Follower, &format!("/_plugins/_replication/{index}/_status"))?;
     let figures = figures(pair, Side::Follower, index)?;
@@ -157,10 +157,10 @@ pub fn level(pair: &Pair, index: &str, shards: &[Shard]) -> io::Result<Vec<Viola
     Ok(if behind || status["status"] != "SYNCING" { vec![Violation::new(Kind::Stuck, detail())] } else { Vec::new() })
 }
 
-/// Whether history is kept for this index where it is needed, and nowhere else, and whether there are the tasks that there should be.
+/// Checks that exactly the expected retention leases and shard tasks exist.
 ///
 /// # Errors
-/// It cannot be told.
+/// A request fails.
 pub fn upkeep(pair: &Pair, index: &str, follows: bool) -> io::Result<Vec<Violation>> {
     let (leader, follower) = (figures(pair, Side::Leader, index)?, figures(pair, Side::Follower, index)?);
     let mut violations = Vec::new();
@@ -185,7 +185,7 @@ pub fn upkeep(pair: &Pair, index: &str, follows: bool) -> io::Result<Vec<Violati
 /// Whether both sides have the same fields.
 ///
 /// # Errors
-/// It cannot be told.
+/// A request fails.
 pub fn mappings(pair: &Pair, index: &str) -> io::Result<Vec<Violation>> {
     let [one, other] = [Side::Leader, Side::Follower].map(|side| ask(pair, side, &format!("/{index}/_mapping")));
     let (one, other) = (one?, other?);

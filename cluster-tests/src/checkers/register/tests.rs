@@ -1,4 +1,4 @@
-//! Histories made by hand, each with the violation that it is made for.
+//! Fixed histories, each with the violation that it must cause.
 
 use super::*;
 use crate::checkers::kinds;
@@ -46,7 +46,7 @@ fn what_has_no_answer_may_be_anywhere() {
     assert_eq!(found(vec![good(1, 0, 0), unknown(Some(2), 20)], vec![read(Some((1, 0)), 40)], ends(2, 1)), []);
     assert_eq!(found(vec![good(1, 0, 0), unknown(Some(2), 20)], vec![read(Some((2, 1)), 40)], ends(2, 1)), []);
     assert_eq!(found(vec![good(1, 0, 0), unknown(None, 20)], vec![read(None, 40)], BTreeMap::new()), []);
-    // Read once, it has its place.
+    // A read gives it a sequence number.
     assert_eq!(found(vec![good(1, 0, 0), unknown(Some(2), 20)], vec![read(Some((2, 1)), 40)], ends(1, 0)), [Kind::Lost]);
     assert_eq!(
         found(vec![good(1, 0, 0), unknown(Some(2), 20)], vec![read(Some((2, 1)), 40), read(Some((1, 0)), 60)], ends(2, 1)),

@@ -1,4 +1,4 @@
-//! Holds the reader of columns to what tantivy reads of the same files.
+//! Compares our column reader with tantivy's on the same files.
 
 use super::numbers::NumberColumn;
 use super::packed::{BLOCK, Packed};

@@ -14,7 +14,7 @@ const SECOND_CRASH_EVERY: usize = 5;
 /// The rounds of the random variants.
 const SEEDS: [u64; 2] = [11, 47];
 
-/// What enumerating one script came to.
+/// The counts of one script's crash states.
 #[derive(Debug, Default)]
 pub(in crate::shard) struct Tally {
     pub(in crate::shard) events: usize,
@@ -34,7 +34,7 @@ pub(super) fn is_chosen(number: usize, count: usize, max: usize) -> bool {
     (number / stride * 7 + number / stride / stride) % stride == number % stride
 }
 
-/// The states of a record: (position, variant). One folder comes again only after another acknowledgement.
+/// Lists the crash states of a recording as (position, variant). An identical state is repeated only after a further acknowledgement.
 fn distinct_states(replay: &Replay, journal: &Journal) -> Vec<(usize, Variant)> {
     let mut seen = HashSet::new();
     let mut states = Vec::new();
@@ -52,7 +52,7 @@ fn distinct_states(replay: &Replay, journal: &Journal) -> Vec<(usize, Variant)> 
     states
 }
 
-/// Runs a script and checks what crashes leave of it; the first difference, if there is one.
+/// Runs a script and checks its crash states. Returns the first violation, if any.
 pub(in crate::shard) async fn enumerate(script: &Script, states_max: usize) -> Result<Tally, String> {
     let mut rig = Rig::new(script.settings);
     script.begin(&mut rig).await.map_err(|error| format!("{}: {error}", script.name))?;
@@ -83,7 +83,7 @@ pub(in crate::shard) async fn enumerate(script: &Script, states_max: usize) -> R
                 .map_err(|error| context(error.to_string()))?;
             continue;
         }
-        // Also where nothing crashes again: nothing has to be really synced then.
+        // Use the recording disk even without a second crash, to skip real syncs.
         let disk = TestDisk::install(folder.path()).unwrap();
         rig.check(folder.path(), position).await.map_err(context)?;
         if tally.opened.is_multiple_of(SECOND_CRASH_EVERY) {
@@ -94,10 +94,10 @@ pub(in crate::shard) async fn enumerate(script: &Script, states_max: usize) -> R
     Ok(tally)
 }
 
-/// The shard was opened after one crash, and now that opening crashes too, somewhere.
+/// Crash a second time, while the shard recovers from the first crash.
 async fn second_crash(rig: &Rig, disk: &TestDisk, position: usize, number: usize) -> Result<(), String> {
     let mut replay = disk.replay();
-    // The check has written one operation more at the end; nothing of it is promised before that.
+    // The check has written one more operation, which is not guaranteed before its acknowledgement.
     let moment = replay.len().saturating_sub(1) * (number % 7) / 7;
     replay.advance(moment);
     let variants = Variant::all(number as u64);
@@ -106,7 +106,7 @@ async fn second_crash(rig: &Rig, disk: &TestDisk, position: usize, number: usize
     replay.state(variant).write_to(folder.path()).unwrap();
     let mut again = Rig::new(&[]);
     again.journal = rig.journal.clone();
-    // What was not acknowledged by then may be there or not; in its place may be what the check has written.
+    // An unacknowledged operation may be present, absent, or replaced by the one that the check wrote.
     again.journal.acknowledged.retain(|_, operation| operation.position <= position);
     again.journal.asked.extend(rig.journal.after_a_check());
     again.journal.terms.push(Stage { value: CHECK_TERM, began: 0, acknowledged: None });

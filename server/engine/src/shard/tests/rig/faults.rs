@@ -12,10 +12,10 @@ const FAULTS_MAX: usize = 4;
 /// How long a write is waited for while the disk may be full.
 const PATIENCE: Duration = Duration::from_millis(100);
 
-/// What a healthy disk holds after the fault: the process ended, or the machine.
+/// Checks the disk after the fault, following a process crash or a power cut.
 const AFTER: [Variant; 3] = [Variant::Everything, Variant::Synced, Variant::NamesOnly];
 
-/// Every fault of this kind at every call of a script; the first difference, if there is one. Returns how many were tried.
+/// Injects this kind of fault at every call of a script. Returns the number of cases, or the first violation.
 pub(in crate::shard) async fn fail_everywhere(script: &Script, failure: Failure, lasting: bool, max: usize) -> Result<usize, String> {
     let calls = {
         let mut rig = Rig::new(script.settings);
@@ -93,8 +93,8 @@ async fn told(rig: &Rig, outcome: &Result<()>) -> Result<(), String> {
     Ok(())
 }
 
-/// The process opens the copy again, on a disk that works now. What it shows then is promised: what a failed sync left in the
-/// memory of the kernel must not be taken for durable.
+/// The same process reopens the copy on a working disk. Whatever it then shows must be durable, even if a failed sync left it only in the
+/// page cache.
 async fn opened_again(rig: &mut Rig) -> Result<(), String> {
     rig.restart().await.map_err(|error| format!("it does not open again: {error}"))?;
     rig.primary().await.map_err(|error| format!("it does not become the primary again: {error}"))?;
@@ -170,7 +170,7 @@ async fn heals(rig: &mut Rig) -> Result<(), String> {
 async fn every_script(failure: Failure, lasting: bool) {
     let started = clock::now();
     let mut tried = 0;
-    // A cut of the log that finds no space fails the copy, for a later life to do it again: that does not heal by itself.
+    // A truncation that finds no space fails the copy, and is repeated when the copy is reopened.
     let heals = |script: &&Script| failure != Failure::NoSpace || script.name != "truncations";
     for script in SCRIPTS.iter().filter(heals) {
         let max = cases_max(FAULTS_MAX);
