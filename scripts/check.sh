@@ -41,6 +41,7 @@ step console scripts/console-check.sh "$binary"
 step chaos scripts/chaos.sh --share
 if [[ ${TANDEM_ROUNDS:-} == full ]]; then
   step upgrade scripts/upgrade-check.sh
+  step "runbook of groups" scripts/failover-demo.sh --binary "$binary" --groups
   step OpenAPI scripts/openapi-check.sh "$binary"
   step packages scripts/package-check.sh
 fi

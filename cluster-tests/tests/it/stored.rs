@@ -144,3 +144,30 @@ fn the_users_and_the_repository_of_the_fourth_format_are_read() {
     node.must(200, "POST", "/_snapshot/old/first/_restore?wait_for_completion=true", None);
     assert_eq!(node.must(200, "GET", "/events/_count?q=tag:piped", None)["count"], 2);
 }
+
+#[test]
+fn the_groups_of_the_fifth_format_keep_their_delay_and_their_votes() {
+    const GROUP: &str = "/_plugins/_replication/_group";
+    let Sample { mut east, west, .. } = Sample::open(5);
+    let mut witness = TestNode::new(NODE, "witness", "witness", Vec::new());
+    fs::rename(unpack(5).path().join("witness"), witness.data()).unwrap();
+    witness.restart();
+    for (node, alias, other) in [(&east, "west", &west), (&east, "w", &witness), (&west, "w", &witness)] {
+        node.must(
+            200,
+            "PUT",
+            "/_cluster/settings",
+            Some(&json!({"persistent": {format!("cluster.remote.{alias}.seeds"): [other.seed()]}})),
+        );
+    }
+    let is_written = |node: &TestNode, id: &str| {
+        let answer = node.client().json("PUT", &format!("/voted/_doc/{id}?timeout=2s"), Some(&json!({})));
+        answer.is_ok_and(|(status, _)| status < 300)
+    };
+    eventually(LIMIT, "one of the two has the lead", || is_written(&east, "later") || is_written(&west, "later"));
+    east.kill();
+    west.must(404, "GET", "/delayed/_doc/held", None);
+    west.must(200, "POST", &format!("{GROUP}/delayed/_promote?drain_timeout=0s"), None);
+    west.must(200, "GET", "/delayed/_doc/held", None);
+    west.must(200, "GET", "/voted/_doc/first", None);
+}

@@ -45,6 +45,27 @@ groups:
         annotations:
           summary: "{{ $labels.follower_cluster }} has not renewed its lease on {{ $labels.index }} for {{ $value | humanizeDuration }}."
           action: Resume the follower, or release its history with `_forget_follower`.
+      - alert: TandemFollowerNotSynchronous
+        expr: max by (job, index, follower_cluster) (tandem_replication_synchronous_state{state="complete"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} acknowledges writes to {{ $labels.index }} without {{ $labels.follower_cluster }}."
+          action: Losing the leader now loses writes. Run `tandem doctor` on the follower.
+      - alert: TandemGroupWithoutHeir
+        expr: max by (job, group) (tandem_replication_lead_heirs) < 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No other cluster has every acknowledged write of the group {{ $labels.group }}."
+          action: It fails over by itself only within `max_loss`. Bring its follower back.
+      - alert: TandemMomentAging
+        expr: max by (job, group) (tandem_replication_moment_age_seconds) > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The common checkpoint of {{ $labels.group }} in {{ $labels.job }} is {{ $value | humanizeDuration }} old."
+          action: The group's `_status` names the indices that it waits for.
       - alert: TandemCertificateExpiring
         expr: min by (job, node, port) (tandem_tls_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
         labels: {severity: warning}
