@@ -40,6 +40,7 @@ use_deb() {
   mount -t proc proc "$system/proc"
   inside() { chroot "$system" sh -ec "$1"; }
   start_service() {
+    : > "$scratch/service.log"
     read -ra command < <(sed -n 's/^ExecStart=//p' "$system$unit")
     chroot --userspec "$(sed -n 's/^User=//p' "$system$unit"):tandem" "$system" "${command[@]}" > "$scratch/service.log" 2>&1 &
     node=$!

@@ -5,6 +5,7 @@ mod word_files;
 use crate::NODE;
 use serde_json::json;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::os::unix::net::UnixDatagram;
 use std::process::Command;
 use std::time::Duration;
 use tandem_cluster_tests::process::TestNode;
@@ -24,6 +25,26 @@ fn a_node_that_is_asked_to_end_does_so_in_order_and_keeps_everything() {
     assert_eq!(node.must(200, "GET", "/_cluster/settings?flat_settings=true", None)["persistent"]["cluster.max_shards_per_node"], "500");
     let term = node.must(201, "PUT", "/a/_doc/2", Some(&json!({"n": 2})))["_primary_term"].as_u64();
     assert!(term > Some(1), "a new process serves under a new term: {term:?}");
+}
+
+#[test]
+fn systemd_hears_when_the_node_is_ready_and_when_it_stops() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("notify");
+    let socket = UnixDatagram::bind(&path).unwrap();
+    socket.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
+    let heard = || {
+        let mut message = [0; 64];
+        let length = socket.recv(&mut message).unwrap();
+        String::from_utf8_lossy(&message[..length]).trim().to_owned()
+    };
+    let mut node = TestNode::new(NODE, "notifying", "notifying", Vec::new());
+    node.set_variable("NOTIFY_SOCKET", path.to_str().unwrap());
+    node.spawn();
+    assert_eq!(heard(), "READY=1");
+    node.must(200, "GET", "/_health/live", None);
+    node.terminate();
+    assert_eq!(heard(), "STOPPING=1");
 }
 
 #[test]
