@@ -25,12 +25,30 @@ lint() {
   step documentation nice -n 19 env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --quiet
 }
 
+# The longest process tests, each of half a minute or more. A check runs a third of them.
+long_tests=(
+  ccr::a_copy_that_is_made_while_eight_write
+  ccr::documents_written_while_the_copy_is_made
+  ccr_cluster::any_node_of_either_cluster_may_die
+  ccr_cluster::the_primaries_of_both_sides_move
+  ccr_cluster::a_follower_with_replicas_opens
+  demo::the_failover_runbook
+  delta::a_follower_whose_history_is_gone
+  demo::the_demo_shows_its_build
+  scenarios::replication_is_the_same
+)
+part=$(scripts/share.sh process 3)
+skipped=()
+for number in "${!long_tests[@]}"; do
+  [[ $part == all || $part -eq $((number % 3)) ]] || skipped+=(--skip "${long_tests[number]}")
+done
+
 step format cargo fmt --all --check
 step build cargo test --workspace --locked --no-run
 lint &
 linting=$!
 trap wait EXIT
-step tests cargo test --workspace --locked
+step tests cargo test --workspace --locked -- "${skipped[@]}"
 wait "$linting" || { echo "check: the lints or the documentation failed, see above" >&2; exit 1; }
 part=$(scripts/share.sh power-cuts 4)
 if [[ $part == all ]]; then cuts=(100); else cuts=(25 $((20 + part))); fi
