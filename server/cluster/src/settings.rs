@@ -6,7 +6,7 @@ mod time_bounds;
 pub use backpressure::check_backpressure;
 pub use time_bounds::check_time_bounds;
 
-use tandem_common::settings::catalogue::{CUSTOM_DATA_PATH, find, of_index, scope_of};
+use tandem_common::settings::catalogue::{CUSTOM_DATA_PATH, SYNCHRONOUS_FOLLOWERS, find, of_index, scope_of};
 use tandem_common::settings::{Definition, SettingScope as Scope, SettingValue, near};
 use tandem_common::{Error, Result, Settings};
 
@@ -56,7 +56,28 @@ pub fn check_cluster(changes: &Settings, section: &str) -> Result<()> {
 /// Looks up an index setting and checks a value for it.
 fn checked(key: &str, value: &SettingValue) -> Result<&'static Definition> {
     let setting = find(key).filter(|setting| setting.scope.is_index()).ok_or_else(|| Error::Settings { reason: unknown(key) })?;
-    setting.check(key, value).map(|()| setting)
+    setting.check(key, value)?;
+    if key == SYNCHRONOUS_FOLLOWERS.key {
+        let alone: Settings = [(key.to_owned(), value.clone())].into_iter().collect();
+        check_follower_names(key, &SYNCHRONOUS_FOLLOWERS.get(&alone))?;
+    }
+    Ok(setting)
+}
+
+/// Checks the follower clusters that writes are to wait for. `source` is the setting or parameter that names them.
+///
+/// # Errors
+/// There are too many, or one is empty, too long or a pattern.
+pub fn check_follower_names(source: &str, clusters: &[String]) -> Result<()> {
+    const CLUSTERS_MAX: usize = 8;
+    const NAME_BYTES_MAX: usize = 255;
+    if clusters.len() > CLUSTERS_MAX {
+        return Err(Error::illegal_argument(format!("[{source}] can name at most [{CLUSTERS_MAX}] clusters")));
+    }
+    if clusters.iter().any(|name| name.is_empty() || name.len() > NAME_BYTES_MAX || name.contains('*')) {
+        return Err(Error::illegal_argument(format!("[{source}] takes names or UUIDs of clusters, without wildcards")));
+    }
+    Ok(())
 }
 
 /// Checks the settings of a new index (flat keys with `index.`).

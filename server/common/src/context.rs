@@ -47,6 +47,17 @@ pub struct Context {
     pub opaque_id: Option<String>,
     /// Warnings to return with the response.
     pub warnings: Warnings,
+    /// What the request waits for in follower clusters, beyond what its indices demand.
+    pub followers: FollowerWaits,
+}
+
+/// The parameters `wait_for_followers` and `consistency=replicated`. They apply to every write and read that a request causes.
+#[derive(Clone, Debug, Default)]
+pub struct FollowerWaits {
+    /// The clusters, by name or UUID, that must confirm a write before it is acknowledged.
+    pub writes: Vec<String>,
+    /// Whether a read responds only when what it shows is confirmed.
+    pub reads: bool,
 }
 
 /// The warnings of one request, shared by the clones of its context.
@@ -60,6 +71,11 @@ impl Warnings {
     /// Adds warnings; duplicates count once.
     pub fn extend(&self, warnings: impl IntoIterator<Item = String>) {
         self.0.lock().extend(warnings);
+    }
+
+    /// Whether there are none.
+    pub fn is_empty(&self) -> bool {
+        self.0.lock().is_empty()
     }
 
     /// Clears the warnings and returns at most `MAX` of them.
@@ -90,6 +106,7 @@ impl Context {
             task: next_task(),
             opaque_id: None,
             warnings: Warnings::default(),
+            followers: FollowerWaits::default(),
         }
     }
 

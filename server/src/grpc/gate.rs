@@ -44,7 +44,7 @@ impl Interceptor for Gate {
 }
 
 impl Gate {
-    fn admit(&self, peer: &Peer, request: &Request<()>) -> Result<Subject, Error> {
+    pub(super) fn admit(&self, peer: &Peer, request: &Request<()>) -> Result<Subject, Error> {
         // Before the join the cluster state may be stale: it may lack indices, and clusters that are trusted.
         let is_early = matches!(self.open_to, OpenTo::Nodes | OpenTo::NodesAndRemotes) && !self.cluster.is_member();
         if is_early {

@@ -1,14 +1,20 @@
 //! The `History` service: a shard's files and operations, for follower clusters and peer recoveries.
 
+use super::gate::{Gate, OpenTo};
 use super::{answer, context_of};
+use crate::identity::Peer;
+use futures::StreamExt as _;
+use futures::stream::BoxStream;
+use std::sync::Arc;
+use tandem_cluster::transport::status;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, Error};
-use tandem_node::ccr::CcrServices;
-use tandem_node::ccr::leader;
-use tandem_node::indices::history::{deltas, digests, files, leases, operations};
+use tandem_node::ccr::{CcrServices, leader, synchronous};
+use tandem_node::indices::history::{deltas, digests, files, leases, operations, stream};
 use tandem_proto::history as wire;
 use tandem_proto::history::history_server::History;
-use tonic::{Request, Response, Status};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::{Extensions, Request, Response, Status, Streaming};
 
 /// Serves the history of the shards of this node.
 pub(super) struct HistoryHandlers {
@@ -53,6 +59,29 @@ impl History for HistoryHandlers {
             () = self.stopping.cancelled() => answer(Err(Error::ShardNotReady { reason: "the node is stopping".into() })),
             outcome = operations::read(&self.services, &context, request.into_inner()) => answer(outcome),
         }
+    }
+
+    type FollowOperationsStream = BoxStream<'static, Result<wire::ReadOperationsResponse, Status>>;
+
+    async fn follow_operations(&self, request: Request<Streaming<wire::FollowRequest>>) -> RpcResult<Self::FollowOperationsStream> {
+        let context = context_of(&request, Action("indices:data/read/plugins/replication/changes"))?;
+        let (metadata, extensions, requests) = request.into_parts();
+        let peer = extensions.get::<Arc<Peer>>().cloned().ok_or_else(|| Status::unauthenticated("the connection has no peer"))?;
+        // A broken stream ends like a finished one: nobody is left to tell.
+        let requests = futures::stream::unfold(requests, |mut requests| async move { Some((requests.message().await.ok()??, requests)) });
+        let responses = stream::open(&self.services, context, requests.boxed(), self.stopping.clone());
+        // A stream outlasts a pairing, so each response passes the gate, as each call does.
+        let gate = Gate { cluster: self.services.cluster.clone(), open_to: OpenTo::NodesAndRemotes };
+        let caller = Request::from_parts(metadata, Extensions::default(), ());
+        let admitted = move |response: Result<wire::ReadOperationsResponse, Error>| {
+            gate.admit(&peer, &caller).and(response).map_err(|error| status::from_error(&error))
+        };
+        Ok(Response::new(ReceiverStream::new(responses).map(admitted).boxed()))
+    }
+
+    async fn change_synchronous(&self, request: Request<wire::ChangeSynchronousRequest>) -> RpcResult<wire::ChangeSynchronousResponse> {
+        let context = context_of(&request, Action("indices:data/read/plugins/replication/changes"))?;
+        answer(synchronous::answer_follower(&self.services, &context, request.into_inner()).await)
     }
 
     async fn watch_indices(&self, request: Request<wire::WatchIndicesRequest>) -> RpcResult<wire::WatchIndicesResponse> {

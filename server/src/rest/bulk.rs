@@ -19,7 +19,8 @@ use tandem_node::action::write::bulk::{self, BulkItemResponse, BulkRequest};
 use tandem_node::action::write::versioning::{VersionType, Versioning};
 use tandem_node::action::write::{DocumentAction, DocumentWrite, UpdateBody};
 
-const BULK: &[&[&str]] = &[SOURCE, &["refresh", "routing", "pipeline", "require_alias", "timeout", "wait_for_active_shards"]];
+const BULK: &[&[&str]] =
+    &[SOURCE, &["refresh", "routing", "pipeline", "require_alias", "timeout", "wait_for_active_shards", "wait_for_followers"]];
 const ACTIONS: [&str; 4] = ["create", "delete", "index", "update"];
 
 /// Returns the routes of this module.

@@ -11,7 +11,7 @@ use http::header::CONTENT_TYPE;
 use serde_json::Value;
 use std::collections::HashMap;
 use std::time::Duration;
-use tandem_common::context::{ACKNOWLEDGE_TIMEOUT, DEFAULT_TIMEOUT};
+use tandem_common::context::{ACKNOWLEDGE_TIMEOUT, DEFAULT_TIMEOUT, FollowerWaits};
 use tandem_common::env::clock;
 use tandem_common::mapping::field_types::dated_names;
 use tandem_common::{Context, Error, Result, Subject, json};
@@ -99,6 +99,7 @@ impl Call {
         let usual = if at.params.contains(&CLUSTER_MANAGER) { ACKNOWLEDGE_TIMEOUT } else { DEFAULT_TIMEOUT };
         let timeout = params.time("timeout")?.unwrap_or(usual).min(TIMEOUT_MAX);
         let mut context = Context { opaque_id: text("x-opaque-id"), ..Context::with_timeout(subject, at.action, timeout) };
+        context.followers = follower_waits(at, &params)?;
         let (values, accept) = (values(at.path, uri.path())?, text("accept"));
         let index = values.get("index").map_or("", String::as_str);
         let scope = match guard::check(Asked { at, context: &context, params: &params, index, accept: accept.as_deref() })? {
@@ -248,6 +249,29 @@ pub(super) fn index_parts(expression: &str) -> Vec<String> {
         names.push(expression.to_owned());
     }
     names
+}
+
+/// Parses `wait_for_followers` and `consistency=replicated`, on the routes that take them.
+fn follower_waits(at: &At, params: &Params) -> Result<FollowerWaits> {
+    let is_get = matches!(at.action.0, "indices:data/read/get" | "indices:data/read/mget");
+    let reads = match params.text("consistency") {
+        None => false,
+        Some("replicated") => true,
+        Some("linearizable") if is_get => false,
+        Some(other) => {
+            let known = if is_get { "[linearizable] and [replicated] are" } else { "[replicated] is" };
+            return Err(Error::illegal_argument(format!("unknown consistency [{other}], only {known} known")));
+        }
+    };
+    let writes = params.list("wait_for_followers");
+    if params.get("wait_for_followers").is_some() {
+        if writes.is_empty() {
+            return Err(Error::illegal_argument("[wait_for_followers] must name a cluster"));
+        }
+        tandem_cluster::settings::check_follower_names("wait_for_followers", &writes)?;
+        at.app.services.cluster.state().require_feature_level(5, "[wait_for_followers]")?;
+    }
+    Ok(FollowerWaits { writes, reads })
 }
 
 /// Waits until this process has joined the cluster. Until then its cluster state may be stale, so only requests about the node itself skip

@@ -17,8 +17,17 @@ use tandem_node::action::write::versioning::{VersionType, Versioning};
 use tandem_node::action::write::{DocumentAction, DocumentWrite, WriteResponse, WriteResult};
 
 /// The parameters of every write of one document.
-pub(super) const DOCUMENT: &[&str] =
-    &["refresh", "routing", "if_seq_no", "if_primary_term", "version", "version_type", "timeout", "wait_for_active_shards"];
+pub(super) const DOCUMENT: &[&str] = &[
+    "refresh",
+    "routing",
+    "if_seq_no",
+    "if_primary_term",
+    "version",
+    "version_type",
+    "timeout",
+    "wait_for_active_shards",
+    "wait_for_followers",
+];
 const WRITE: &[&[&str]] = &[DOCUMENT, &["op_type", "pipeline", "require_alias"]];
 const DELETE: &[&[&str]] = &[DOCUMENT];
 
@@ -76,7 +85,13 @@ pub(super) async fn send(app: App, call: Call, action: DocumentAction) -> Result
     };
     let routing = write.routing.clone();
     let request = SingleWriteRequest { write, refresh: call.refresh()?, wait_for_active_shards: call.active_shards()? };
-    let written = single::execute(&app.services, &call.context, request).await?;
+    let written = match single::execute(&app.services, &call.context, request).await {
+        // Only an answer carries headers, and a conflict that was decided without a synchronous follower must say so.
+        Err(error) if error.status() < 500 && !call.context.warnings.is_empty() => {
+            return Answer::json(error.status(), &super::errors::body(&error, call.params.bool("error_trace", false)?));
+        }
+        outcome => outcome?,
+    };
     let answer = with_checkpoints(Answer::json(written.result.status(), &WrittenJson::of(&written)?)?, [&written]);
     Ok(if written.result == WriteResult::Created { answer.with_header(LOCATION, &location(&written, routing.as_deref())) } else { answer })
 }

@@ -86,11 +86,7 @@ pub(super) fn request(call: &Call, id: &str) -> Result<GetRequest> {
         id: id.to_owned(),
         routing: call.params.owned("routing"),
         realtime: call.params.bool("realtime", true)?,
-        linearizable: match call.params.text("consistency") {
-            None => false,
-            Some("linearizable") => true,
-            Some(other) => return Err(Error::illegal_argument(format!("unknown consistency [{other}], only [linearizable] is known"))),
-        },
+        linearizable: call.params.text("consistency") == Some("linearizable"),
         refresh: call.params.bool("refresh", false)?,
         version: call.params.long("version")?,
         preference: call.params.owned("preference"),

@@ -12,9 +12,10 @@ use tandem_common::{Action, Result, Settings};
 use tandem_node::action::IndicesOptions;
 use tandem_node::action::admin::get_index;
 use tandem_node::action::admin::put_settings;
+use tandem_node::ccr::synchronous;
 
 const READ: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "include_defaults", "local"]];
-const CHANGE: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "preserve_existing"]];
+const CHANGE: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "preserve_existing", "accept_data_loss"]];
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
@@ -69,7 +70,9 @@ async fn update(app: App, call: Call) -> Result<Answer> {
     let body = call.required_json()?;
     let indices = call.indices(OPEN_AND_CLOSED_TO_CHANGE)?;
     let preserve = call.params.bool("preserve_existing", false)?;
-    Answer::acknowledged(put_settings::execute(&app.services, &call.context, indices, body, preserve).await?.acknowledged)
+    let accept_data_loss = call.params.bool("accept_data_loss", false)?;
+    let update = put_settings::check(&app.services, &call.context, &indices, &body, preserve)?;
+    Answer::acknowledged(synchronous::settings::update(&app.services, &call.context, update, accept_data_loss).await?.acknowledged)
 }
 
 #[cfg(test)]

@@ -1,7 +1,13 @@
 //! The client of one node's `History` service. The node may be in this cluster or in a remote one.
 
-use super::channels::{Identity, unary};
+use super::channels::{Client as _, Identity, request_of, unary};
+use super::status;
+use futures::StreamExt as _;
+use futures::stream::BoxStream;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Duration;
+use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 use tandem_proto::history as wire;
 use tandem_proto::history::history_client::HistoryClient;
@@ -14,15 +20,41 @@ use tonic::transport::Channel;
 #[derive(Clone)]
 pub struct HistoryCalls {
     address: String,
-    channel: Channel,
-    identity: Identity,
+    pub(super) channel: Channel,
+    pub(super) identity: Identity,
     /// The compression of responses, if any.
     encoding: Option<CompressionEncoding>,
 }
 
 type Client = HistoryClient<Channel>;
 
+/// The messages of a follower. A named type, because the compiler cannot prove a future `Send` that holds a `dyn Stream` in generic code.
+struct Requests(BoxStream<'static, wire::FollowRequest>);
+
+impl futures::Stream for Requests {
+    type Item = wire::FollowRequest;
+
+    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        self.0.poll_next_unpin(context)
+    }
+}
+
+/// Gives the status for an unknown method an error of its own. It would otherwise pass for a broken connection.
+fn typed(error: tonic::Status) -> tonic::Status {
+    if error.code() != tonic::Code::Unimplemented {
+        return error;
+    }
+    status::from_error(&Error::named(
+        HistoryCalls::UNIMPLEMENTED,
+        400,
+        "the leader runs a release without synchronous followers; upgrade it",
+    ))
+}
+
 impl HistoryCalls {
+    /// The type of the error for a call that the other node does not know.
+    pub const UNIMPLEMENTED: &'static str = "unsupported_operation_exception";
+
     pub(super) fn new(address: String, channel: Channel, identity: Identity) -> Self {
         Self { address, channel, identity, encoding: None }
     }
@@ -72,6 +104,44 @@ impl HistoryCalls {
     #[tandem_common::boxed]
     pub async fn read_operations(&self, request: wire::ReadOperationsRequest, limit: Duration) -> Result<wire::ReadOperationsResponse> {
         self.call(limit, request, async |mut client: Client, request| client.read_operations(request).await).await
+    }
+
+    /// Opens a stream of operations. It lasts until either side ends it; `limit` applies only to the opening.
+    ///
+    /// # Errors
+    /// An error of the type [`Self::UNIMPLEMENTED`] if the node runs a release without streams.
+    #[tandem_common::boxed]
+    pub async fn follow_operations(
+        &self,
+        requests: BoxStream<'static, wire::FollowRequest>,
+        limit: Duration,
+    ) -> Result<BoxStream<'static, Result<wire::ReadOperationsResponse>>> {
+        let mut client = Client::over(self.channel.clone());
+        if let Some(encoding) = self.encoding {
+            client = client.accept_compressed(encoding);
+        }
+        let address = self.address.clone();
+        let request = request_of(Requests(requests), &self.identity, None);
+        match clock::timeout(limit, client.follow_operations(request)).await {
+            Some(Ok(response)) => {
+                Ok(response.into_inner().map(move |item| item.map_err(|error| status::to_error(&error, &address))).boxed())
+            }
+            Some(Err(error)) => Err(status::to_error(&typed(error), &address)),
+            None => Err(Error::Timeout { reason: format!("[{address}] did not answer in time") }),
+        }
+    }
+
+    /// Asks for a change in the part that this cluster has in the writes of the other, or only for that part.
+    ///
+    /// # Errors
+    /// An error of the type [`Self::UNIMPLEMENTED`] if the node runs a release without synchronous followers.
+    #[tandem_common::boxed]
+    pub async fn change_synchronous(
+        &self,
+        request: wire::ChangeSynchronousRequest,
+        limit: Duration,
+    ) -> Result<wire::ChangeSynchronousResponse> {
+        self.call(limit, request, async |mut client: Client, request| client.change_synchronous(request).await.map_err(typed)).await
     }
 
     /// Advances a retention lease.
@@ -141,7 +211,7 @@ impl HistoryCalls {
                 client = client.accept_compressed(encoding);
             }
             client.ask(request).await.map_err(|status| match status.code() {
-                tonic::Code::Unimplemented => super::status::from_error(&Error::illegal_argument(format!(
+                tonic::Code::Unimplemented => status::from_error(&Error::illegal_argument(format!(
                     "remote cluster [{alias}] runs a release without cross-cluster search; upgrade it"
                 ))),
                 _ => status,

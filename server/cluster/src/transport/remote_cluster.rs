@@ -292,6 +292,16 @@ impl RemoteCluster {
         self.ask(request, move |calls, request| async move { calls.read_operations(request, limit).await }).await
     }
 
+    /// Asks for a change in the part that this cluster has in the writes of the remote one, or only for that part.
+    #[tandem_common::boxed]
+    pub async fn change_synchronous(
+        &self,
+        request: wire::ChangeSynchronousRequest,
+        limit: Duration,
+    ) -> Result<wire::ChangeSynchronousResponse> {
+        self.ask(request, move |calls, request| async move { calls.change_synchronous(request, limit).await }).await
+    }
+
     /// Renews and advances a retention lease.
     #[tandem_common::boxed]
     pub async fn renew_lease(&self, request: wire::RenewLeaseRequest, limit: Duration) -> Result<wire::RenewLeaseResponse> {

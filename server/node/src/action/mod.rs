@@ -17,6 +17,7 @@ pub mod monitor;
 pub mod questions;
 pub mod read;
 pub mod reindex;
+pub mod saved_objects;
 pub mod security;
 pub mod snapshots;
 pub mod streams;
@@ -66,6 +67,8 @@ pub struct ServiceParts {
     pub cluster: ClusterService,
     /// The shard copies of this node.
     pub indices: Arc<IndicesService>,
+    /// What follower clusters have confirmed to the primaries of this node.
+    pub confirmations: Arc<crate::indices::history::confirmations::Confirmations>,
     /// Connections to other clusters.
     pub remotes: RemoteClusters,
     /// The searchers that are held for searches, scrolls and points in time.

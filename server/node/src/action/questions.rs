@@ -52,6 +52,8 @@ pub enum NodeQuestion {
     Stores(Vec<IndexUuid>),
     /// Waits until the node has applied this version of the cluster state.
     Applied(u64),
+    /// Waits until followers have confirmed an operation, or else the whole translog, to a primary of at least this term.
+    Replicated(IndexUuid, u32, PrimaryTerm, Option<SeqNo>),
     /// A request of the module `streams`.
     Stream(Box<super::streams::StreamQuestion>),
     /// A request of the module `certificates`.
@@ -206,6 +208,9 @@ async fn answer(services: &Services, context: &Context, question: NodeQuestion) 
         NodeQuestion::Reindex(question) => return Ok(NodeAnswer::Reindex(Box::new(super::reindex::answer(services, &question)))),
         NodeQuestion::Refresh(uuid, shard) => {
             services.indices.serving(context, &(uuid, shard)).await?.refresh_acknowledged(context.deadline).await?;
+        }
+        NodeQuestion::Replicated(uuid, shard, primary_term, shown) => {
+            super::read::replicated::answer(services, context, &(uuid, shard), primary_term, shown).await?;
         }
         NodeQuestion::Flush(uuid, shard) => services.indices.serving(context, &(uuid, shard)).await?.flush().await?,
         NodeQuestion::ForceMerge(uuid, shard, segments) => {

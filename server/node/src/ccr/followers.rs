@@ -1,6 +1,7 @@
 //! Lists the followers of this cluster's indices and the history retained for them, and removes the leases of abandoned followers.
 
-use super::roles;
+use super::synchronous::{self, PartStatus};
+use super::{CcrServices, roles};
 use crate::action::questions::{CopyFigures, figures};
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services};
@@ -10,6 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::IndexMetadata;
+use tandem_cluster::state::synchronous::FollowerIndex;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::RETENTION_LEASE_PERIOD;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo};
@@ -24,6 +26,10 @@ pub struct Follower {
     pub cluster_uuid: String,
     /// The name of the follower index.
     pub index: String,
+    /// The UUID of the follower index.
+    pub index_uuid: String,
+    /// Its part in the writes, if it is synchronous. A synchronous follower is listed even if nothing is retained for it.
+    pub synchronous: Option<PartStatus>,
     /// The history retained for the follower, in shard order.
     pub shards: Vec<KeptHistory>,
 }
@@ -71,17 +77,47 @@ impl<'a> Holder<'a> {
 /// # Errors
 /// No such index.
 #[tandem_common::boxed]
-pub async fn list(services: &Services, context: &Context, indices: &IndexNames) -> Result<BTreeMap<String, Vec<Follower>>> {
+pub async fn list(services: &CcrServices, context: &Context, indices: &IndexNames) -> Result<BTreeMap<String, Vec<Follower>>> {
     let indices = resolve::indices(&services.cluster.state(), indices, Purpose::Metadata)?;
-    Ok(of(services, context, &indices).await)
+    Ok(with_parts(services, context, &indices).await)
 }
 
 /// The followers of every index that the caller may know of.
 #[tandem_common::boxed]
-pub async fn all(services: &Services, context: &Context) -> BTreeMap<String, Vec<Follower>> {
+pub async fn all(services: &CcrServices, context: &Context) -> BTreeMap<String, Vec<Follower>> {
     let is_shown = roles::shown(services, context);
     let indices: Vec<_> = services.cluster.state().indices.values().filter(|index| is_shown(&index.name)).cloned().collect();
-    of(services, context, &indices).await
+    with_parts(services, context, &indices).await
+}
+
+async fn with_parts(services: &CcrServices, context: &Context, indices: &[Arc<IndexMetadata>]) -> BTreeMap<String, Vec<Follower>> {
+    let (mut found, mut parts) = tokio::join!(of(services, context, indices), synchronous::parts(services, context, indices));
+    for index in indices {
+        for status in parts.remove(&index.uuid).unwrap_or_default() {
+            add_part(found.entry(index.name.clone()).or_default(), status);
+        }
+    }
+    found
+}
+
+/// Attaches a part to the followers that it is about, or lists it by itself if none has a retention lease. Pure.
+fn add_part(followers: &mut Vec<Follower>, status: PartStatus) {
+    let mut is_listed = false;
+    for follower in followers.iter_mut() {
+        let Follower { cluster_uuid, cluster_name, index, index_uuid, .. } = follower.clone();
+        if status.is_of(&FollowerIndex { cluster_uuid, cluster_name, index, index_uuid }) {
+            is_listed = true;
+            // A cluster can have two parts, by a setting and by a rule. The stronger one is shown.
+            if follower.synchronous.as_ref().is_none_or(|other| !other.part.state.holds_writes()) {
+                follower.synchronous = Some(status.clone());
+            }
+        }
+    }
+    if !is_listed {
+        let FollowerIndex { cluster_uuid, index, index_uuid, .. } = status.part.follower.clone();
+        let cluster_name = status.part.shown(&status.key).to_owned();
+        followers.push(Follower { cluster_name, cluster_uuid, index, index_uuid, synchronous: Some(status), shards: Vec::new() });
+    }
 }
 
 async fn of(services: &Services, context: &Context, indices: &[Arc<IndexMetadata>]) -> BTreeMap<String, Vec<Follower>> {
@@ -113,7 +149,8 @@ fn followers_of<'a>(index: &IndexMetadata, primaries: impl Iterator<Item = &'a C
                 cluster_name: holder.cluster_name.to_owned(),
                 cluster_uuid: holder.cluster_uuid.to_owned(),
                 index: holder.index.to_owned(),
-                shards: Vec::new(),
+                index_uuid: holder.index_uuid.to_owned(),
+                ..Follower::default()
             });
             let (stats, from) = (&copy.stats, lease.retaining_seq_no);
             let age = Duration::from_millis(u64::try_from(now_millis - lease.timestamp).unwrap_or(0));

@@ -17,8 +17,17 @@ use tandem_node::action::monitor::tasks::TaskId;
 use tandem_node::action::read::search::SearchRequest;
 use tandem_node::action::reindex::{self, ByScrollRequest, Operation, Slices};
 
-const TASK: &[&str] =
-    &["refresh", "timeout", "wait_for_active_shards", "wait_for_completion", "requests_per_second", "scroll", "slices", "max_docs"];
+const TASK: &[&str] = &[
+    "refresh",
+    "timeout",
+    "wait_for_active_shards",
+    "wait_for_followers",
+    "wait_for_completion",
+    "requests_per_second",
+    "scroll",
+    "slices",
+    "max_docs",
+];
 const QUERY: &[&str] = &[
     "q",
     "df",

@@ -59,14 +59,18 @@ async fn forget(app: App, call: Call) -> Result<Answer> {
 
 fn follower_json(follower: &Follower) -> Value {
     let sum = |value: fn(&KeptHistory) -> u64| follower.shards.iter().map(value).sum::<u64>();
-    json!({
+    let mut shown = json!({
         "follower_cluster": follower.cluster_name,
         "follower_cluster_uuid": follower.cluster_uuid,
         "follower_index": follower.index,
         "retained_operations": sum(|shard| shard.operations),
         "retained_bytes": sum(|shard| shard.bytes),
         "shards": follower.shards.iter().map(kept_json).collect::<Vec<_>>(),
-    })
+    });
+    if let Some(status) = &follower.synchronous {
+        shown["tandem"] = json!({"synchronous": status.to_json()});
+    }
+    shown
 }
 
 fn kept_json(kept: &KeptHistory) -> Value {

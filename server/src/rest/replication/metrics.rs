@@ -14,6 +14,7 @@ use tandem_node::action::monitor::remote_info::{self, RemoteInfo};
 use tandem_node::ccr::followers::{self, Follower};
 use tandem_node::ccr::rule_progress::RuleFigures;
 use tandem_node::ccr::stats::{self, CopyingFigures, FollowerFigures, FollowerState, FollowerStats, LeaderFigures};
+use tandem_node::ccr::synchronous::PartStatus;
 
 /// The states of a follower index by their names.
 const STATES: [(&str, FollowerState); 4] = [
@@ -67,7 +68,12 @@ pub(in crate::rest) async fn metrics(app: App, call: Call) -> Result<Answer> {
     text.reachable(&followers, &remotes?);
     text.leaders(&leaders);
     text.kept(&kept);
+    text.synchronous(&kept);
     text.rules(&rules);
+    let ages = tandem_node::ccr::groups::moment_ages(services, context).await;
+    let ages: Vec<_> = ages.iter().map(|(group, age)| (labels(&[("group", group)]), age.as_secs_f64().to_string())).collect();
+    text.series("moment_age_seconds", "gauge", "How long ago the leader was at the common checkpoint of a group.", ages);
+    text.0.push_str(&super::lead::metrics(services));
     text.0.push_str(&crate::rest::certificates::metrics(&app, &call).await);
     Ok(Answer::text(text.0))
 }
@@ -149,7 +155,7 @@ impl Text {
     fn kept(&mut self, indices: &BTreeMap<String, Vec<Follower>>) {
         let each = |value: fn(&Follower) -> String| {
             let followers = indices.iter().flat_map(|(index, followers)| followers.iter().map(move |follower| (index, follower)));
-            let of = followers.map(|(index, follower)| {
+            let of = followers.filter(|(_, follower)| !follower.shards.is_empty()).map(|(index, follower)| {
                 let who = [("index", index.as_str()), ("follower_cluster", &follower.cluster_name), ("follower_index", &follower.index)];
                 (labels(&who), value(follower))
             });
@@ -159,6 +165,32 @@ impl Text {
         self.series("leader_retained_bytes", "gauge", "About how many bytes of history are kept for a follower.", bytes);
         let age = each(|follower| follower.shards.iter().map(|shard| shard.age).max().unwrap_or_default().as_secs_f64().to_string());
         self.series("leader_lease_age_seconds", "gauge", "How long ago a follower renewed its lease.", age);
+    }
+
+    /// Writes the state of each synchronous follower, and how long the writes of each synchronous index wait.
+    fn synchronous(&mut self, indices: &BTreeMap<String, Vec<Follower>>) {
+        let mut parts: BTreeMap<(&str, &str), &PartStatus> = BTreeMap::new();
+        for (index, followers) in indices {
+            parts.extend(followers.iter().filter_map(|one| Some(((index.as_str(), one.cluster_name.as_str()), one.synchronous.as_ref()?))));
+        }
+        let states = parts.iter().flat_map(|(&(index, cluster), status)| {
+            ["joining", "complete", "alone"].map(|state| {
+                let labels = labels(&[("index", index), ("follower_cluster", cluster), ("state", state)]);
+                (labels, u8::from(status.part.state.as_str() == state).to_string())
+            })
+        });
+        self.series("synchronous_state", "gauge", "1 for the state that a synchronous follower is in.", states);
+        let alone = parts.iter().map(|(&(index, cluster), status)| {
+            (labels(&[("index", index), ("follower_cluster", cluster)]), status.part.times_alone.to_string())
+        });
+        self.series("synchronous_alone_total", "counter", "How often the leader has gone on without the follower.", alone);
+        let waits: BTreeMap<String, _> = parts.iter().map(|(&(index, _), status)| (labels(&[("index", index)]), status.waits)).collect();
+        let waiting = waits.iter().map(|(labels, waits)| (labels.clone(), waits.waiting.to_string()));
+        self.series("synchronous_waiting_writes", "gauge", "Writes that wait for followers, one for each shard of a request.", waiting);
+        let times = waits.iter().flat_map(|(labels, waits)| {
+            [(format!("_sum{labels}"), waits.time.as_secs_f64().to_string()), (format!("_count{labels}"), waits.count.to_string())]
+        });
+        self.series("synchronous_wait_seconds", "summary", "How long writes have waited for followers.", times);
     }
 
     fn rules(&mut self, rules: &[(FollowRule, RuleFigures)]) {

@@ -13,7 +13,7 @@ use tandem_node::action::IndicesOptions;
 use tandem_node::action::read::count;
 use tandem_node::action::read::search::SearchRequest;
 
-pub(super) const COUNT: &[&[&str]] = &[INDICES, QUERY, &["min_score"]];
+pub(super) const COUNT: &[&[&str]] = &[INDICES, QUERY, &["min_score", "consistency"]];
 
 pub(super) async fn count(app: App, call: Call) -> Result<Answer> {
     let mut source = count_source(&call.body)?;

@@ -19,7 +19,7 @@ use tandem_node::action::read::search::SearchRequest;
 pub(in crate::rest) const MSEARCH: &[&[&str]] = &[
     INDICES,
     &["max_concurrent_searches", "max_concurrent_shard_requests", "pre_filter_shard_size", "search_type", "routing", "typed_keys"],
-    &["rest_total_hits_as_int", "ccs_minimize_roundtrips", "cancel_after_time_interval"],
+    &["rest_total_hits_as_int", "ccs_minimize_roundtrips", "cancel_after_time_interval", "consistency"],
 ];
 
 /// The keys of a header that are URL parameters of `_search`, each with its other spelling.

@@ -17,7 +17,7 @@ pub(in crate::rest) const SEARCH: &[&[&str]] = &[
     INDICES,
     SOURCE,
     QUERY,
-    &["suggest_field", "suggest_text", "suggest_mode", "suggest_size", "search_pipeline", "verbose_pipeline"],
+    &["suggest_field", "suggest_text", "suggest_mode", "suggest_size", "search_pipeline", "verbose_pipeline", "consistency"],
     &[
         "from",
         "size",

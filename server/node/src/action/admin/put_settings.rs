@@ -10,34 +10,47 @@ use tandem_cluster::state::IndexState;
 use tandem_cluster::{Command, IndexMetadata, settings};
 use tandem_common::mapping::{Mapping, MappingRules};
 use tandem_common::settings::catalogue::{
-    BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ANALYSIS, INDEX_SIMILARITY, warnings,
+    BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ANALYSIS, INDEX_SIMILARITY, READ_CONSISTENCY,
+    SYNCHRONOUS_FOLLOWERS, warnings,
 };
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_engine::analysis::AnalyzerRegistry;
 
-/// Updates the settings of every matching index. `body` is the request body; the `settings` wrapper and the `index.` prefix are optional.
-///
-/// # Errors
-/// No such index; a block; unknown, static or final settings; bad values.
+/// Updates the settings of every matching index, for a caller that leaves synchronous followers alone.
 #[tandem_common::boxed]
-pub async fn execute(
+pub(crate) async fn execute(
     services: &Services,
     context: &Context,
     indices: IndexNames,
     body: Value,
     preserve_existing: bool,
 ) -> Result<Acknowledged> {
-    let inner = match &body {
-        Value::Object(fields) if fields.len() == 1 => fields.get("settings").filter(|inner| inner.is_object()).unwrap_or(&body),
+    commit(services, context, check(services, context, &indices, &body, preserve_existing)?).await
+}
+
+/// Checks an update of the settings of every matching index, and returns its command. `body` is the request body; the `settings`
+/// wrapper and the `index.` prefix are optional.
+///
+/// # Errors
+/// No such index; a block; unknown, static or final settings; bad values.
+pub fn check(
+    services: &Services,
+    context: &Context,
+    indices: &IndexNames,
+    body: &Value,
+    preserve_existing: bool,
+) -> Result<UpdateIndexSettings> {
+    let inner = match body {
+        Value::Object(fields) if fields.len() == 1 => fields.get("settings").filter(|inner| inner.is_object()).unwrap_or(body),
         Value::Array(_) => &Value::Null,
-        _ => &body,
+        _ => body,
     };
     let changes = Settings::from_json(inner)?.with_index_prefix();
     if changes.is_empty() {
         return Err(Error::invalid_request("no settings to update"));
     }
     let state = services.cluster.state();
-    let found = resolve::indices(&state, &indices, Purpose::Metadata)?;
+    let found = resolve::indices(&state, indices, Purpose::Metadata)?;
     let open = found.iter().filter(|index| index.state == IndexState::Open);
     let names: Vec<String> = open.map(|index| format!("[{}/{}]", index.name, index.uuid)).collect();
     let open = (!names.is_empty()).then(|| format!("[{}]", names.join(", ")));
@@ -55,9 +68,19 @@ pub async fn execute(
         }
     }
     context.warnings.extend(warnings(&changes));
-    // Primaries check the write blocks too, so the next write needs every node to know that one was lifted.
-    let is_for_all_nodes = changes.has_below("index.blocks") && state.feature_level >= 4;
-    let update = UpdateIndexSettings { uuids: found.iter().map(|index| index.uuid.clone()).collect(), changes, preserve_existing };
+    Ok(UpdateIndexSettings { uuids: found.iter().map(|index| index.uuid.clone()).collect(), changes, preserve_existing })
+}
+
+/// Commits an update that has passed [`check`].
+///
+/// # Errors
+/// The cluster manager refuses it, or cannot be reached.
+#[tandem_common::boxed]
+pub(crate) async fn commit(services: &Services, context: &Context, update: UpdateIndexSettings) -> Result<Acknowledged> {
+    // Primaries check the write blocks too, so the next write needs every node to know that one was lifted. Likewise, no node may answer
+    // the next request without its followers.
+    let is_for_all_nodes = (update.changes.has_below("index.blocks") && services.cluster.state().feature_level >= 4)
+        || [SYNCHRONOUS_FOLLOWERS.key, READ_CONSISTENCY.key].iter().any(|key| update.changes.get(key).is_some());
     if is_for_all_nodes {
         return publish(services, context, Command::UpdateIndexSettings(update)).await;
     }

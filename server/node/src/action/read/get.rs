@@ -1,6 +1,7 @@
 //! `indices:data/read/get`: one document by its id.
 
 use super::copies::{self, Preference};
+use super::replicated::Unconfirmed;
 use super::{permission, shards};
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, Services, access};
@@ -107,7 +108,9 @@ pub(super) async fn read(services: &Services, context: &Context, action: &str, r
         return Err(Error::RoutingMissing { index: index.name.clone(), id: request.id });
     }
     let number = resolve::shard_of(&index, &request.id, request.routing.as_deref());
+    let unconfirmed = Unconfirmed::among(&state, context, std::iter::once((&index, number)));
     let result = find(services, context, (&index, number), &request, restriction.as_ref()).await?;
+    unconfirmed.wait(services, context, result.as_ref().map(|found| found.seq_no)).await?;
     let Some(result) = result else {
         return Ok(GetResponse { index: index.name.clone(), id: request.id, found: None, fields: Map::new() });
     };
@@ -212,6 +215,7 @@ async fn get_whole(services: &Services, context: &Context, key: &ShardKey, reque
         false => services.indices.serving(context, key).await?,
     };
     if request.linearizable {
+        services.cluster.wait_for_lead(context, &shard.shard_id().index).await?;
         let state = services.cluster.read_index(context).await?;
         let primary_term = state.index_by_uuid(&key.0).and_then(|index| index.shards.get(key.1 as usize)).map(|shard| shard.primary_term);
         let (_, own) = services.indices.active_primary(key)?;
@@ -224,6 +228,9 @@ async fn get_whole(services: &Services, context: &Context, key: &ShardKey, reque
         shard.refresh().await?;
     }
     let found = shard.get(&request.id, request.realtime, context.deadline).await?;
+    if request.linearizable {
+        services.cluster.lost_lead(&shard.shard_id().index)?;
+    }
     Ok((shard, found))
 }
 

@@ -19,6 +19,7 @@ pub mod phases;
 pub mod point_in_time;
 pub mod rank_eval;
 pub mod replica_selection;
+pub(in crate::action) mod replicated;
 pub mod scroll;
 pub mod search;
 pub mod search_shards;

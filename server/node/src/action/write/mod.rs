@@ -1,6 +1,8 @@
 //! Writing documents: one path for bulk, single documents and updates.
 
 pub mod bulk;
+pub(in crate::action) mod followers;
+pub mod forward;
 mod partial_document;
 mod permissions;
 mod pipelines;

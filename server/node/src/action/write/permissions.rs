@@ -30,15 +30,20 @@ impl<'a> Permissions<'a> {
             return;
         }
         for (position, write) in batch.writes.iter().enumerate() {
-            let action = match write.action {
-                DocumentAction::Index { .. } | DocumentAction::Create { .. } => "indices:data/write/index",
-                DocumentAction::Update(_) => "indices:data/write/update",
-                DocumentAction::Delete => "indices:data/write/delete",
-            };
-            if let Err(error) = self.require(action, &write.index) {
+            if let Err(error) = self.require_write(&write.action, &write.index) {
                 batch.settled.insert(position, Err(error));
             }
         }
+    }
+
+    /// Requires the permission for one write to `name`.
+    pub(super) fn require_write(&mut self, action: &DocumentAction, name: &str) -> Result<()> {
+        let action = match action {
+            DocumentAction::Index { .. } | DocumentAction::Create { .. } => "indices:data/write/index",
+            DocumentAction::Update(_) => "indices:data/write/update",
+            DocumentAction::Delete => "indices:data/write/delete",
+        };
+        self.require(action, name)
     }
 
     /// Refuses an update by a user who sees only a part of the index: its outcome would show the rest.

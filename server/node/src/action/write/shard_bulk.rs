@@ -1,8 +1,10 @@
-//! Executes one shard's items of a bulk request: parse, update the mapping, sequence, wait for durability, refresh.
+//! Executes one shard's items of a bulk request: parse, update the mapping, sequence, wait for durability and
+//! for followers, refresh.
 //!
 //! Items apply in order, in batches called runs. A run is sequenced together and waits for one translog sync. An update reads its document
 //! first, so it starts a new run if the current run already writes that document.
 
+use super::followers::FollowerWait;
 use super::update::{Planned, Planner};
 use super::update_script::UpdateScripts;
 use super::{ANY_VERSION, DocumentAction, WriteResponse, WriteResult};
@@ -17,6 +19,7 @@ use std::sync::Arc;
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::env::clock;
 use tandem_common::mapping::FieldType;
+use tandem_common::planted::{self, Bug};
 use tandem_common::settings::catalogue::{MIN_IN_SYNC_COPIES, WAIT_FOR_ACTIVE_SHARDS};
 use tandem_common::{Context, Error, Result, SeqNo, blocking, units};
 use tandem_engine::search::SourceFilter;
@@ -29,6 +32,7 @@ const PARSE_INLINE_MAX: usize = 8;
 const MAPPING_ROUNDS_MAX: usize = 8;
 
 /// The documents of one shard.
+#[derive(Clone)]
 pub(super) struct ShardBulk {
     pub(super) index: Arc<IndexMetadata>,
     pub(super) shard: u32,
@@ -68,6 +72,9 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
     if let Err(error) = services.cluster.wait_for_lease(context).await {
         return refuse(error);
     }
+    if let Err(error) = services.cluster.wait_for_lead(context, &bulk.index.name).await {
+        return refuse(error);
+    }
     if let Err(error) = enough_copies(services, context, &bulk, wait_for).await {
         return refuse(error);
     }
@@ -75,6 +82,12 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
         Ok(shard) => shard,
         Err(error) => return refuse(error),
     };
+    let followers = FollowerWait::of_write(services, context, &shard);
+    if let Some(followers) = &followers
+        && let Err(error) = followers.admit().await
+    {
+        return refuse(error);
+    }
     let _permit = match block::admit_write(services, &shard).await {
         Ok(permit) => permit,
         Err(error) => return refuse(error),
@@ -95,6 +108,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
         pipes_updates: bulk.pipes_updates,
         scripts: UpdateScripts::new(services.cluster.state(), context.deadline),
         highest: SeqNo::NONE,
+        rests_on: SeqNo::NONE,
         done: Vec::new(),
     };
     let is_update = |item: &ShardItem| matches!(item.action, DocumentAction::Update(_));
@@ -113,7 +127,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
         run.push((position, item));
     }
     writer.run(run).await;
-    writer.finish(bulk.refresh).await
+    writer.finish(bulk.refresh, followers).await
 }
 
 /// Fails if there are fewer in-sync copies than `index.write.min_in_sync_copies`. Checked before sequencing and again before acknowledging,
@@ -171,6 +185,8 @@ struct Writer<'a> {
     pipes_updates: bool,
     scripts: UpdateScripts,
     highest: SeqNo,
+    /// The highest operation that an outcome rests on: its own, an earlier one under the same id, or the one behind a conflict or a noop.
+    rests_on: SeqNo,
     done: Vec<Outcome>,
 }
 
@@ -207,6 +223,9 @@ impl Writer<'_> {
                     Ok(planned) => ready.push(planned),
                     Err(outcome) => done.push(*outcome),
                 }
+            }
+            if !done.is_empty() {
+                self.rests_on = self.rests_on.max(self.shard.max_seq_no());
             }
             self.done.append(&mut done);
             // Sequenced in the order of the request.
@@ -295,15 +314,12 @@ impl Writer<'_> {
             return Vec::new();
         }
         // Check the node lease and the in-sync copies again after the write, before acknowledging it.
+        let forgotten = if planted::is(Bug::ReplayAnsweredAlone) { self.shard.max_seq_no() } else { SeqNo::NONE };
         let written = self.shard.write(sequenced, self.context.deadline).await;
         if let Some(slow) = slow {
             slow.end();
         }
-        let may_acknowledge = || {
-            self.services.cluster.check_lease()?;
-            enough_in_sync(&self.shard, &self.index, self.number)
-        };
-        let outcomes = match written.and_then(|outcomes| may_acknowledge().map(|()| outcomes)) {
+        let outcomes = match written.and_then(|outcomes| self.may_acknowledge().map(|()| outcomes)) {
             Ok(outcomes) => outcomes,
             Err(error) => {
                 self.done.extend(waiting.into_iter().map(|(_, (position, _))| (position, Err(error.clone()))));
@@ -315,9 +331,17 @@ impl Writer<'_> {
             let (shown, retry) = update.map_or((None, None), |update| (update.shown, update.again));
             match (outcome, retry) {
                 (Err(Error::VersionConflict { .. }), Some((item, tried))) => again.push((position, item, tried)),
-                (Err(error), _) => self.done.push((position, Err(error))),
+                (Err(error), _) => {
+                    if tells_of_documents(&error) && !planted::is(Bug::ConflictNotConfirmed) {
+                        self.rests_on = self.rests_on.max(self.shard.max_seq_no());
+                    }
+                    self.done.push((position, Err(error)));
+                }
                 (Ok(result), _) => {
                     self.highest = self.highest.max(result.seq_no);
+                    if result.seq_no > forgotten {
+                        self.rests_on = self.rests_on.max(result.seq_no);
+                    }
                     let response = self.written(id, result, shown);
                     self.done.push((position, response));
                 }
@@ -358,9 +382,40 @@ impl Writer<'_> {
         })
     }
 
-    async fn finish(mut self, policy: RefreshPolicy) -> Vec<Outcome> {
-        if self.highest == SeqNo::NONE {
+    fn may_acknowledge(&self) -> Result<()> {
+        self.services.cluster.check_lease()?;
+        enough_in_sync(&self.shard, &self.index, self.number)
+    }
+
+    /// Waits for the refresh and the followers, and only then decides whether the outcomes may be told.
+    async fn finish(mut self, policy: RefreshPolicy, followers: Option<FollowerWait<'_>>) -> Vec<Outcome> {
+        self.refresh(policy).await;
+        let is_vouched = |outcome: &Result<WriteResponse>| outcome.as_ref().err().is_none_or(tells_of_documents);
+        if !self.done.iter().any(|(_, outcome)| is_vouched(outcome)) {
             return self.done;
+        }
+        if let Err(error) = self.vouch(followers).await {
+            self.done.iter_mut().filter(|(_, outcome)| is_vouched(outcome)).for_each(|(_, outcome)| *outcome = Err(error.clone()));
+        }
+        self.done
+    }
+
+    async fn vouch(&self, followers: Option<FollowerWait<'_>>) -> Result<()> {
+        // The index may have become synchronous since the write was admitted.
+        let followers = followers.or_else(|| FollowerWait::of_write(self.services, self.context, &self.shard));
+        if let Some(followers) = &followers {
+            followers.confirmed(self.rests_on).await?;
+        }
+        self.services.cluster.wait_for_heirs(self.context, &self.index.name).await;
+        if followers.is_some() {
+            self.may_acknowledge()?;
+        }
+        self.services.cluster.check_lead(&self.index.name).map(drop)
+    }
+
+    async fn refresh(&mut self, policy: RefreshPolicy) {
+        if self.highest == SeqNo::NONE {
+            return;
         }
         let written = self.done.iter_mut().filter_map(|(_, outcome)| outcome.as_mut().ok());
         if let Some(last) = written.max_by_key(|response| response.seq_no) {
@@ -378,8 +433,12 @@ impl Writer<'_> {
             // The writes are safe; only their visibility is late.
             Err(error) => tracing::warn!(index = self.index.name, shard = self.number, %error, "refresh after a write failed"),
         }
-        self.done
     }
+}
+
+/// Whether an error tells the client something about the stored documents, which must then be as safe as an acknowledged write.
+fn tells_of_documents(error: &Error) -> bool {
+    matches!(error, Error::VersionConflict { .. } | Error::DocumentMissing { .. })
 }
 
 /// Plans an item that does not need the current document. Returns an update unchanged as `Err`.

@@ -1,12 +1,14 @@
 //! Converts shard bulk items and their outcomes to and from the messages exchanged with the primary's node.
 
-use super::shard_bulk::{Outcome, ShardItem};
+use super::shard_bulk::{Outcome, ShardBulk, ShardItem};
 use super::{DocumentAction, UpdateBody, WriteResponse, WriteResult};
 use crate::action::read::get::{FoundDocument, GetResponse};
 use crate::action::{RefreshPolicy, ShardsHeader};
 use bytes::Bytes;
+use std::sync::Arc;
+use tandem_cluster::{IndexMetadata, settings};
 use tandem_common::json::to_bytes;
-use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
+use tandem_common::{Context, Error, HistoryId, PrimaryTerm, Result, SeqNo};
 use tandem_engine::shard::Condition;
 use tandem_proto::shard as wire;
 
@@ -17,6 +19,55 @@ fn broken(what: &str) -> Error {
 /// Parses a JSON value received from another node.
 pub(in crate::action) fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T> {
     serde_json::from_slice(bytes).map_err(|error| broken(&error.to_string()))
+}
+
+pub(super) fn bulk_to_wire(context: &Context, bulk: &ShardBulk, wait_for: Option<&str>) -> Result<wire::WriteRequest> {
+    Ok(wire::WriteRequest {
+        index_uuid: bulk.index.uuid.to_string(),
+        shard: bulk.shard,
+        items: bulk.items.iter().map(|(position, item)| item_to_wire(*position, item)).collect::<Result<_>>()?,
+        refresh: refresh_to_wire(bulk.refresh),
+        wait_for_active_shards: wait_for.map(str::to_owned),
+        first_operation_id: bulk.first_operation_id,
+        fixed_mapping: bulk.fixed_mapping,
+        pipes_updates: bulk.pipes_updates,
+        wait_for_followers: context.followers.writes.clone(),
+    })
+}
+
+/// Returns the context to write in, the documents, and `wait_for_active_shards`.
+pub(super) fn bulk_from_wire(
+    context: &Context,
+    index: Arc<IndexMetadata>,
+    request: wire::WriteRequest,
+) -> Result<(Context, ShardBulk, Option<String>)> {
+    settings::check_follower_names("wait_for_followers", &request.wait_for_followers)?;
+    let mut context = context.clone();
+    context.followers.writes = request.wait_for_followers;
+    let bulk = ShardBulk {
+        index,
+        shard: request.shard,
+        refresh: refresh_from_wire(request.refresh)?,
+        first_operation_id: request.first_operation_id,
+        fixed_mapping: request.fixed_mapping,
+        pipes_updates: request.pipes_updates,
+        items: request.items.into_iter().map(item_from_wire).collect::<Result<_>>()?,
+    };
+    Ok((context, bulk, request.wait_for_active_shards))
+}
+
+/// Builds the response, and moves the warnings of `context` into it.
+pub(super) fn response_to_wire(context: &Context, outcomes: Vec<Outcome>) -> Result<wire::WriteResponse> {
+    Ok(wire::WriteResponse {
+        outcomes: outcomes.into_iter().map(outcome_to_wire).collect::<Result<_>>()?,
+        warnings: context.warnings.take(),
+    })
+}
+
+/// Returns the outcomes of a response, and adds its warnings to `context`.
+pub(super) fn response_from_wire(context: &Context, index: &str, response: wire::WriteResponse) -> Result<Vec<Outcome>> {
+    context.warnings.extend(response.warnings);
+    response.outcomes.into_iter().map(|outcome| outcome_from_wire(index, outcome)).collect()
 }
 
 pub(super) fn refresh_to_wire(refresh: RefreshPolicy) -> u32 {

@@ -1,48 +1,38 @@
-//! Replicates one shard by pulling batches of operations from the leader. The next batch is pulled while the current one is applied.
+//! Replicates one shard: applies what its [`feed`] receives from the leader, and keeps the retention lease there.
 //!
-//! The pull position comes from the shard itself, so a task can restart on any node without a handover. Batches are applied in order, so
+//! The position comes from the shard itself, so a task can restart on any node without a handover. Batches are applied in order, so
 //! every state of the follower shard is a state that the leader shard was in. Transient errors are retried with backoff. Other errors pause
 //! the index with a reason.
 
+mod feed;
+mod promoted;
+
 use super::super::status::{describe_request, lease_of, shard_ref};
-use super::super::{leader, roles};
+use super::super::{leader, roles, synchronous};
 use super::auto_pause::{self, Cause};
 use super::{delta, metadata};
 use crate::action::resolve;
 use crate::action::task_manager::TaskGuard;
 use crate::ccr::CcrServices;
 use crate::ccr::follow_progress::FollowProgress;
-use crate::indices::history::operations::from_wire;
+use feed::{BATCH_BYTES, Batch, Feed};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::AtomicU32;
 use std::time::Duration;
-use tandem_cluster::Command;
 use tandem_cluster::command::ReplaceMapping;
-use tandem_cluster::state::{LeaderVersions, PersistentTask, REPLICATION_BLOCK, ReplicationEntry, ShardDelta};
-use tandem_cluster::{ClusterState, IndexMetadata};
+use tandem_cluster::state::{PersistentTask, REPLICATION_BLOCK, ReplicationEntry, ShardDelta};
+use tandem_cluster::{Command, IndexMetadata};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::planted::{self, Bug};
-use tandem_common::settings::catalogue::{INDEX_OPS_BATCH_SIZE, OPS_BATCH_SIZE};
-use tandem_common::{Action, Backoff, Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo};
+use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, SeqNo};
 use tandem_engine::shard::{IndexShard, LoggedOperation};
 use tandem_proto::history as wire;
+use tokio::sync::Notify;
 
 pub(super) const ACTION: Action = Action("indices:data/write/plugins/replication/changes");
 /// The action name shown in `_tasks`.
 const TASK: Action = Action("cluster:indices/shards/replication[c]");
-/// The maximum batch size.
-const BATCH_BYTES: u32 = 8 << 20;
-/// The minimum that the batch size shrinks to on a slow connection.
-const BATCH_BYTES_MIN: u32 = 64 << 10;
-/// The memory budget for all batches on a node. Each shard has at most two: one being applied and one being pulled.
-const NODE_BYTES: usize = 256 << 20;
-/// A non-empty response within this time doubles the batch size.
-const BATCH_TIME: Duration = Duration::from_secs(5);
-/// How long the leader may hold a pull while it waits for changes.
-const POLL_WAIT: Duration = Duration::from_secs(30);
-/// Added to the poll wait to give the request timeout.
-const POLL_GRACE: Duration = Duration::from_secs(30);
-/// How long any other call may take.
+/// How long a call to the leader may take.
 pub(super) const CALL_LIMIT: Duration = Duration::from_secs(10);
 /// How long applying a batch may take.
 const APPLY_LIMIT: Duration = Duration::from_secs(60);
@@ -52,6 +42,10 @@ const RETRY_FIRST: Duration = Duration::from_secs(1);
 const RETRY_MAX: Duration = Duration::from_secs(10);
 /// The maximum jitter added to each backoff.
 const RETRY_SPREAD: Duration = Duration::from_millis(250);
+/// The wait instead of the backoff when a primary is missing and writes on the leader wait for this index.
+const RETRY_AWAITED: Duration = Duration::from_millis(200);
+/// The pause before the leader is asked again for metadata that the node which answered did not know yet.
+const STALE_PAUSE: Duration = Duration::from_millis(10);
 /// How often the retention lease is renewed while operations arrive.
 const RENEW_BUSY: Duration = Duration::from_secs(1);
 
@@ -63,21 +57,6 @@ pub(super) struct ShardTask {
     epoch: u64,
     /// The current adaptive batch size.
     batch_bytes: AtomicU32,
-}
-
-/// The response to a pull.
-struct Pulled {
-    operations: Vec<LoggedOperation>,
-    leader_checkpoint: SeqNo,
-    mapping_version: u64,
-    leader: LeaderVersions,
-}
-
-/// The first sequence number to pull, and the op term of the preceding operation, which must match the leader's.
-#[derive(Clone, Copy)]
-struct PullPosition {
-    from: SeqNo,
-    previous: Option<PrimaryTerm>,
 }
 
 impl ShardTask {
@@ -99,12 +78,15 @@ impl ShardTask {
     }
 
     async fn follow_with_retries(&self) {
-        let mut backoff = backoff();
+        let (mut backoff, mut quiet_until) = (backoff(), clock::now());
         loop {
             let began = clock::now();
             let Err(error) = self.follow(&mut backoff).await else { return };
             self.note_failure(&error);
             let Err(error) = self.follow_fork(error).await else { continue };
+            if matches!(error, Error::IndexNotFound { .. }) {
+                synchronous::drop_note(&self.services, &self.index, self.epoch).await;
+            }
             if is_fatal(&error) {
                 auto_pause::commit(&self.services, &self.index, self.epoch, Cause::Failed(self.number, &error)).await;
                 return;
@@ -112,10 +94,24 @@ impl ShardTask {
             if clock::now().saturating_duration_since(began) > RETRY_MAX {
                 backoff.reset();
             }
-            let wait = backoff.step();
-            tracing::warn!(index = self.index, shard = self.number, %error, retry_millis = wait.as_millis() as u64, "following was interrupted");
-            self.wait_to_retry(&error, wait).await;
+            let is_urgent = error.is_absence() && self.is_awaited();
+            if !is_urgent || clock::now() >= quiet_until {
+                let wait = backoff.step();
+                quiet_until = clock::now() + wait;
+                let retry_millis = if is_urgent { RETRY_AWAITED } else { wait }.as_millis() as u64;
+                tracing::warn!(index = self.index, shard = self.number, %error, retry_millis, "following was interrupted");
+            }
+            match is_urgent {
+                true => clock::sleep(RETRY_AWAITED).await,
+                false => self.wait_to_retry(&error, quiet_until.saturating_duration_since(clock::now())).await,
+            }
         }
+    }
+
+    /// Whether writes on the leader wait for this index, as far as this cluster knows.
+    fn is_awaited(&self) -> bool {
+        let state = self.services.cluster.state();
+        self.entry().and_then(|(_, uuid)| state.synchronous.noted.get(&uuid).copied()).is_some_and(|noted| noted.state.holds_writes())
     }
 
     /// Schedules a delta resync if a fork of the leader's history caused `error`; otherwise returns the error. So when an index fails back
@@ -164,32 +160,66 @@ impl ShardTask {
         }
         let Some((shard, ..)) = self.services.indices.active(&key) else { return Ok(()) };
         let progress = self.services.follow_progress(&key).unwrap_or_default();
-        let mut renewed = self.renew_lease(&entry, &shard).await.inspect_err(|error| progress.count_failed_read(error))?;
-        let history = shard.history();
-        let at = history.max_seq_no;
-        let mut place = PullPosition { from: at.next(), previous: history.lineage.op_term_at(at) };
-        let mut pulled = self.pull(&entry, &shard, place, &progress).await?;
+        let renewed = self.renew_lease(&entry, &shard).await.inspect_err(|error| progress.count_failed_read(error))?;
+        if planted::is(Bug::ConfirmedAfterPromotion) {
+            self.services
+                .tasks
+                .spawn("promoted", promoted::go_on_confirming(self.services.clone(), Arc::clone(&entry), Arc::clone(&shard)));
+        }
+        // A new primary can confirm the end of its translog only when its replicas have it.
+        shard.wait_confirmed(shard.max_seq_no(), CALL_LIMIT).await;
+        let (feed, applied) = (Feed::new(self, &entry, &shard, &progress), Notify::new());
+        tokio::select! {
+            biased;
+            outcome = self.apply_all(&feed, &shard, &progress, backoff, &applied) => outcome,
+            () = feed.receive() => Ok(()),
+            outcome = self.keep_lease(&entry, &shard, renewed, &applied) => outcome,
+            () = synchronous::keep_note(&self.services, &self.index, self.epoch, feed.part.subscribe()), if self.keeps_metadata() => Ok(()),
+        }
+    }
+
+    /// Applies what arrives, and notifies `applied` of each batch. Returns `Ok` once the task's epoch has ended.
+    #[tandem_common::boxed]
+    async fn apply_all(
+        &self,
+        feed: &Feed<'_>,
+        shard: &IndexShard,
+        progress: &FollowProgress,
+        backoff: &mut Backoff,
+        applied: &Notify,
+    ) -> Result<()> {
         loop {
+            let mut batch = feed.take().await?;
             backoff.reset();
+            let Some((entry, uuid)) = self.entry() else { return Ok(()) };
+            roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
+            self.catch_up_metadata(&uuid, shard, &batch).await?;
+            if let [one, other, ..] = batch.operations.as_mut_slice()
+                && planted::is(Bug::NumberedByArrival)
+            {
+                std::mem::swap(one, other);
+                std::mem::swap(&mut one.seq_no, &mut other.seq_no);
+            }
+            if !batch.operations.is_empty() {
+                self.refuse_blocked()?;
+                apply(shard, batch.operations, batch.leader_checkpoint, progress).await.inspect_err(|_| progress.count_failed_write())?;
+                feed.applied();
+            }
+            applied.notify_one();
+        }
+    }
+
+    /// Renews the retention lease after batches, beside the work that writes on the leader may wait for.
+    #[tandem_common::boxed]
+    async fn keep_lease(&self, entry: &ReplicationEntry, shard: &IndexShard, renewed: Instant, applied: &Notify) -> Result<()> {
+        let mut renewed = renewed;
+        loop {
+            applied.notified().await;
+            clock::sleep((renewed + RENEW_BUSY).saturating_duration_since(clock::now())).await;
             if self.entry().is_none() {
                 return Ok(());
             }
-            roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
-            self.catch_up_metadata(&uuid, &shard, &pulled).await?;
-            if let Some(last) = pulled.operations.last() {
-                place = PullPosition { from: last.seq_no.next(), previous: Some(last.op_term) };
-            }
-            if !pulled.operations.is_empty() {
-                self.refuse_blocked()?;
-            }
-            let leader_checkpoint = pulled.leader_checkpoint;
-            let applying = apply(&shard, pulled.operations, leader_checkpoint, &progress);
-            let (applied, next) = tokio::join!(applying, self.pull(&entry, &shard, place, &progress));
-            applied.inspect_err(|_| progress.count_failed_write())?;
-            if clock::now().saturating_duration_since(renewed) > RENEW_BUSY {
-                renewed = self.renew_lease(&entry, &shard).await?;
-            }
-            pulled = next?;
+            renewed = self.renew_lease(entry, shard).await?;
         }
     }
 
@@ -212,70 +242,44 @@ impl ShardTask {
         resolve::refuse_blocked(&self.index, blocks)
     }
 
-    async fn pull(&self, entry: &ReplicationEntry, shard: &IndexShard, place: PullPosition, progress: &FollowProgress) -> Result<Pulled> {
-        let state = self.services.cluster.state();
-        let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
-        let known = state.replications.get(&self.index).filter(|_| self.keeps_metadata()).map(|entry| entry.taken_over);
-        let bytes_max = self.batch_bytes.load(Ordering::Relaxed).min(share_of(self.services.following.load(Ordering::Relaxed)));
-        let request = wire::ReadOperationsRequest {
-            shard: Some(shard_ref(entry, self.number)),
-            from_seq_no: place.from.0,
-            bytes_max,
-            operations_max: operations_max(&state, &entry.follower_uuid),
-            settings_version: known.map(|known| known.settings),
-            aliases_version: known.map(|known| known.aliases),
-            // After a failure, request an immediate response, to clear the failure even if the leader is idle.
-            wait_millis: if progress.failure().is_some() { 0 } else { POLL_WAIT.as_millis() as u32 },
-            previous_op_term: place.previous.map(|op_term| op_term.0),
-            history_id: shard.history().history.to_string(),
-            mapping_version: state.index_by_uuid(&entry.follower_uuid).map_or(0, |index| index.mapping.version),
-            relayed: false,
-        };
-        let asked = clock::now();
-        let answer = remote.read_operations(request, POLL_WAIT + POLL_GRACE).await.inspect_err(|error| {
-            progress.count_failed_read(error);
-            if error.is_unreachable_or_timeout() {
-                self.batch_bytes.store((bytes_max / 2).max(BATCH_BYTES_MIN), Ordering::Relaxed);
-            }
-        })?;
-        if !answer.operations.is_empty() && clock::now().saturating_duration_since(asked) < BATCH_TIME {
-            self.batch_bytes.store(bytes_max.saturating_mul(2).clamp(BATCH_BYTES_MIN, BATCH_BYTES), Ordering::Relaxed);
-        }
-        progress.note(SeqNo(answer.global_checkpoint), shard.history().global_checkpoint);
-        progress.note_answer(answer.bytes_behind);
-        progress.count_read(answer.operations.len());
-        let mut operations: Vec<LoggedOperation> = answer.operations.into_iter().map(from_wire).collect();
-        if let [one, other, ..] = operations.as_mut_slice()
-            && planted::is(Bug::NumberedByArrival)
-        {
-            std::mem::swap(one, other);
-            std::mem::swap(&mut one.seq_no, &mut other.seq_no);
-        }
-        check_order(&operations, place.from)?;
-        Ok(Pulled {
-            operations,
-            leader_checkpoint: SeqNo(answer.global_checkpoint),
-            mapping_version: answer.mapping_version,
-            leader: LeaderVersions { settings: answer.settings_version, aliases: answer.aliases_version },
-        })
-    }
-
     /// Syncs the leader's metadata if it is newer, even if no document needs it yet. Settings go first, because the mapping may refer to an
     /// analyzer.
-    async fn catch_up_metadata(&self, uuid: &IndexUuid, shard: &IndexShard, pulled: &Pulled) -> Result<()> {
-        let state = self.services.cluster.state();
+    async fn catch_up_metadata(&self, uuid: &IndexUuid, shard: &IndexShard, batch: &Batch) -> Result<()> {
         let Some((entry, _)) = self.entry() else { return Ok(()) };
-        let have = state.index_by_uuid(uuid).map_or(0, |index| index.mapping.version);
+        let (have, taken_over) = self.services.cluster.state().received_versions(&entry);
         let have = if planted::is(Bug::MappingNotFetched) { u64::MAX } else { have };
-        let settings = self.keeps_metadata() && metadata::is_behind(entry.taken_over, pulled.leader);
-        if have >= pulled.mapping_version && !settings {
+        let settings = self.keeps_metadata() && metadata::is_behind(taken_over, batch.leader);
+        if have >= batch.mapping_version && !settings {
             return Ok(());
         }
-        let leader = self.describe_leader(&entry).await?;
+        let leader = self.describe_announced(&entry, batch).await?;
+        let context = Context::background(ACTION);
+        if metadata::hold_back(&self.services, &context, &self.index, &leader).await? {
+            return Ok(());
+        }
         if settings {
-            metadata::take_over(&self.services, &Context::background(ACTION), &self.index, &leader).await?;
+            metadata::take_over(&self.services, &context, &self.index, &leader).await?;
         }
         self.replace_mapping(uuid, shard, &leader).await
+    }
+
+    /// Fetches metadata at least as new as a batch has announced. The node that answers may be behind the primary's, a stream announces
+    /// each version only once, and an operation must not be confirmed without its mapping.
+    #[tandem_common::boxed]
+    async fn describe_announced(&self, entry: &ReplicationEntry, batch: &Batch) -> Result<IndexMetadata> {
+        let deadline = clock::now() + CALL_LIMIT;
+        loop {
+            let leader = self.describe_leader(entry).await?;
+            if leader.mapping.version >= batch.mapping_version && !metadata::is_behind(metadata::versions(&leader), batch.leader) {
+                return Ok(leader);
+            }
+            if clock::now() >= deadline {
+                return Err(Error::Timeout {
+                    reason: format!("[{}] describes an old state of [{}]", entry.leader_alias, entry.leader_index),
+                });
+            }
+            clock::sleep(STALE_PAUSE).await;
+        }
     }
 
     /// Ensures that the cluster state has at least this version of the leader's mapping.
@@ -326,7 +330,7 @@ impl ShardTask {
         let renewal = wire::RenewLeaseRequest {
             shard: Some(shard_ref(entry, self.number)),
             lease_id,
-            retaining_seq_no: shard.history().global_checkpoint.next().0,
+            retaining_seq_no: shard.confirmed_checkpoint().next().0,
             lease_source,
         };
         remote.renew_lease(renewal, CALL_LIMIT).await?;
@@ -345,17 +349,6 @@ impl ShardTask {
 /// Returns the backoff for follower retries.
 pub(super) fn backoff() -> Backoff {
     Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD)
-}
-
-/// Returns the batch size limit per shard, in bytes, when the node runs `following` shard tasks. Pure.
-fn share_of(following: usize) -> u32 {
-    u32::try_from(NODE_BYTES / 2 / following.max(1)).unwrap_or(u32::MAX).clamp(BATCH_BYTES_MIN, BATCH_BYTES)
-}
-
-/// Returns the maximum operations per batch: the index setting if set, otherwise the cluster setting.
-fn operations_max(state: &ClusterState, uuid: &IndexUuid) -> u32 {
-    let own = state.index_by_uuid(uuid).and_then(|index| INDEX_OPS_BATCH_SIZE.explicit(&index.settings));
-    own.unwrap_or_else(|| OPS_BATCH_SIZE.get(state))
 }
 
 /// Writes a batch. If a hold falls inside the batch, writes up to the hold and waits before writing the rest.
@@ -377,17 +370,6 @@ async fn apply(
     Ok(())
 }
 
-/// Checks that the leader sent consecutive sequence numbers starting at `from`.
-fn check_order(operations: &[LoggedOperation], from: SeqNo) -> Result<()> {
-    for (expected, operation) in (from.0..).zip(operations) {
-        if operation.seq_no.0 != expected {
-            let detail = format!("the leader sent [{}]", operation.seq_no);
-            return Err(Error::HistoryMismatch { seq_no: expected, detail });
-        }
-    }
-    Ok(())
-}
-
 /// Whether trying again cannot help.
 fn is_fatal(error: &Error) -> bool {
     !error.is_retryable()
@@ -398,36 +380,6 @@ fn is_fatal(error: &Error) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tandem_engine::shard::LoggedKind;
-
-    fn operation(seq_no: i64) -> LoggedOperation {
-        LoggedOperation {
-            seq_no: SeqNo(seq_no),
-            op_term: PrimaryTerm(1),
-            mapping_version: 0,
-            operation_id: 0,
-            version: 1,
-            id: "a".into(),
-            routing: None,
-            fresh: false,
-            kind: LoggedKind::Delete,
-        }
-    }
-
-    #[test]
-    fn a_gap_a_repeat_or_another_beginning_is_refused() {
-        assert!(check_order(&[operation(3), operation(4)], SeqNo(3)).is_ok());
-        assert!(check_order(&[operation(3), operation(5)], SeqNo(3)).is_err());
-        assert!(check_order(&[operation(3), operation(3)], SeqNo(3)).is_err());
-        assert!(check_order(&[operation(4)], SeqNo(3)).is_err());
-    }
-
-    #[test]
-    fn many_followers_share_the_memory_of_their_node() {
-        assert_eq!([0, 1, 16].map(share_of), [BATCH_BYTES; 3]);
-        assert_eq!(share_of(64), BATCH_BYTES / 4);
-        assert_eq!(share_of(100_000), BATCH_BYTES_MIN);
-    }
 
     #[test]
     fn only_what_cannot_pass_pauses() {

@@ -1,12 +1,40 @@
-//! Synchronous followers.
+//! Synchronous followers: who counts in the writes of an index, and how that changes.
+//!
+//! On the leader, the cluster manager (`manager`) collects reports from the primaries (`questions`), takes decisions (`decide`) and commits
+//! them. The write path reads only the committed state. A follower keeps a note of its part, and asks before it stops or gives up a copy
+//! (`follower`, answered by `serve`).
 
+mod decide;
+mod follower;
+mod manager;
 pub mod questions;
+mod serve;
+pub mod settings;
+mod status;
 
-use super::CcrServices;
+pub(super) use follower::{check_promote, check_stop, delete_rule, drop_note, give_up_copy, keep_note, put_rule};
+pub use manager::start;
+pub use serve::answer_follower;
+pub(super) use serve::check_group;
+pub use status::PartStatus;
+pub(super) use status::{group_status, noted_json, parts, status_of};
+
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use tandem_cluster::Command;
+use tandem_cluster::command::synchronous::SynchronousCommand;
+use tandem_common::Action;
+use tandem_common::env::clock::Instant;
+
+const ACTION: Action = Action("internal:indices/replication/synchronous");
 
 /// What this node keeps in memory about synchronous followers.
 #[derive(Default)]
-pub struct SynchronousMemory {}
+pub struct SynchronousMemory {
+    /// On the cluster manager: since when it has seen each awaited part, by the part's epoch.
+    awaited: Mutex<BTreeMap<u64, Instant>>,
+}
 
-/// Starts the background tasks.
-pub fn start(_services: &CcrServices) {}
+fn command(command: SynchronousCommand) -> Command {
+    Command::Synchronous(Box::new(command))
+}

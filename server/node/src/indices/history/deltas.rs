@@ -45,7 +45,7 @@ pub async fn compare(services: &Services, context: &Context, request: wire::Comp
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(VALIDATE))? {
         return calls.compare_history(request, context.remaining()).await;
     }
-    let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
+    let shard = shard_of(services, context, request.shard.as_ref()).await?;
     let (theirs, end) = (read_lineage(&request.lineage)?, SeqNo(request.max_seq_no));
     Ok(compared(&shard.history(), &theirs, end))
 }
@@ -80,7 +80,7 @@ async fn pin(services: &Services, context: &Context, request: wire::BeginDeltaRe
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))? {
         return calls.begin_delta(request, context.remaining()).await;
     }
-    let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
+    let shard = shard_of(services, context, request.shard.as_ref()).await?;
     let pinned = services.indices.pinned_deltas();
     pinned.check_room()?;
     let lineage = read_lineage(&request.lineage)?;

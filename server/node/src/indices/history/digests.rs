@@ -35,7 +35,7 @@ pub async fn pin(services: &Services, context: &Context, request: wire::PinSearc
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))? {
         return calls.pin_searcher(request, context.remaining()).await;
     }
-    let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
+    let shard = shard_of(services, context, request.shard.as_ref()).await?;
     shard.refresh().await?;
     let searcher = shard.searcher();
     let (checkpoint, history_id) = (searcher.checkpoint.0, shard.history().history.to_string());

@@ -77,7 +77,7 @@ async fn pin(services: &Services, context: &Context, request: wire::BeginRequest
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))? {
         return calls.begin(request, context.remaining()).await;
     }
-    let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
+    let shard = shard_of(services, context, request.shard.as_ref()).await?;
     let id = &request.lease_id;
     if shard.leases().iter().any(|lease| lease.id == *id) {
         shard.remove_lease(id).await?;

@@ -13,7 +13,7 @@ use tandem_proto::history as wire;
 /// The permission to learn that an index exists, and what it is.
 pub(crate) const VALIDATE: &str = "indices:admin/plugins/replication/index/setup/validate";
 /// The permission to read operations and to have them retained.
-pub(super) const CHANGES: &str = "indices:data/read/plugins/replication/changes";
+pub(crate) const CHANGES: &str = "indices:data/read/plugins/replication/changes";
 /// The permission to read the files or documents of a shard.
 pub(super) const FILE_CHUNK: &str = "indices:data/read/plugins/replication/file_chunk";
 /// The permission to read templates, ingest pipelines, stored scripts and policies.

@@ -16,7 +16,7 @@ pub async fn renew(services: &Services, context: &Context, request: wire::RenewL
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(CHANGES))? {
         return calls.renew_lease(request, context.remaining()).await;
     }
-    let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
+    let shard = shard_of(services, context, request.shard.as_ref()).await?;
     let retaining = SeqNo(request.retaining_seq_no);
     match shard.renew_lease(&request.lease_id, retaining, &request.lease_source).await {
         Err(Error::RetentionLeaseNotFound { .. }) if shard.history().lowest_retained <= retaining => {
@@ -38,7 +38,7 @@ pub async fn remove(services: &Services, context: &Context, request: wire::Remov
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Release)? {
         return calls.remove_lease(request, context.remaining()).await;
     }
-    let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
+    let shard = shard_of(services, context, request.shard.as_ref()).await?;
     match shard.remove_lease(&request.lease_id).await {
         Err(Error::RetentionLeaseNotFound { .. }) => Ok(()),
         other => other,

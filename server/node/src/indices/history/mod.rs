@@ -1,12 +1,13 @@
 //! Serves a shard's history to replicas and followers: the files of a pinned commit, operations and retention leases.
 //!
 //! - *What it is*: the serving side, with one function per RPC.
-//! - *Types to know*: [`pins::Pins`].
+//! - *Types to know*: [`pins::Pins`], [`confirmations::ShardFollowers`].
 //! - **Invariants**: only operations at or below the global checkpoint leave the shard. A retention lease is on disk before it is
 //!   acknowledged.
 //! - *How it fails*: with distinct errors for history that is not retained, a history mismatch and a missing index.
 //! - *How it is tested*: with two clusters.
 
+pub mod confirmations;
 pub mod deltas;
 pub mod digests;
 pub mod files;
@@ -16,16 +17,23 @@ pub mod operations;
 mod pins;
 pub mod reads;
 pub mod remote_delta;
+pub mod stream;
+mod window;
 
 use crate::action::Services;
 use guard::Need;
 use std::sync::Arc;
+use std::time::Duration;
 use tandem_cluster::ClusterState;
 use tandem_cluster::state::IndexState;
 use tandem_cluster::transport::HistoryCalls;
+use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, Subject, ids};
 use tandem_engine::shard::IndexShard;
 use tandem_proto::history as wire;
+
+/// How long a request waits for a primary that has started but is not active yet.
+const ACTIVATION_WAIT: Duration = Duration::from_secs(5);
 
 /// Checks the caller's permission. Then returns a client for forwarding the request, if the shard's primary is on another node.
 /// Requests from nodes of this cluster are never forwarded, because those nodes do their own routing.
@@ -58,8 +66,21 @@ fn pinned_for<T>((key, value): (super::ShardKey, T), shard: Option<&wire::ShardR
     Ok(value)
 }
 
+/// As [`active_shard`], but waits for a primary that the cluster state already shows as started on this node.
+#[tandem_common::boxed]
+async fn shard_of(services: &Services, context: &Context, shard: Option<&wire::ShardRef>) -> Result<Arc<IndexShard>> {
+    match active_shard(&services.indices, &services.cluster.state(), shard) {
+        Err(Error::ShardNotReady { .. }) => {}
+        found => return found,
+    }
+    let waiting = Context { deadline: context.deadline.min(clock::now() + ACTIVATION_WAIT), ..context.clone() };
+    // The second look reports why the wait has failed.
+    services.indices.serving(&waiting, &shard_key(shard)).await.ok();
+    active_shard(&services.indices, &services.cluster.state(), shard)
+}
+
 /// Returns the active local primary of the shard in a request, looked up by index UUID.
-fn shard_of(indices: &super::IndicesService, state: &ClusterState, shard: Option<&wire::ShardRef>) -> Result<Arc<IndexShard>> {
+fn active_shard(indices: &super::IndicesService, state: &ClusterState, shard: Option<&wire::ShardRef>) -> Result<Arc<IndexShard>> {
     let shard = shard.ok_or_else(|| Error::illegal_argument("the shard is missing"))?;
     let uuid = ids::IndexUuid(shard.index_uuid.clone());
     let Some(index) = state.index_by_uuid(&uuid) else {

@@ -1,7 +1,7 @@
 //! Serves operations from a sequence number on, but only if both translogs agree on the operation before it.
 
 use super::guard::{self, CHANGES, Need};
-use super::{elsewhere, shard_key, shard_of};
+use super::{active_shard, elsewhere, shard_key, shard_of};
 use crate::action::Services;
 use std::time::Duration;
 use tandem_cluster::ClusterState;
@@ -32,25 +32,39 @@ async fn serve(services: &Services, context: &Context, request: wire::ReadOperat
         let relayed = wire::ReadOperationsRequest { relayed: true, ..request };
         return calls.read_operations(relayed, context.remaining()).await;
     }
-    let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
-    let from = SeqNo(request.from_seq_no);
-    if from < SeqNo(0) {
-        return Err(Error::illegal_argument(format!("no operation has the sequence number [{from}]")));
-    }
-    let check = |shard: &IndexShard| {
-        check_match(&shard.history(), from, request.previous_op_term.map(PrimaryTerm), &HistoryId(request.history_id.clone()))
-    };
-    check(&shard)?;
+    let shard = shard_of(services, context, request.shard.as_ref()).await?;
+    check_position(&shard, &request)?;
     let wait = Duration::from_millis(u64::from(request.wait_millis)).min(WAIT_MAX);
     let news = wait_for_news(services, context, &request);
     let checkpoint = tokio::select! {
         biased;
-        checkpoint = shard.wait_global_checkpoint(from, wait) => checkpoint,
+        checkpoint = shard.wait_global_checkpoint(SeqNo(request.from_seq_no), wait) => checkpoint,
         () = news => shard.history().global_checkpoint,
     };
     // An index that was deleted meanwhile is reported as such. The shard only knows that it was closed.
-    let shard = shard_of(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
-    let began = clock::now();
+    let shard = active_shard(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
+    batch(services, context, &shard, &request, checkpoint).await
+}
+
+/// Checks that the shard's translog continues the caller's.
+pub(super) fn check_position(shard: &IndexShard, request: &wire::ReadOperationsRequest) -> Result<()> {
+    let from = SeqNo(request.from_seq_no);
+    if from < SeqNo(0) {
+        return Err(Error::illegal_argument(format!("no operation has the sequence number [{from}]")));
+    }
+    check_match(&shard.history(), from, request.previous_op_term.map(PrimaryTerm), &HistoryId(request.history_id.clone()))
+}
+
+/// Builds one response, without waiting for operations. `checkpoint` is the global checkpoint.
+#[tandem_common::boxed]
+pub(super) async fn batch(
+    services: &Services,
+    context: &Context,
+    shard: &IndexShard,
+    request: &wire::ReadOperationsRequest,
+    checkpoint: SeqNo,
+) -> Result<wire::ReadOperationsResponse> {
+    let (from, began) = (SeqNo(request.from_seq_no), clock::now());
     let mut operations = if checkpoint >= from && request.bytes_max > 0 {
         // The copies of this cluster do not queue behind followers.
         let _turn = match context.subject {
@@ -62,27 +76,35 @@ async fn serve(services: &Services, context: &Context, request: wire::ReadOperat
         Vec::new()
     };
     // Operations written since the shard forked to another history must not reach a follower of the old one.
-    check(&shard)?;
+    check_position(shard, request)?;
     if request.operations_max > 0 {
         operations.truncate(request.operations_max as usize);
     }
-    let stats = shard.stats();
+    let is_all = operations.last().map_or(from > checkpoint, |last| last.seq_no >= checkpoint);
+    let operations: Vec<wire::Operation> = operations.into_iter().map(to_wire).collect();
+    let bytes = bytes_of(&operations);
     let key = shard_key(request.shard.as_ref());
     if request.bytes_max > 0 {
-        let bytes = operations.iter().map(|operation| operation_bytes(operation) as u64).sum();
         services.indices.leader_reads().count(&key, operations.len() as u64, bytes, clock::now().saturating_duration_since(began));
     }
+    let behind = if is_all {
+        bytes
+    } else {
+        let stats = shard.stats();
+        bytes_behind(from, checkpoint, stats.history_operations, stats.history_bytes)
+    };
     // Read after the operations: whatever mapping they name is in a state at least as new as this one.
     let state = services.cluster.state();
     let index = state.index_by_uuid(&key.0);
     Ok(wire::ReadOperationsResponse {
-        operations: operations.into_iter().map(to_wire).collect(),
+        operations,
         global_checkpoint: checkpoint.0,
         mapping_version: index.map_or(0, |index| index.mapping.version),
         settings_version: index.map_or(0, |index| index.settings_version),
         aliases_version: index.map_or(0, |index| index.aliases_version),
-        history_id: shard.history().history.to_string(),
-        bytes_behind: bytes_behind(from, checkpoint, stats.history_operations, stats.history_bytes),
+        history_id: request.history_id.clone(),
+        bytes_behind: behind,
+        synchronous: None,
     })
 }
 
@@ -93,29 +115,29 @@ pub(crate) fn bytes_behind(from: SeqNo, checkpoint: SeqNo, operations: u64, byte
     u64::try_from(estimate).unwrap_or(u64::MAX)
 }
 
-/// The size of an operation, in bytes.
-fn operation_bytes(operation: &LoggedOperation) -> usize {
-    let source = match &operation.kind {
-        LoggedKind::Index { source } => source.len(),
-        LoggedKind::Delete => 0,
+/// The size of operations, in bytes.
+pub(crate) fn bytes_of(operations: &[wire::Operation]) -> u64 {
+    let size = |operation: &wire::Operation| {
+        operation.id.len() + operation.routing.as_ref().map_or(0, String::len) + operation.source.as_ref().map_or(0, bytes::Bytes::len)
     };
-    operation.id.len() + operation.routing.as_ref().map_or(0, String::len) + source
+    operations.iter().map(|operation| size(operation) as u64).sum()
 }
 
-/// Resolves once the index has newer metadata than the caller, is closed or is gone; never when that is not so until the
-/// deadline.
+/// Resolves once there is [news](has_news); never when that is not so until the deadline.
 async fn wait_for_news(services: &Services, context: &Context, request: &wire::ReadOperationsRequest) {
-    let uuid = shard_key(request.shard.as_ref()).0;
-    let is_news = |state: &ClusterState| {
-        let Some(index) = state.index_by_uuid(&uuid) else { return Some(()) };
-        let newer = index.mapping.version > request.mapping_version
-            || request.settings_version.is_some_and(|known| index.settings_version > known)
-            || request.aliases_version.is_some_and(|known| index.aliases_version > known);
-        (newer || index.state == IndexState::Close).then_some(())
-    };
-    if services.cluster.wait_for(context, is_news).await.is_none() {
+    if services.cluster.wait_for(context, |state| has_news(state, request).then_some(())).await.is_none() {
         std::future::pending().await
     }
+}
+
+/// Whether the index has newer metadata than the caller, is closed or is gone.
+pub(super) fn has_news(state: &ClusterState, request: &wire::ReadOperationsRequest) -> bool {
+    state.index_by_uuid(&shard_key(request.shard.as_ref()).0).is_none_or(|index| {
+        index.mapping.version > request.mapping_version
+            || request.settings_version.is_some_and(|known| index.settings_version > known)
+            || request.aliases_version.is_some_and(|known| index.aliases_version > known)
+            || index.state == IndexState::Close
+    })
 }
 
 /// Whether the record before `from` is the same in both logs. Pure.

@@ -6,6 +6,7 @@ use super::reader::{Host, Reader, free};
 use super::registry::{Kind, ReaderContext};
 use super::remote::{self, Clusters};
 use crate::action::read::copies::{self, Preference};
+use crate::action::read::replicated::{self, Unconfirmed};
 use crate::action::read::shards::{self, Target};
 use crate::action::read::{local_query, lookups};
 use crate::action::{IndexNames, Services};
@@ -86,6 +87,9 @@ impl Drop for Opened {
 #[tandem_common::boxed]
 pub(crate) async fn open(services: &Services, context: &Context, request: OpenRequest) -> Result<Opened> {
     let (local, remotes) = remote::split(services, &request.indices.names);
+    if context.followers.reads && !remotes.is_empty() {
+        return Err(replicated::not_for_remotes());
+    }
     let part = |names| OpenRequest { indices: IndexNames { names, options: request.indices.options }, ..request.clone() };
     let has_local = !local.is_empty() || remotes.is_empty();
     let here = has_local
@@ -128,6 +132,7 @@ pub(super) async fn open_in_cluster(services: &Services, context: &Context, requ
     let preference = Preference::parse(request.preference.as_deref())?;
     let owner = Requester::of(services, context, remote_user).map(|requester| requester.owner());
     let (request, preference, owner) = (&request, &preference, &owner);
+    let unconfirmed = Unconfirmed::among(&services.cluster.state(), context, targets.iter().map(|target| (&target.index, target.shard)));
     let opening = shards::in_slice(targets, request.slice.as_ref()).into_iter().map(|(target, position)| async move {
         let shard = OpenShard {
             kind: request.kind,
@@ -143,7 +148,15 @@ pub(super) async fn open_in_cluster(services: &Services, context: &Context, requ
         let opened = shard.open_any(services, context, &target, preference).await;
         opened.map_err(|error| shards::failure(services, target.index.name.clone(), target.shard, error))
     });
-    Ok(join_all(opening).await)
+    let outcomes = join_all(opening).await;
+    match unconfirmed.wait(services, context, None).await {
+        Ok(()) => Ok(outcomes),
+        Err(error) => {
+            // Frees the contexts.
+            drop(Opened::new(services, context, outcomes));
+            Err(error)
+        }
+    }
 }
 
 /// The request for one context.

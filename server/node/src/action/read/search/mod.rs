@@ -20,6 +20,7 @@ pub(super) use merge::Merge;
 pub(super) use query::query_reader;
 
 use super::contexts::{self, Kind, OpenRequest, Reader};
+use super::replicated::{self, Unconfirmed};
 use super::{lookups, permission, point_in_time};
 use crate::action::admin::search_pipelines;
 use crate::action::monitor::slow_log::SlowSearch;
@@ -80,7 +81,18 @@ pub(super) async fn run(services: &Services, context: &Context, request: SearchR
     if let Some(id) = source.pit.as_ref().map(|pit| pit.id.clone()) {
         // The cache holds results of the current searcher only.
         source.request_cache = Some(false);
-        let response = on_readers(services, context, &request, source, &point_in_time::readers_of(&id)?, &[]).await?;
+        let readers = point_in_time::readers_of(&id)?;
+        let response = on_readers(services, context, &request, source, &readers, &[]).await?;
+        // The setting of an index was obeyed when the point in time was opened.
+        if context.followers.reads {
+            if readers.iter().any(|reader| reader.host.cluster.is_some()) {
+                return Err(replicated::not_for_remotes());
+            }
+            let state = services.cluster.state();
+            let shards = readers.iter().filter_map(|reader| Some((state.indices.get(&reader.index)?, reader.shard)));
+            let unconfirmed = Unconfirmed::among(&state, context, shards);
+            unconfirmed.wait(services, context, None).await?;
+        }
         return Ok(SearchResponse { pit_id: Some(id), ..response });
     }
     if request.scroll.is_some()

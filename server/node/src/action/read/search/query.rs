@@ -7,6 +7,7 @@ use crate::action::Services;
 use crate::action::read::contexts::{ContextAnswer, Queried, Reader, Step};
 use crate::action::read::copies::{self, Preference};
 use crate::action::read::phases::{self, Asking, Found, Keep, Snapshot};
+use crate::action::read::replicated::Unconfirmed;
 use crate::action::read::{can_match, permission, shards};
 use futures::future::join_all;
 use std::collections::BTreeMap;
@@ -103,13 +104,17 @@ impl Search<'_> {
             restrictions.extend(restriction.map(|restriction| (index.name.clone(), restriction)));
         }
         let restrictions = &restrictions;
+        let unconfirmed =
+            Unconfirmed::among(&services.cluster.state(), context, targets.iter().map(|target| (&target.index, target.shard)));
         let running = targets.into_iter().map(|mut target| async move {
             let index = target.index.name.clone();
             target.source = boosts.apply(&target.source, &index);
             let found = phases::query_any(asking, &target, restrictions.get(&index)).await?;
             Ok(ShardResult { source: boosts.apply(source, &index), index, shard: target.shard, found })
         });
-        Ok(join_all(running).await)
+        let outcomes = join_all(running).await;
+        unconfirmed.wait(services, context, None).await?;
+        Ok(outcomes)
     }
 
     async fn query_readers(&self, source: &Arc<SearchSource>, readers: &[Reader], failures: &[ShardFailure]) -> Result<Vec<Outcome>> {

@@ -1,0 +1,119 @@
+//! The loop on the cluster manager that brings the parts of followers in line with the settings, the rules and what the primaries report.
+
+use super::decide::{Case, Decision};
+use super::questions::{Goal, reports};
+use super::{ACTION, command};
+use crate::ccr::CcrServices;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tandem_cluster::command::synchronous::{SetFollowerPart, SynchronousCommand};
+use tandem_cluster::state::IndexState;
+use tandem_cluster::state::synchronous::{FollowerIndex, FollowerPart, PartState};
+use tandem_cluster::{ClusterState, IndexMetadata};
+use tandem_common::env::clock;
+use tandem_common::settings::catalogue::ALONE_AFTER;
+use tandem_common::{Context, IndexUuid, Result};
+
+/// The pause between two rounds while a part depends on reports.
+const ROUND_PAUSE: Duration = Duration::from_millis(200);
+/// The least pause between two rounds, however often the cluster state changes.
+const PAUSE_MIN: Duration = Duration::from_millis(20);
+/// The pause otherwise. A node can become the cluster manager without a change of the state.
+const IDLE_PAUSE: Duration = Duration::from_secs(2);
+/// The most changes in one command.
+const CHANGES_MAX: usize = 256;
+
+/// Starts the background task.
+pub fn start(services: &CcrServices) {
+    let owned = services.clone();
+    services.tasks.spawn("synchronous-followers", async move {
+        let mut states = owned.cluster.watch();
+        loop {
+            let state = states.borrow_and_update().clone();
+            let mut pause = IDLE_PAUSE;
+            if owned.cluster.is_manager() && state.feature_level >= 5 {
+                pause = round(&owned, &state).await.unwrap_or_else(|error| {
+                    tracing::warn!(%error, "the parts of synchronous followers could not be changed");
+                    ROUND_PAUSE
+                });
+            }
+            drop(state);
+            if let Some(Err(_)) = clock::timeout(pause, states.changed()).await {
+                return;
+            }
+            clock::sleep(PAUSE_MIN).await;
+        }
+    });
+}
+
+/// Returns the case of the part `key`.
+pub(super) fn case<'a>(state: &'a ClusterState, index: &IndexMetadata, key: &'a str, wanted: Option<FollowerIndex>) -> Case<'a> {
+    let part = state.synchronous.parts.get(&index.uuid).and_then(|parts| parts.get(key));
+    Case { key, part, wanted, alone_after: ALONE_AFTER.get(&index.settings), shards: index.shards.len() }
+}
+
+/// Takes one step for every part. Returns the pause before the next round.
+#[tandem_common::boxed]
+async fn round(services: &CcrServices, state: &ClusterState) -> Result<Duration> {
+    let context = Context::background(ACTION);
+    if state.obsolete_synchronous() != (Vec::new(), Vec::new()) {
+        services.cluster.submit(&context, command(SynchronousCommand::Prune)).await?;
+        return Ok(ROUND_PAUSE);
+    }
+    let mut parts: Vec<(&IndexMetadata, String, Option<FollowerIndex>)> = Vec::new();
+    let mut goals: BTreeMap<IndexUuid, Goal> = BTreeMap::new();
+    for index in state.indices.values() {
+        let mut wanted = state.synchronous_followers(index);
+        let keys: BTreeSet<String> = wanted.keys().chain(state.synchronous.parts_of(&index.uuid).map(|(key, _)| key)).cloned().collect();
+        for key in keys {
+            let wanted = wanted.remove(&key);
+            if let Some(goal) = case(state, index, &key, wanted.clone()).goal().filter(|_| index.state == IndexState::Open) {
+                goals.entry(index.uuid.clone()).and_modify(|other| *other = goal.max(*other)).or_insert(goal);
+            }
+            parts.push((&**index, key, wanted));
+        }
+    }
+    let goals: Vec<(IndexUuid, Goal)> = goals.into_iter().collect();
+    let reports = reports(services, &context, state, &goals).await;
+    let mut changes = Vec::new();
+    let mut before = std::mem::take(&mut *services.synchronous.awaited.lock());
+    for (index, key, wanted) in parts {
+        let case = case(state, index, &key, wanted);
+        let mut awaited_for = Duration::ZERO;
+        if let Some(part) = case.part.filter(|part| part.state == PartState::Awaited) {
+            let since = before.remove(&part.epoch).unwrap_or_else(clock::now);
+            services.synchronous.awaited.lock().insert(part.epoch, since);
+            awaited_for = clock::now().saturating_duration_since(since);
+        }
+        let next = match case.decide(reports.get(&index.uuid).map(Vec::as_slice).unwrap_or_default(), awaited_for) {
+            Decision::Keep => continue,
+            Decision::Set(next, follower) => Some((next, follower)),
+            Decision::Remove => None,
+        };
+        if changes.len() < CHANGES_MAX {
+            log(index, &key, case.part, next.as_ref().map(|(next, _)| *next));
+            changes.push(SetFollowerPart {
+                index: index.uuid.clone(),
+                cluster: key.clone(),
+                epoch: case.part.map(|part| part.epoch),
+                next,
+            });
+        }
+    }
+    if !changes.is_empty() {
+        services.cluster.submit(&context, command(SynchronousCommand::SetFollowerParts(changes))).await?;
+    }
+    Ok(if goals.is_empty() { IDLE_PAUSE } else { ROUND_PAUSE })
+}
+
+fn log(index: &IndexMetadata, key: &str, part: Option<&FollowerPart>, next: Option<PartState>) {
+    let (index, follower) = (&index.name, part.map_or(key, |part| part.shown(key)));
+    match (part.map(|part| part.state), next) {
+        (Some(PartState::Complete), Some(PartState::Alone)) => {
+            tracing::warn!(index, follower, "a synchronous follower does not confirm; writes are acknowledged without it");
+        }
+        (Some(PartState::Awaited), Some(PartState::Complete)) => tracing::info!(index, follower, "a synchronous follower is complete"),
+        (_, None) => tracing::info!(index, follower, "a follower is no longer synchronous"),
+        _ => {}
+    }
+}

@@ -1,0 +1,120 @@
+//! On the leader: serves the requests of follower clusters about their part in its writes.
+
+use super::command;
+use crate::action::Services;
+use crate::action::admin::publish::publish;
+use crate::ccr::names;
+use crate::indices::history::guard::{CHANGES, Follower};
+use crate::indices::history::stream::part_to_wire;
+use tandem_cluster::ClusterState;
+use tandem_cluster::command::synchronous::{SetFollowerPart, SynchronousCommand};
+use tandem_cluster::state::FollowRule;
+use tandem_cluster::state::groups::Group;
+use tandem_cluster::state::synchronous::{FollowerIndex, PartState, SynchronousRule};
+use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
+use tandem_common::{Context, Error, IndexUuid, Result, Subject};
+use tandem_proto::history as wire;
+use tandem_proto::history::change_synchronous_request::Change;
+
+/// The most bytes in the names and patterns of a rule.
+const RULE_BYTES_MAX: usize = 8 << 10;
+/// How often giving up a copy is tried while the cluster manager changes the part, too.
+const ATTEMPTS_MAX: usize = 8;
+
+/// Checks that the follower of a group may make writes wait, if it asks to.
+///
+/// # Errors
+/// `plugins.replication.leader.may_hold_writes` does not name it.
+pub(in crate::ccr) fn check_group(state: &ClusterState, group: &Group) -> Result<()> {
+    let known = state.groups.get(&group.name).filter(|known| known.peer.uuid == group.peer.uuid && known.options.synchronous);
+    let was_promoted_here = known.is_some_and(|known| known.promotions > 0);
+    if !group.options.synchronous || was_promoted_here { Ok(()) } else { require_may_hold(state, &group.peer.uuid, &group.peer.name) }
+}
+
+fn require_may_hold(state: &ClusterState, uuid: &str, name: &str) -> Result<()> {
+    if state.may_hold_writes(uuid, name) {
+        return Ok(());
+    }
+    Err(Error::Forbidden { reason: format!("[FORBIDDEN] cluster [{name}/{uuid}] is not among [{MAY_HOLD_WRITES}] of its leader") })
+}
+
+/// Makes the change that a follower asks for, if any, and returns the part of its index.
+///
+/// # Errors
+/// The follower lacks a permission, or the change is not committed.
+#[tandem_common::boxed]
+pub async fn answer_follower(
+    services: &Services,
+    context: &Context,
+    request: wire::ChangeSynchronousRequest,
+) -> Result<wire::ChangeSynchronousResponse> {
+    let index = request.index.unwrap_or_default();
+    let Subject::RemoteCluster { uuid, name } = &context.subject else {
+        return Err(Error::illegal_argument("only a follower cluster has a part in writes"));
+    };
+    let (cluster_uuid, cluster_name) = (uuid.clone(), name.clone());
+    // What a cluster asks about its own part needs no role: it must be able to leave after its role is withdrawn.
+    let caller = Follower::of(services, context, &index.role, &[])?;
+    let follower = FollowerIndex { cluster_uuid, cluster_name, index: String::new(), index_uuid: request.follower_index_uuid };
+    let leader = IndexUuid(index.index_uuid);
+    match request.change {
+        Some(Change::PutRule(rule)) => {
+            let rule = checked(rule)?;
+            require_may_hold(&services.cluster.state(), uuid, name)?;
+            caller.require(CHANGES, &rule.pattern)?;
+            let rule = SynchronousRule { cluster_uuid: uuid.clone(), cluster_name: name.clone(), rule };
+            // Once the rule is acknowledged, a write without a warning must be one that has waited, on any node.
+            publish(services, context, command(SynchronousCommand::PutRule(Box::new(rule)))).await?;
+        }
+        Some(Change::DeleteRule(rule)) => {
+            let key = SynchronousRule::key_of(uuid, &rule);
+            if services.cluster.read_index(context).await?.synchronous.rules.contains_key(&key) {
+                services.cluster.submit(context, command(SynchronousCommand::DeleteRule(key))).await?;
+            }
+        }
+        Some(Change::GiveUp(true)) => give_up(services, context, &leader, &follower).await?,
+        Some(Change::GiveUp(false)) | None => drop(services.cluster.read_index(context).await?),
+    }
+    Ok(wire::ChangeSynchronousResponse { part: services.cluster.state().synchronous.part_of(&leader, &follower).map(part_to_wire) })
+}
+
+fn checked(rule: wire::FollowerRule) -> Result<FollowRule> {
+    let wire::FollowerRule { name, pattern, excludes, follower_pattern } = rule;
+    let texts = [&name, &pattern].into_iter().chain(&excludes).chain(&follower_pattern);
+    if texts.map(|text| text.len() + 1).sum::<usize>() > RULE_BYTES_MAX {
+        return Err(Error::illegal_argument(format!("a synchronous rule can have at most [{RULE_BYTES_MAX}] bytes")));
+    }
+    let reasons: Vec<String> = std::iter::once(&pattern).chain(&excludes).flat_map(|text| names::pattern_violations(text)).collect();
+    if !reasons.is_empty() {
+        return Err(Error::ActionRequestValidation { reasons });
+    }
+    Ok(FollowRule { name, pattern, excludes, follower_pattern, ..FollowRule::default() })
+}
+
+/// Stops waiting for a follower index. It joins again once it has been copied anew.
+#[tandem_common::boxed]
+async fn give_up(services: &Services, context: &Context, leader: &IndexUuid, follower: &FollowerIndex) -> Result<()> {
+    let mut state = services.cluster.read_index(context).await?;
+    for _ in 0..ATTEMPTS_MAX {
+        let Some(index) = state.index_by_uuid(leader) else { return Ok(()) };
+        let held = state.synchronous.parts_of(leader).filter(|(_, part)| part.state.holds_writes() && part.follower.is(follower));
+        let changes: Vec<SetFollowerPart> = held
+            .map(|(key, part)| SetFollowerPart {
+                index: leader.clone(),
+                cluster: key.clone(),
+                epoch: Some(part.epoch),
+                next: Some((PartState::Joining, part.follower.clone())),
+            })
+            .collect();
+        if changes.is_empty() {
+            // Another index of that cluster may be the one that counts.
+            if state.is_follower_complete(index, &follower.cluster_uuid) {
+                return Ok(());
+            }
+            return services.cluster.wait_until_no_heir(context, &index.name, &follower.cluster_uuid).await;
+        }
+        tracing::warn!(index = index.name, follower = follower.cluster_name, "a synchronous follower gives up its copy");
+        state = services.cluster.submit(context, command(SynchronousCommand::SetFollowerParts(changes))).await?;
+    }
+    Err(Error::Timeout { reason: "the part of the follower keeps changing".into() })
+}

@@ -1,0 +1,302 @@
+//! What follower clusters have confirmed to the primaries of this node, and how long writes have waited for them.
+//!
+//! This is only in memory, and belongs to one opening of a store in one history. A new primary knows of no confirmation.
+
+use super::super::ShardKey;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tandem_cluster::state::synchronous::{FollowerIndex, FollowerPart};
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::{Error, HistoryId, Result, SeqNo};
+use tandem_engine::shard::IndexShard;
+use tokio::sync::watch;
+
+/// How often a synchronous follower sends a message when it has nothing to confirm.
+pub(crate) const HEARTBEAT: Duration = Duration::from_secs(1);
+/// A synchronous follower that sends nothing for this long counts as disconnected.
+const SILENCE_MAX: Duration = Duration::from_secs(3);
+/// The most follower indices of one shard.
+const LINKS_MAX: usize = 1_024;
+
+/// The followers of each local primary.
+#[derive(Default)]
+pub struct Confirmations(Mutex<BTreeMap<ShardKey, Entry>>);
+
+struct Entry {
+    shard: Weak<IndexShard>,
+    history: HistoryId,
+    followers: Arc<ShardFollowers>,
+}
+
+/// The followers of one primary.
+#[derive(Debug, Default)]
+pub struct ShardFollowers {
+    links: watch::Sender<Vec<Link>>,
+    /// May be locked while `links` is borrowed, but not the other way round.
+    waits: Mutex<Waits>,
+}
+
+/// The latest stream of one follower index. It stays when the stream ends, because what was confirmed is still on disk.
+#[derive(Clone, Debug)]
+pub(crate) struct Link {
+    pub(crate) follower: FollowerIndex,
+    pub(crate) confirmed: SeqNo,
+    pub(crate) is_open: bool,
+    /// When its last message arrived.
+    pub(crate) heard: Instant,
+    /// Tells this stream from earlier ones of the same follower.
+    stream: u64,
+}
+
+/// A follower that is waited for.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Awaited<'a> {
+    /// A synchronous follower, with the key of its part.
+    Part(&'a str, &'a FollowerPart),
+    /// Any index in the cluster with this name or UUID.
+    Cluster(&'a str),
+    /// Any follower.
+    Any,
+}
+
+#[derive(Debug, Default)]
+struct Waits {
+    /// By the key of a part: when a request first found it disconnected.
+    missed: BTreeMap<String, Instant>,
+    /// By the key of a part: the oldest and the newest unconfirmed operation that a write has waited for, and since when.
+    unconfirmed: BTreeMap<String, [(SeqNo, Instant); 2]>,
+    figures: WaitFigures,
+}
+
+/// The waits of writes for followers. A write is the part of one request that goes to one shard.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WaitFigures {
+    /// Writes that wait now.
+    pub waiting: u64,
+    /// Waits that have ended.
+    pub count: u64,
+    /// How long those took together.
+    pub time: Duration,
+}
+
+impl Confirmations {
+    /// Returns the followers of a local primary.
+    pub(crate) fn of(&self, shard: &Arc<IndexShard>) -> Arc<ShardFollowers> {
+        let (key, history) = ((shard.shard_id().index_uuid.clone(), shard.shard_id().shard), shard.history().history);
+        let mut shards = self.0.lock();
+        if let Some(entry) = shards.get(&key).filter(|entry| entry.shard.as_ptr() == Arc::as_ptr(shard) && entry.history == history) {
+            return Arc::clone(&entry.followers);
+        }
+        let followers = Arc::<ShardFollowers>::default();
+        shards.retain(|_, entry| entry.shard.strong_count() > 0);
+        // A late caller with a closed copy must not displace the copy that has replaced it.
+        if !shard.is_closed() {
+            shards.insert(key, Entry { shard: Arc::downgrade(shard), history, followers: Arc::clone(&followers) });
+        }
+        followers
+    }
+}
+
+impl Awaited<'_> {
+    /// Whether the confirmations of a link count.
+    pub(crate) fn counts(&self, link: &Link) -> bool {
+        match self {
+            Awaited::Part(_, part) if part.state.holds_writes() => link.follower.is(&part.follower),
+            Awaited::Part(cluster, _) | Awaited::Cluster(cluster) => link.follower.is_in(cluster),
+            Awaited::Any => true,
+        }
+    }
+
+    /// Returns the highest sequence number that it has confirmed.
+    pub(crate) fn confirmed(&self, links: &[Link]) -> SeqNo {
+        links.iter().filter(|link| self.counts(link)).map(|link| link.confirmed).max().unwrap_or(SeqNo::NONE)
+    }
+
+    /// Whether it has a stream. Only synchronous followers send heartbeats.
+    fn is_connected(&self, links: &[Link]) -> bool {
+        let is_heard = |link: &Link| !matches!(self, Awaited::Part(..)) || elapsed(link.heard) < SILENCE_MAX;
+        links.iter().any(|link| self.counts(link) && link.is_open && is_heard(link))
+    }
+
+    /// Returns its name for an error.
+    pub(crate) fn name(&self) -> &str {
+        match self {
+            Awaited::Part(key, part) => part.shown(key),
+            Awaited::Cluster(cluster) => cluster,
+            Awaited::Any => "*",
+        }
+    }
+}
+
+fn elapsed(since: Instant) -> Duration {
+    clock::now().saturating_duration_since(since)
+}
+
+impl ShardFollowers {
+    /// Returns a receiver that wakes at each message of a follower.
+    pub(crate) fn watch(&self) -> watch::Receiver<Vec<Link>> {
+        self.links.subscribe()
+    }
+
+    /// Registers a stream in place of earlier ones of the same follower. What they have confirmed no longer counts.
+    ///
+    /// # Errors
+    /// The shard has too many followers.
+    pub(super) fn connect(self: &Arc<Self>, follower: FollowerIndex, confirmed: SeqNo) -> Result<Connection> {
+        let mut stream = None;
+        self.links.send_modify(|links| {
+            let next = links.iter().map(|link| link.stream + 1).max().unwrap_or(0);
+            let is_full = links.len() >= LINKS_MAX;
+            links.retain(|link| !link.follower.is(&follower) && (link.is_open || !is_full));
+            if links.len() < LINKS_MAX {
+                links.push(Link { follower, confirmed, is_open: true, heard: clock::now(), stream: next });
+                stream = Some(next);
+            }
+        });
+        let stream = stream.ok_or_else(|| Error::Rejected { reason: format!("[{LINKS_MAX}] indices follow this shard already") })?;
+        Ok(Connection { followers: Arc::clone(self), stream })
+    }
+
+    /// Returns for how long a follower has been known to be disconnected, or `None` if it is connected. For a synchronous follower this
+    /// counts from the first request that missed it, otherwise from `began`.
+    pub(crate) fn missed_for(&self, awaited: Awaited<'_>, links: &[Link], began: Instant) -> Option<Duration> {
+        if awaited.is_connected(links) {
+            return None;
+        }
+        let heard = links.iter().filter(|link| awaited.counts(link)).map(|link| link.heard).max();
+        let Awaited::Part(key, _) = awaited else { return Some(elapsed(heard.map_or(began, |heard| heard.max(began)))) };
+        let mut waits = self.waits.lock();
+        let missed = waits.missed.entry(key.to_owned()).or_insert_with(clock::now);
+        if heard.is_some_and(|heard| heard > *missed) {
+            *missed = clock::now();
+        }
+        Some(elapsed(*missed))
+    }
+
+    /// Records that a write waits for the part `key` to confirm `seq_no`.
+    pub(crate) fn note_unconfirmed(&self, key: &str, seq_no: SeqNo, confirmed: SeqNo) {
+        let new = (seq_no, clock::now());
+        let mut waits = self.waits.lock();
+        let Some([oldest, newest]) = waits.unconfirmed.get_mut(key) else {
+            waits.unconfirmed.insert(key.to_owned(), [new, new]);
+            return;
+        };
+        if oldest.0 <= confirmed {
+            *oldest = if newest.0 > confirmed { *newest } else { new };
+        }
+        if newest.0 < seq_no {
+            *newest = new;
+        }
+    }
+
+    /// Returns for how long an operation has been unconfirmed by the part `key`, also if its client has given up.
+    pub(crate) fn unconfirmed_for(&self, key: &str, confirmed: SeqNo) -> Option<Duration> {
+        let waits = self.waits.lock();
+        waits.unconfirmed.get(key)?.iter().find(|(seq_no, _)| *seq_no > confirmed).map(|(_, since)| elapsed(*since))
+    }
+
+    /// Counts a waiting write until the guard is dropped.
+    pub(crate) fn waiting(&self) -> Waiting<'_> {
+        self.waits.lock().figures.waiting += 1;
+        Waiting { followers: self, began: clock::now() }
+    }
+
+    /// Returns the statistics of waits.
+    pub(crate) fn figures(&self) -> WaitFigures {
+        self.waits.lock().figures
+    }
+}
+
+/// An open stream. Dropping it marks the follower as disconnected.
+pub(super) struct Connection {
+    followers: Arc<ShardFollowers>,
+    stream: u64,
+}
+
+impl Connection {
+    /// Records a message of the follower.
+    pub(super) fn confirm(&self, confirmed: SeqNo) {
+        self.change(|link| (link.confirmed, link.heard) = (link.confirmed.max(confirmed), clock::now()));
+    }
+
+    fn change(&self, change: impl FnOnce(&mut Link)) {
+        self.followers.links.send_if_modified(|links| links.iter_mut().find(|link| link.stream == self.stream).map(change).is_some());
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        self.change(|link| link.is_open = false);
+    }
+}
+
+/// A guard that counts one waiting write.
+pub(crate) struct Waiting<'a> {
+    followers: &'a ShardFollowers,
+    began: Instant,
+}
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        let figures = &mut self.followers.waits.lock().figures;
+        figures.waiting -= 1;
+        figures.count += 1;
+        figures.time += elapsed(self.began);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tandem_cluster::state::synchronous::PartState;
+
+    fn west(index_uuid: &str) -> FollowerIndex {
+        FollowerIndex { cluster_uuid: "w".into(), cluster_name: "west".into(), index: "i".into(), index_uuid: index_uuid.into() }
+    }
+
+    fn confirmed(followers: &ShardFollowers, awaited: Awaited<'_>) -> i64 {
+        awaited.confirmed(&followers.links.borrow()).0
+    }
+
+    #[test]
+    fn a_new_stream_begins_with_what_it_says_itself() {
+        let followers = Arc::<ShardFollowers>::default();
+        let old = followers.connect(west("a"), SeqNo(3)).unwrap();
+        old.confirm(SeqNo(9));
+        let new = followers.connect(west("a"), SeqNo(5)).unwrap();
+        old.confirm(SeqNo(12));
+        drop(old);
+        assert_eq!(confirmed(&followers, Awaited::Any), 5);
+        assert!(Awaited::Any.is_connected(&followers.links.borrow()));
+        drop(new);
+        assert_eq!(confirmed(&followers, Awaited::Cluster("west")), 5);
+        assert!(!Awaited::Any.is_connected(&followers.links.borrow()));
+    }
+
+    #[test]
+    fn another_index_of_the_cluster_does_not_stand_in_for_a_complete_follower() {
+        let followers = Arc::<ShardFollowers>::default();
+        let _other = followers.connect(west("b"), SeqNo(7)).unwrap();
+        let part = |state, uuid| FollowerPart { state, follower: west(uuid), ..FollowerPart::default() };
+        assert_eq!(confirmed(&followers, Awaited::Part("west", &part(PartState::Complete, "a"))), -1);
+        assert_eq!(confirmed(&followers, Awaited::Part("west", &part(PartState::Complete, ""))), -1);
+        assert_eq!(confirmed(&followers, Awaited::Part("west", &part(PartState::Complete, "b"))), 7);
+        assert_eq!(confirmed(&followers, Awaited::Part("west", &part(PartState::Alone, "a"))), 7);
+        assert_eq!(confirmed(&followers, Awaited::Cluster("south")), -1);
+    }
+
+    #[test]
+    fn a_wait_counts_until_its_operation_is_confirmed() {
+        let followers = ShardFollowers::default();
+        assert!(followers.unconfirmed_for("west", SeqNo(0)).is_none());
+        followers.note_unconfirmed("west", SeqNo(3), SeqNo(0));
+        followers.note_unconfirmed("west", SeqNo(5), SeqNo(0));
+        assert!(followers.unconfirmed_for("west", SeqNo(4)).is_some());
+        assert!(followers.unconfirmed_for("west", SeqNo(5)).is_none());
+        followers.note_unconfirmed("west", SeqNo(8), SeqNo(4));
+        assert_eq!(followers.waits.lock().unconfirmed["west"].map(|(seq_no, _)| seq_no.0), [5, 8]);
+    }
+}

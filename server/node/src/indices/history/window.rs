@@ -1,0 +1,88 @@
+//! The flow control of a stream of operations: what is under way, and how much more may be sent. Pure.
+
+use std::collections::VecDeque;
+use tandem_proto::history as wire;
+
+/// The most batches that are under way in one stream.
+pub(super) const BATCHES_MAX: usize = 256;
+
+/// The batches that were sent, and that the follower has not taken yet.
+#[derive(Debug, Default)]
+pub(super) struct Window(VecDeque<Sent>);
+
+#[derive(Clone, Copy, Debug)]
+struct Sent {
+    last: i64,
+    bytes: u64,
+    operations: u64,
+}
+
+/// What a follower allows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Credit {
+    taken: i64,
+    bytes_max: u32,
+    operations_max: u32,
+}
+
+impl Credit {
+    pub(super) fn of(request: &wire::FollowRequest) -> Self {
+        Self { taken: request.taken, bytes_max: request.bytes_max, operations_max: request.operations_max }
+    }
+}
+
+impl Window {
+    /// Records a batch that ends at `last`.
+    pub(super) fn sent(&mut self, last: i64, bytes: u64, operations: usize) {
+        self.0.push_back(Sent { last, bytes, operations: operations as u64 });
+    }
+
+    /// Whether the follower has taken everything.
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns the most bytes and operations of the next batch, or `None` while more than half of the window is in use. So a follower that
+    /// is behind gets large batches.
+    pub(super) fn room(&mut self, credit: Credit) -> Option<(u32, u32)> {
+        while self.0.front().is_some_and(|sent| sent.last <= credit.taken) {
+            self.0.pop_front();
+        }
+        let left = |max: u32, used: u64| u32::try_from(used).ok().filter(|used| *used <= max / 2).map(|used| max - used);
+        let bytes = left(credit.bytes_max, self.0.iter().map(|sent| sent.bytes).sum())?;
+        let operations = match credit.operations_max {
+            0 => 0,
+            max => left(max, self.0.iter().map(|sent| sent.operations).sum())?,
+        };
+        (bytes > 0 && self.0.len() < BATCHES_MAX).then_some((bytes, operations))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_window_closes_when_it_is_half_full_and_opens_as_batches_are_taken() {
+        let credit = |taken| Credit { taken, bytes_max: 100, operations_max: 16 };
+        let mut window = Window::default();
+        assert_eq!(window.room(credit(-1)), Some((100, 16)));
+        window.sent(1, 30, 2);
+        assert_eq!(window.room(credit(-1)), Some((70, 14)));
+        window.sent(2, 30, 1);
+        assert_eq!(window.room(credit(0)), None);
+        assert_eq!(window.room(credit(1)), Some((70, 15)));
+        window.sent(10, 1, 8);
+        assert_eq!(window.room(credit(1)), None);
+        assert_eq!(window.room(Credit { operations_max: 0, ..credit(1) }), Some((69, 0)));
+        assert_eq!(window.room(Credit { bytes_max: 0, ..credit(10) }), None);
+        assert!(window.is_empty());
+    }
+
+    #[test]
+    fn tiny_batches_are_bounded_by_their_number() {
+        let mut window = Window::default();
+        (0..BATCHES_MAX as i64).for_each(|last| window.sent(last, 1, 1));
+        assert_eq!(window.room(Credit { taken: -1, bytes_max: u32::MAX, operations_max: 0 }), None);
+    }
+}
