@@ -6,6 +6,7 @@ use crate::action::admin::publish::publish;
 use crate::ccr::names;
 use crate::indices::history::guard::{CHANGES, Follower};
 use crate::indices::history::stream::part_to_wire;
+use std::time::Duration;
 use tandem_cluster::ClusterState;
 use tandem_cluster::command::synchronous::{SetFollowerPart, SynchronousCommand};
 use tandem_cluster::state::FollowRule;
@@ -18,6 +19,8 @@ use tandem_proto::history::change_synchronous_request::Change;
 
 /// The most bytes in the names and patterns of a rule.
 const RULE_BYTES_MAX: usize = 8 << 10;
+/// How long the deletion of a rule waits for its indices to be released. Paused followers do not answer, and are not released.
+const RELEASE_WAIT: Duration = Duration::from_secs(3);
 /// How often giving up a copy is tried while the cluster manager changes the part, too.
 const ATTEMPTS_MAX: usize = 8;
 
@@ -66,12 +69,7 @@ pub async fn answer_follower(
             // Once the rule is acknowledged, a write without a warning must be one that has waited, on any node.
             publish(services, context, command(SynchronousCommand::PutRule(Box::new(rule)))).await?;
         }
-        Some(Change::DeleteRule(rule)) => {
-            let key = SynchronousRule::key_of(uuid, &rule);
-            if services.cluster.read_index(context).await?.synchronous.rules.contains_key(&key) {
-                services.cluster.submit(context, command(SynchronousCommand::DeleteRule(key))).await?;
-            }
-        }
+        Some(Change::DeleteRule(rule)) => delete_rule(services, context, uuid, &rule).await?,
         Some(Change::GiveUp(true)) => give_up(services, context, &leader, &follower).await?,
         Some(Change::GiveUp(false)) | None => drop(services.cluster.read_index(context).await?),
     }
@@ -89,6 +87,23 @@ fn checked(rule: wire::FollowerRule) -> Result<FollowRule> {
         return Err(Error::ActionRequestValidation { reasons });
     }
     Ok(FollowRule { name, pattern, excludes, follower_pattern, ..FollowRule::default() })
+}
+
+/// Removes a rule, and gives the cluster manager time to remove its parts, so that the follower can stop its indices right afterwards.
+#[tandem_common::boxed]
+async fn delete_rule(services: &Services, context: &Context, cluster_uuid: &str, name: &str) -> Result<()> {
+    let key = SynchronousRule::key_of(cluster_uuid, name);
+    if !services.cluster.read_index(context).await?.synchronous.rules.contains_key(&key) {
+        return Ok(());
+    }
+    services.cluster.submit(context, command(SynchronousCommand::DeleteRule(key))).await?;
+    let is_released = |state: &ClusterState| {
+        let held = state.synchronous.parts.iter().filter(|(_, parts)| parts.contains_key(cluster_uuid));
+        let mut indices = held.filter_map(|(uuid, _)| state.index_by_uuid(uuid));
+        indices.all(|index| state.synchronous_followers(index).contains_key(cluster_uuid)).then_some(())
+    };
+    services.cluster.wait_for(&Context::with_timeout(Subject::Node, context.action, RELEASE_WAIT), is_released).await;
+    Ok(())
 }
 
 /// Stops waiting for a follower index. It joins again once it has been copied anew.

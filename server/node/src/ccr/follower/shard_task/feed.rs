@@ -230,8 +230,10 @@ impl<'a> Feed<'a> {
         // An index that has been promoted confirms nothing, which keeps its old leader from acknowledging.
         let may_confirm = self.task.entry().is_some() && (wanted <= 1 || 1 + self.shard.copies_in_sync().len() >= wanted);
         let mut cursors = self.cursors.lock();
-        if may_confirm {
-            cursors.confirmed = if planted::is(Bug::ConfirmedOnReceipt) { cursors.received } else { on_disk.min(cursors.received) };
+        if planted::is(Bug::ConfirmedOnReceipt) {
+            cursors.confirmed = cursors.received;
+        } else if may_confirm {
+            cursors.confirmed = on_disk.min(cursors.received);
         }
         wire::FollowRequest {
             confirmed: cursors.confirmed.0,

@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# Measures what a synchronous follower costs, beside an asynchronous one, with one node on each side. It takes under three minutes.
+#
+#   scripts/bench-synchronous.sh --tandem PATH [--only PART,…] [--seconds N] [--rounds N]
+#
+#   scripts/bench-synchronous.sh --tandem target/dist/tandem
+#
+# The parts are latency (single writes at round trips of 0, 10 and 60 ms), clients (64 clients of single writes at 0 ms) and bulk (bulk
+# loads at 60 ms). The distance is a proxy that holds bytes back. Leader, follower, proxy and load share the processors, and a rate
+# counts until the follower has the last document.
+set -euo pipefail
+if [[ $# -eq 0 ]]; then
+  sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2
+  exit 2
+fi
+exec python3 -B "$(dirname "${BASH_SOURCE[0]}")/bench_synchronous.py" "$@"
