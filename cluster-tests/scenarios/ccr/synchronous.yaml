@@ -40,7 +40,7 @@ scenarios:
       - do: GET /_plugins/_replication/sync-a/_followers
         status: 200
         match: {indices.sync-a.0.tandem.synchronous.unconfirmed_operations: 0, indices.sync-a.0.tandem.synchronous.alone_after: '-1'}
-        keys: {indices.sync-a.0.tandem.synchronous: [state, since, since_millis, confirmed, shards, unconfirmed_operations, waiting_writes, alone_after]}
+        keys: {indices.sync-a.0.tandem.synchronous: [state, since, since_millis, confirmed, shards, unconfirmed_operations, connected, waiting_writes, alone_after]}
       - {do: GET /_plugins/_replication/sync-a/_status, on: follower, within_seconds: 60, status: 200, match: {tandem.synchronous.state: complete, tandem.synchronous.confirmed: -1}}
       - {do: GET /sync-a/_settings, on: follower, status: 200, absent: [sync-a.settings.index.plugins.replication.leader]}
       - {do: GET /_prometheus/metrics, status: 200, raw: ['tandem_replication_synchronous_wait_seconds_count\{index="sync-a"\} 1', 'tandem_replication_synchronous_alone_total\{index="sync-a",follower_cluster="[^"]+"\} 0']}

@@ -94,7 +94,8 @@ impl Case<'_> {
     }
 
     fn holds_everywhere(&self, follower: &FollowerIndex, reports: &[ShardReport], holds: fn(&ShardReport, &LinkReport) -> bool) -> bool {
-        let on = |report: &ShardReport| report.links.iter().any(|link| link.is_open && link.follower.is(follower) && holds(report, link));
+        let on =
+            |report: &ShardReport| report.links.iter().any(|link| link.is_connected && link.follower.is(follower) && holds(report, link));
         reports.len() == self.shards && reports.iter().all(on)
     }
 }
@@ -116,7 +117,7 @@ mod tests {
             index: IndexUuid("u".into()),
             shard: 0,
             max_seq_no: SeqNo(5),
-            links: vec![LinkReport { follower: west("a"), confirmed: SeqNo(confirmed), is_open: true, has_answered }],
+            links: vec![LinkReport { follower: west("a"), confirmed: SeqNo(confirmed), is_connected: true, has_answered }],
             stalls: [("west".to_owned(), Duration::from_secs(stall_seconds))].into(),
             waits: WaitFigures::default(),
         }

@@ -62,7 +62,7 @@ pub struct ShardReport {
 pub(super) struct LinkReport {
     pub(super) follower: FollowerIndex,
     pub(super) confirmed: SeqNo,
-    pub(super) is_open: bool,
+    pub(super) is_connected: bool,
     /// Whether it has sent a message since the report was begun.
     pub(super) has_answered: bool,
 }
@@ -147,7 +147,7 @@ async fn report(services: &CcrServices, state: &ClusterState, uuid: &IndexUuid, 
     let link = |link: Link| LinkReport {
         has_answered: link.heard > began,
         confirmed: link.confirmed,
-        is_open: link.is_open,
+        is_connected: link.is_heard(),
         follower: link.follower,
     };
     (goal != Goal::Stalls || !stalls.is_empty()).then(|| ShardReport {

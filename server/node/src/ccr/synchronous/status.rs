@@ -24,6 +24,8 @@ pub struct PartStatus {
     pub part: FollowerPart,
     /// The setting `alone_after`; `None` for a strict index.
     pub alone_after: Option<Duration>,
+    /// Whether the follower is heard by each primary that responded.
+    pub is_connected: bool,
     /// For each primary that responded: the shard, what is confirmed, and the end of its translog.
     pub shards: Vec<(u32, i64, i64)>,
     /// The waits of the index's writes, for any follower, since its primaries were opened.
@@ -41,6 +43,7 @@ impl PartStatus {
         let mut shown = state_json(self.part.state, self.part.since_millis);
         add_confirmed(&mut shown, self.shards.iter().map(|(shard, confirmed, _)| (*shard, *confirmed)).collect());
         shown["unconfirmed_operations"] = self.shards.iter().map(|(_, confirmed, last)| (last - confirmed).max(0)).sum::<i64>().into();
+        shown["connected"] = self.is_connected.into();
         shown["waiting_writes"] = self.waits.waiting.into();
         shown["alone_after"] = self.alone_after.map_or_else(|| "-1".to_owned(), units::format_time).into();
         shown
@@ -75,9 +78,11 @@ pub(in crate::ccr) async fn parts(
     for index in indices {
         for (key, part) in state.synchronous.parts_of(&index.uuid) {
             let alone_after = ALONE_AFTER.get(&index.settings);
-            let mut status = PartStatus { key: key.clone(), part: part.clone(), alone_after, ..PartStatus::default() };
+            let mut status = PartStatus { key: key.clone(), part: part.clone(), alone_after, is_connected: true, ..PartStatus::default() };
             for report in reports.get(&index.uuid).into_iter().flatten() {
                 let confirmed = report.links.iter().filter(|link| status.is_of(&link.follower)).map(|link| link.confirmed.0).max();
+                let is_connected = report.links.iter().any(|link| link.is_connected && status.is_of(&link.follower));
+                status.is_connected &= is_connected;
                 status.shards.push((report.shard, confirmed.unwrap_or(-1), report.max_seq_no.0));
                 status.waits.waiting += report.waits.waiting;
                 status.waits.count += report.waits.count;

@@ -100,6 +100,13 @@ impl Confirmations {
     }
 }
 
+impl Link {
+    /// Whether the stream is open, and the heartbeats of a synchronous follower arrive.
+    pub(crate) fn is_heard(&self) -> bool {
+        self.is_open && elapsed(self.heard) < SILENCE_MAX
+    }
+}
+
 impl Awaited<'_> {
     /// Whether the confirmations of a link count.
     pub(crate) fn counts(&self, link: &Link) -> bool {
@@ -117,8 +124,7 @@ impl Awaited<'_> {
 
     /// Whether it has a stream. Only synchronous followers send heartbeats.
     fn is_connected(&self, links: &[Link]) -> bool {
-        let is_heard = |link: &Link| !matches!(self, Awaited::Part(..)) || elapsed(link.heard) < SILENCE_MAX;
-        links.iter().any(|link| self.counts(link) && link.is_open && is_heard(link))
+        links.iter().any(|link| self.counts(link) && if matches!(self, Awaited::Part(..)) { link.is_heard() } else { link.is_open })
     }
 
     /// Returns its name for an error.
