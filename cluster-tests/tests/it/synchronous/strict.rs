@@ -46,7 +46,6 @@ fn a_promoted_follower_keeps_its_old_leader_from_acknowledging_until_a_person_ac
     let pair = Pair::start("fenced", &Shape::default());
     let (east, west) = (pair.east.any(), pair.west.any());
     west.must(400, "POST", &format!("{CCR}/w/_stop"), Some(&json!({})));
-    west.must(400, "DELETE", "/w", None);
     let report = pair.promote();
     assert!(report.to_string().contains("\"state\":\"complete\""), "{report}");
     west.must(201, "PUT", "/w/_doc/new", Some(&json!({"n": 2})));

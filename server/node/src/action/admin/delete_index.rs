@@ -35,16 +35,8 @@ pub(crate) fn refuse_wildcards(services: &Services, names: &[String]) -> Result<
     Ok(())
 }
 
-/// Fails if a block keeps the index from being deleted, or its leader counts on it.
+/// Fails if a block keeps the index from being deleted.
 pub(crate) fn refuse_blocked(state: &ClusterState, index: &IndexMetadata) -> Result<()> {
     let blocks = state.metadata_blocks(index).into_iter().filter(|block| ![ALLOW_DELETE_BLOCK, DISK_BLOCK].contains(&block.id)).collect();
-    resolve::refuse_blocked(&index.name, blocks)?;
-    let noted = state.synchronous.noted.get(&index.uuid).filter(|_| !state.is_leader_index(index));
-    if noted.is_some_and(|noted| noted.state.holds_writes() && !noted.is_given_up) {
-        return Err(Error::illegal_argument(format!(
-            "writes on the leader wait for index [{}]; end synchronous replication and stop following first",
-            index.name
-        )));
-    }
-    Ok(())
+    resolve::refuse_blocked(&index.name, blocks)
 }
