@@ -42,7 +42,9 @@ impl Unconfirmed {
     #[tandem_common::boxed]
     async fn ask_primaries(&self, services: &Services, context: &Context, shown: Option<SeqNo>) -> Result<()> {
         services.cluster.state().require_feature_level(5, "[consistency=replicated]")?;
-        let context = &Context { deadline: context.deadline.max(clock::now() + WAIT_MIN), ..context.clone() };
+        // The deadline of a search is later than its `timeout`.
+        let limit = context.remaining().min(context.timeout).max(WAIT_MIN);
+        let context = &Context { deadline: clock::now() + limit, ..context.clone() };
         // The translog of a deposed primary may end before what was read.
         let state = if shown.is_some() { services.cluster.state() } else { services.cluster.read_index(context).await? };
         let mut asked = Vec::with_capacity(self.0.len());

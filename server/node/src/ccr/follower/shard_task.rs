@@ -203,8 +203,8 @@ impl ShardTask {
             if !batch.operations.is_empty() {
                 self.refuse_blocked()?;
                 apply(shard, batch.operations, batch.leader_checkpoint, progress).await.inspect_err(|_| progress.count_failed_write())?;
-                feed.applied();
             }
+            feed.applied();
             applied.notify_one();
         }
     }
