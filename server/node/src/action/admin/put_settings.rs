@@ -80,7 +80,7 @@ pub(crate) async fn commit(services: &Services, context: &Context, update: Updat
     // Primaries check the write blocks too, so the next write needs every node to know that one was lifted. Likewise, no node may answer
     // the next request without its followers.
     let is_for_all_nodes = (update.changes.has_below("index.blocks") && services.cluster.state().feature_level >= 4)
-        || [SYNCHRONOUS_FOLLOWERS.key, READ_CONSISTENCY.key].iter().any(|key| update.changes.get(key).is_some());
+        || update.changes.iter().any(|(key, _)| [SYNCHRONOUS_FOLLOWERS.key, READ_CONSISTENCY.key].contains(&key));
     if is_for_all_nodes {
         return publish(services, context, Command::UpdateIndexSettings(update)).await;
     }

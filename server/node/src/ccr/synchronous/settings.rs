@@ -28,7 +28,8 @@ pub async fn update(
     update: UpdateIndexSettings,
     accept_data_loss: bool,
 ) -> Result<Acknowledged> {
-    if [SYNCHRONOUS_FOLLOWERS.key, ALONE_AFTER.key].iter().all(|key| update.changes.get(key).is_none()) {
+    let names_followers = changes(&update, SYNCHRONOUS_FOLLOWERS.key);
+    if !names_followers && !changes(&update, ALONE_AFTER.key) {
         return put_settings::commit(services, context, update).await;
     }
     let state = services.cluster.read_index(context).await?;
@@ -48,7 +49,7 @@ pub async fn update(
             )));
         }
     }
-    let (uuids, names_followers) = (update.uuids.clone(), update.changes.get(SYNCHRONOUS_FOLLOWERS.key).is_some());
+    let uuids = update.uuids.clone();
     let acknowledged = put_settings::commit(services, context, update).await?;
     let removals = if names_followers { removals(&state, &services.cluster.state(), &uuids) } else { Vec::new() };
     if removals.is_empty() {
@@ -58,16 +59,21 @@ pub async fn update(
     }
 }
 
+/// Whether an update sets or removes a setting.
+fn changes(update: &UpdateIndexSettings, key: &str) -> bool {
+    update.changes.iter().any(|(changed, _)| changed == key)
+}
+
 /// Returns the complete parts of strict indices that an update would remove, or allow to go on alone. Pure.
 fn weakened<'a>(state: &'a ClusterState, update: &UpdateIndexSettings) -> Vec<(&'a IndexMetadata, &'a str, &'a FollowerPart)> {
     let mut weakened = Vec::new();
     for index in update.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)).filter(|index| ALONE_AFTER.get(&index.settings).is_none())
     {
         let mut after = IndexMetadata::clone(index);
-        let changes = update.changes.iter().filter(|(key, _)| !update.preserve_existing || index.settings.get(key).is_none());
-        Arc::make_mut(&mut after.settings).apply(&changes.map(|(key, value)| (key.to_owned(), value.clone())).collect());
+        let applied = update.changes.iter().filter(|(key, _)| !update.preserve_existing || index.settings.get(key).is_none());
+        Arc::make_mut(&mut after.settings).apply(&applied.map(|(key, value)| (key.to_owned(), value.clone())).collect());
         let (wanted, is_strict) = (state.synchronous_followers(&after), ALONE_AFTER.get(&after.settings).is_none());
-        let is_removed = |key: &str| update.changes.get(SYNCHRONOUS_FOLLOWERS.key).is_some() && !wanted.contains_key(key);
+        let is_removed = |key: &str| changes(update, SYNCHRONOUS_FOLLOWERS.key) && !wanted.contains_key(key);
         for (key, part) in state.synchronous.parts_of(&index.uuid) {
             if part.state == PartState::Complete && (!is_strict || is_removed(key)) {
                 weakened.push((&**index, key.as_str(), part));
