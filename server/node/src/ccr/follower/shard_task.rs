@@ -8,7 +8,7 @@ mod feed;
 mod promoted;
 
 use super::super::status::{describe_request, lease_of, shard_ref};
-use super::super::{leader, roles, synchronous};
+use super::super::{leader, resync, roles, synchronous};
 use super::auto_pause::{self, Cause};
 use super::{delta, metadata};
 use crate::action::resolve;
@@ -91,7 +91,10 @@ impl ShardTask {
                 auto_pause::commit(&self.services, &self.index, self.epoch, Cause::Failed(self.number, &error)).await;
                 return;
             }
-            if clock::now().saturating_duration_since(began) > RETRY_MAX {
+            // A leader serves few resyncs at a time, and each may be short, so a shard that waits for its turn does not back off.
+            let waits_for_turn =
+                matches!(error, Error::Rejected { .. }) && self.entry().is_some_and(|(entry, _)| resync::waits(&entry, self.number));
+            if waits_for_turn || clock::now().saturating_duration_since(began) > RETRY_MAX {
                 backoff.reset();
             }
             let is_urgent = error.is_absence() && self.is_awaited();

@@ -132,7 +132,7 @@ impl Awaited<'_> {
         match self {
             Awaited::Part(key, part) => part.shown(key),
             Awaited::Cluster(cluster) => cluster,
-            Awaited::Any => "*",
+            Awaited::Any => "any",
         }
     }
 }
