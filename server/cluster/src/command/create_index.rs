@@ -69,6 +69,7 @@ impl CreateIndex {
             state.adopt_backing_index(&self.name);
         }
         allocate(state, facts, Scope::Index(&self.uuid));
+        super::synchronous::index_created(state, &self.name, facts);
         Ok(())
     }
 }

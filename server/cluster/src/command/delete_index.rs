@@ -37,6 +37,7 @@ impl DeleteIndex {
                 state.release_backing_index(&name);
             }
             state.routing.remove(uuid);
+            super::synchronous::forget_index(state, uuid);
         }
         Ok(())
     }

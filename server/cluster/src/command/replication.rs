@@ -3,6 +3,7 @@
 use super::delete_index::DeleteIndex;
 use super::shards::term_apart;
 use super::{CreateIndex, Facts, WantedDeltas};
+use crate::state::groups::Group;
 use crate::state::{ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState, UseRoles};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -89,11 +90,15 @@ pub(super) fn entry_of<'a>(state: &'a mut ClusterState, index: &str) -> Result<&
 
 impl StartReplication {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
-        if let Some(rule) = self.rule.as_ref().filter(|rule| !state.follow_rules.contains_key(*rule)) {
+        if let Some(rule) = self.rule.as_ref().filter(|rule| !state.all_follow_rules().any(|(key, _)| key == **rule)) {
             return Err(Error::IllegalState { reason: format!("the rule [{rule}] was deleted meanwhile") });
         }
         if let Some(old) = &self.replaces {
             return self.replace(old, state, facts);
+        }
+        let is_paused = |group: &&Arc<Group>| group.is_paused() && group.has_follower(&self.follower_index, &self.entry(0));
+        if let Some(group) = state.groups.values().find(is_paused) {
+            return Err(Error::IllegalState { reason: format!("replication group [{}] is paused", group.name) });
         }
         let epoch = match state.replications.get(&self.follower_index) {
             // A failed start that left no index does not block a new start.
@@ -106,6 +111,7 @@ impl StartReplication {
         }
         self.index.apply(state, facts)?;
         state.replications.insert(self.follower_index.clone(), Arc::new(self.entry(epoch)));
+        super::delay::begin_holding(state, &self.follower_index);
         Ok(())
     }
 
@@ -120,6 +126,7 @@ impl StartReplication {
         DeleteIndex { uuids: vec![old.clone()] }.apply(&mut changed)?;
         self.index.apply(&mut changed, facts)?;
         changed.replications.insert(self.follower_index.clone(), Arc::new(self.entry(epoch)));
+        super::delay::begin_holding(&mut changed, &self.follower_index);
         *state = changed;
         Ok(())
     }
@@ -204,6 +211,7 @@ impl ResumeReplication {
 impl StopReplication {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         let entry = Arc::clone(entry_of(state, &self.follower_index)?);
+        super::delay::stop_holding(state, &self.follower_index);
         state.replications.remove(&self.follower_index);
         let Some(index) = state.indices.get_mut(&self.follower_index).filter(|index| entry.follows(index)) else {
             return Ok(());

@@ -185,6 +185,9 @@ pub struct FollowRule {
     /// Who made the rule, if it keeps policies. They act with this user's permissions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<User>,
+    /// Whether the rule has asked the leader to acknowledge writes only when this cluster has them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub synchronous: bool,
 }
 
 /// Names or patterns of the leader's definitions that a rule mirrors.

@@ -2,6 +2,7 @@
 
 use super::CcrServices;
 use super::follower::metadata;
+use super::groups::refuse_member;
 use super::leader;
 use super::names;
 use super::overrides;
@@ -9,6 +10,7 @@ use super::resync;
 use super::roles;
 pub use super::status::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails, status};
 use super::status::{describe_request, lease_of, shard_ref};
+use super::synchronous;
 use crate::action::admin::create_index;
 use crate::action::ask::ask;
 use crate::action::questions::{NodeQuestion, figures};
@@ -115,7 +117,7 @@ pub(super) async fn ask_leader(
 }
 
 /// Builds the command that creates the follower index.
-fn new_follower(
+pub(super) fn new_follower(
     state: &ClusterState,
     request: &StartRequest,
     alias: String,
@@ -230,9 +232,22 @@ pub(super) fn entry_of<'a>(state: &'a ClusterState, index: &str) -> Result<&'a R
 /// Stops replication. The follower keeps its data and becomes a regular index with its own history. Works without the leader.
 ///
 /// # Errors
-/// No replication is in progress, or the index did not become writable in time (it still will).
+/// No replication is in progress; the index is in a group; its leader waits for it; it did not become writable in time (it still will).
 #[tandem_common::boxed]
 pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
+    let state = services.cluster.state();
+    resolve::refuse_read_only(&state)?;
+    // A failed start has no index, and only a stop clears it.
+    if entry_of(&state, index)?.state != ReplicationState::Failed {
+        refuse_member(&state, context, index, "_promote")?;
+    }
+    synchronous::check_stop(services, context, index).await?;
+    open(services, context, index).await
+}
+
+/// Turns a follower into a regular index, whatever its leader expects of it.
+#[tandem_common::boxed]
+pub(super) async fn open(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     let entry = entry_of(&state, index)?.clone();
@@ -249,11 +264,22 @@ pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Res
     };
     let after = services.cluster.submit(context, Command::StopReplication(command)).await?;
     let Some(follower) = follower else { return Ok(()) };
-    let is_reachable = !planted::is(Bug::LeaseLeftBehind) && release_leases(services, &state, &entry, &follower).await;
-    let opened = wait_open(services, context, &after, &follower).await;
+    finish_stop(services, context, (&state, &after), &entry, &follower).await
+}
+
+/// Releases the retention leases of a former follower and waits until it accepts writes. The states are those before and after the stop.
+pub(super) async fn finish_stop(
+    services: &CcrServices,
+    context: &Context,
+    (before, after): (&ClusterState, &ClusterState),
+    entry: &ReplicationEntry,
+    follower: &IndexMetadata,
+) -> Result<()> {
+    let is_reachable = !planted::is(Bug::LeaseLeftBehind) && release_leases(services, before, entry, follower).await;
+    let opened = wait_open(services, context, after, follower).await;
     if is_reachable {
         // A primary that had not yet seen the stop may have reacquired its lease.
-        release_leases(services, &state, &entry, &follower).await;
+        release_leases(services, before, entry, follower).await;
     }
     opened
 }
@@ -331,6 +357,7 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str, reaso
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     entry_of(&state, index)?;
+    refuse_member(&state, context, index, "_pause")?;
     let waiting = Context::with_timeout(context.subject.clone(), context.action, BOOTSTRAP_WAIT);
     let bootstrapped = |state: &ClusterState| state.indices.get(index).is_none_or(|found| found.was_whole()).then_some(());
     if services.cluster.wait_for(&waiting, bootstrapped).await.is_none() {
@@ -356,10 +383,12 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str, reaso
 #[tandem_common::boxed]
 pub async fn resume(services: &CcrServices, context: &Context, index: &str, force: bool) -> Result<()> {
     let state = services.cluster.state();
-    match way_on(services, context, &state, index, force).await? {
-        Some(command) => services.cluster.submit(context, Command::ResumeReplication(command)).await.map(|_| ()),
-        None => start_anew(services, context, entry_of(&state, index)?, index).await,
-    }
+    refuse_member(&state, context, index, "_resume")?;
+    let command = match way_on(services, context, &state, index, force).await? {
+        Some(command) => Command::ResumeReplication(command),
+        None => Command::StartReplication(Box::new(start_anew(services, context, entry_of(&state, index)?, index).await?)),
+    };
+    services.cluster.submit(context, command).await.map(|_| ())
 }
 
 /// Plans the resume of a paused follower. Returns the command with the delta resyncs it needs, or `None` if it needs a new bootstrap.
@@ -402,8 +431,8 @@ pub(super) async fn way_on(
     Ok(resync::plan(services, context, (state, entry, &described), &gone, force).await?.map(|deltas| command(deltas, None)))
 }
 
-/// Renews each shard's retention lease just above its global checkpoint. Returns the shards whose missing operations the leader no longer
-/// retains.
+/// Renews each shard's retention lease just above its confirmed checkpoint. Returns the shards whose missing operations the leader no
+/// longer retains.
 async fn take_leases(
     services: &CcrServices,
     context: &Context,
@@ -421,7 +450,7 @@ async fn take_leases(
         let node = primary.and_then(|copy| copy.node.clone());
         let copy = node.and_then(|node| figures.get(&(node, (follower.uuid.clone(), number))));
         let missing = || Error::UnavailableShards { reason: format!("[{index}][{number}] primary shard is not active") };
-        let checkpoint = SeqNo(copy.ok_or_else(missing)?.stats.global_checkpoint);
+        let checkpoint = SeqNo(copy.ok_or_else(missing)?.stats.confirmed());
         let (lease_id, lease_source) = lease_of(state, follower, number);
         let renewal = wire::RenewLeaseRequest {
             shard: Some(shard_ref(entry, number)),
@@ -437,8 +466,14 @@ async fn take_leases(
     Ok(gone)
 }
 
-/// Replaces the follower with a new bootstrap from the leader index, keeping the stored overrides.
-async fn start_anew(services: &CcrServices, context: &Context, entry: &ReplicationEntry, index: &str) -> Result<()> {
+/// Returns the command that replaces the follower with a new bootstrap from the leader index, keeping the stored overrides. A leader that
+/// counts on the old copy is told first.
+pub(super) async fn start_anew(
+    services: &CcrServices,
+    context: &Context,
+    entry: &ReplicationEntry,
+    index: &str,
+) -> Result<StartReplication> {
     let request = StartRequest {
         follower_index: index.to_owned(),
         leader_alias: Some(entry.leader_alias.clone()),
@@ -452,7 +487,8 @@ async fn start_anew(services: &CcrServices, context: &Context, entry: &Replicati
     let state = services.cluster.state();
     let mut command = new_follower(&state, &request, entry.leader_alias.clone(), entry.leader_index.clone(), answer, &described);
     command.replaces = Some(entry.follower_uuid.clone());
-    services.cluster.submit(context, Command::StartReplication(Box::new(command))).await.map(|_| ())
+    synchronous::give_up_copy(services, context, index).await?;
+    Ok(command)
 }
 
 /// Replaces the settings that override the leader's. They take effect as soon as replication is running.
@@ -466,6 +502,7 @@ pub async fn update(services: &CcrServices, context: &Context, index: &str, over
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     entry_of(&state, index)?;
+    refuse_member(&state, context, index, "")?;
     if let Some(follower) = state.indices.get(index) {
         // Validate the analyzers now: with invalid ones, the index would fail to reopen.
         let mut changed = Settings::clone(&follower.settings);

@@ -8,7 +8,7 @@ use super::api::{self, StartRequest};
 use super::bulk_tasks::{self, BulkTask};
 use super::questions::{CcrAnswer, CcrQuestion};
 use super::resync::{self, Obstacle};
-use super::{names, roles, stats, status};
+use super::{groups, names, roles, stats, status};
 use crate::action::ask::{FIGURES_LIMIT, ask};
 use crate::action::monitor::tasks::TaskId;
 use crate::action::{IndexNames, access};
@@ -256,6 +256,15 @@ fn name_taken(index: &str) -> String {
 /// Returns why the cluster state rules out the operation for an index. Pure.
 fn refusal(state: &ClusterState, verb: Verb, index: &str) -> Option<String> {
     let entry = state.replications.get(index);
+    if let Some(group) = state.group_of_follower(index).filter(|_| entry.is_some_and(|entry| entry.state != ReplicationState::Failed)) {
+        let instead = match verb {
+            Verb::Start => "_status",
+            Verb::Stop => "_promote",
+            Verb::Pause => "_pause",
+            Verb::Resume => "_resume",
+        };
+        return Some(groups::member_refusal(index, &group.name, instead).to_string());
+    }
     match (verb, entry.map(|entry| entry.state)) {
         (Verb::Start, None | Some(ReplicationState::Failed)) => None,
         (Verb::Start, Some(_)) => Some(name_taken(index)),

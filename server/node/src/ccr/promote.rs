@@ -5,8 +5,9 @@
 
 use super::CcrServices;
 use super::definitions::Lacks;
-use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, describe_request, status};
-use super::{api, names, roles};
+use super::groups::refuse_member;
+use super::status::{ShardStatus, SharedHistory, StatusDetails, ask_leader, describe_request, progress};
+use super::{api, names, roles, synchronous};
 use crate::action::questions::{ForkFigures, figures};
 use crate::action::{access, resolve};
 use std::time::Duration;
@@ -17,18 +18,18 @@ use tandem_common::planted::{self, Bug};
 use tandem_common::{Context, Error, Result};
 
 /// The polling interval while waiting for catch-up or for the promoted primaries.
-const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+pub(super) const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 /// How many indices are promoted at once.
 const AT_ONCE: usize = 8;
 /// How long to wait for the promoted primaries to become active before reporting the missing operations.
 const FORK_LIMIT: Duration = Duration::from_secs(10);
 /// How long an index may take to become writable.
-const OPEN_LIMIT: Duration = Duration::from_secs(30);
+pub(super) const OPEN_LIMIT: Duration = Duration::from_secs(30);
 
 /// How long a reachable leader may take to name the policy of an index.
 const POLICY_LIMIT: Duration = Duration::from_secs(1);
 /// The permission to promote an index.
-const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
+pub(super) const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
 
 /// A promote request.
 #[derive(Clone, Debug, Default)]
@@ -54,6 +55,8 @@ pub struct Promoted {
     pub shards: Vec<PromotedShard>,
     /// What the index needs and this cluster does not have.
     pub lacks: Lacks,
+    /// Whether the leader waited for this follower, as of the last contact; `None` if it never named it.
+    pub synchronous: Option<serde_json::Value>,
 }
 
 /// The checkpoints of one promoted shard.
@@ -125,36 +128,49 @@ fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>>
 }
 
 async fn promote_one(services: &CcrServices, context: &Context, index: &str, drain: Duration) -> Promoted {
-    let mut promoted = Promoted { index: index.to_owned(), ..Promoted::default() };
     let before = services.cluster.state();
+    if let Err(refusal) = refuse_member(&before, context, index, "_promote").and_then(|()| synchronous::check_promote(&before, index)) {
+        return Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() };
+    }
     let deadline = clock::now() + drain;
-    loop {
-        let details = match status(services, context, index).await {
-            Ok(found) => found.details.unwrap_or_default(),
-            Err(error) => {
-                tracing::warn!(index, %error, "how far a follower is cannot be told");
-                StatusDetails::default()
-            }
-        };
-        (promoted.leader_answered, promoted.shards) = seen(&details);
-        let runs = services.cluster.state().replications.get(index).is_some_and(|entry| entry.state == ReplicationState::Running);
-        let level = promoted.shards.iter().all(|shard| shard.missing() == 0);
-        if !runs || !promoted.leader_answered || level || clock::now() >= deadline {
-            break;
-        }
+    let mut promoted = observe(services, context, index).await;
+    while is_draining(&services.cluster.state(), &promoted) && clock::now() < deadline {
         clock::sleep(LOOK_INTERVAL).await;
+        promoted = observe(services, context, index).await;
     }
     let opening = Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
-    promoted.failure = api::stop(services, &opening, index).await.err();
-    if promoted.failure.is_none() && !planted::is(Bug::LossUnderstated) {
-        look_back(services, context, &before, &mut promoted).await;
-    }
-    if let Some(entry) = before.replications.get(index) {
-        let now = if promoted.leader_answered { leader_policy(services, &before, entry).await } else { None };
-        let (policy, state) = (now.or_else(|| entry.leader_policy.clone()).unwrap_or_default(), services.cluster.state());
-        promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
-    }
+    promoted.failure = api::open(services, &opening, index).await.err();
+    complete(services, context, &before, &mut promoted).await;
     promoted
+}
+
+/// Returns how far a follower and its leader are now.
+pub(super) async fn observe(services: &CcrServices, context: &Context, index: &str) -> Promoted {
+    let (leader_answered, shards) = seen(&progress(services, context, index).await.details.unwrap_or_default());
+    Promoted { index: index.to_owned(), leader_answered, shards, ..Promoted::default() }
+}
+
+/// Whether a follower lacks operations that it can still get.
+pub(super) fn is_draining(state: &ClusterState, seen: &Promoted) -> bool {
+    let runs = state.replications.get(&seen.index).is_some_and(|entry| entry.state == ReplicationState::Running);
+    runs && seen.leader_answered && seen.shards.iter().any(|shard| shard.missing() > 0)
+}
+
+/// Completes the report of an index after its promotion. `before` is a cluster state in which it still followed.
+pub(super) async fn complete(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
+    if promoted.failure.is_none() && !planted::is(Bug::LossUnderstated) {
+        look_back(services, context, before, promoted).await;
+    }
+    describe(services, before, promoted).await;
+}
+
+/// Adds what an index lacks in this cluster, and whether its leader waited for it.
+pub(super) async fn describe(services: &CcrServices, before: &ClusterState, promoted: &mut Promoted) {
+    let Some(entry) = before.replications.get(&promoted.index) else { return };
+    let now = if promoted.leader_answered { leader_policy(services, before, entry).await } else { None };
+    let (policy, state) = (now.or_else(|| entry.leader_policy.clone()).unwrap_or_default(), services.cluster.state());
+    promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
+    promoted.synchronous = synchronous::noted_json(before, &promoted.index);
 }
 
 /// Asks the leader for the policy of its index, which is empty if there is none.

@@ -128,7 +128,8 @@ pub(super) async fn examine(
     obstacle(services, context, &state, state.index(name)?, &Leader { alias, answer: &answer, index: &index, roles }).await
 }
 
-async fn obstacle(
+/// Returns the obstacle, if any, to making `here` follow `leader`.
+pub(super) async fn obstacle(
     services: &CcrServices,
     context: &Context,
     state: &ClusterState,
@@ -215,10 +216,20 @@ pub(super) async fn start(services: &CcrServices, context: &Context, request: &S
     if request.rule.is_some() {
         return Err(left_to_operator(&leader.index.name, name));
     }
+    let command = command(&state, here, request, leader)?;
+    services.cluster.submit(context, Command::FollowAgain(Box::new(command))).await.map(|_| ())
+}
+
+/// Builds the command that makes `here` follow `leader`, with which it shares history.
+///
+/// # Errors
+/// The overrides are invalid, or a field has conflicting types.
+pub(super) fn command(state: &ClusterState, here: &IndexMetadata, request: &StartRequest, leader: &Leader<'_>) -> Result<FollowAgain> {
+    let name = &here.name;
     overrides::check(&request.settings)?;
     // The new store holds documents from both indices, so their mappings must be compatible.
     here.mapping.merge(&leader.index.mapping.to_json(), &MappingRules::default())?;
-    let command = FollowAgain {
+    Ok(FollowAgain {
         follower_index: name.clone(),
         follower_uuid: here.uuid.clone(),
         leader_alias: leader.alias.to_owned(),
@@ -230,9 +241,8 @@ pub(super) async fn start(services: &CcrServices, context: &Context, request: &S
         metadata: metadata::sync(name, 1, leader.index, &request.settings, &here.settings),
         delta_id: rng::next_u64(),
         roles: request.roles.clone(),
-        leader_policy: leader_policy(&state, leader.answer),
-    };
-    services.cluster.submit(context, Command::FollowAgain(Box::new(command))).await.map(|_| ())
+        leader_policy: leader_policy(state, leader.answer),
+    })
 }
 
 /// Waits until a follower has no pending delta resync. Returns `false` on timeout.

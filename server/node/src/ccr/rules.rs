@@ -1,7 +1,7 @@
 //! Creates, pauses, deletes and lists auto-follow rules.
 
 use super::follower::kept;
-use super::{names, overrides, roles};
+use super::{names, overrides, roles, synchronous};
 use crate::action::{Services, access, resolve};
 use std::time::Duration;
 use tandem_cluster::Command;
@@ -40,6 +40,8 @@ pub struct RuleRequest {
     pub roles: Option<UseRoles>,
     /// The leader's pipelines, scripts and policies to replicate.
     pub kept: Kept,
+    /// Whether to ask the leader to acknowledge writes only when this cluster has them.
+    pub synchronous: bool,
 }
 
 /// Creates a rule.
@@ -48,7 +50,23 @@ pub struct RuleRequest {
 /// The request is invalid, the alias is unknown, a permission is missing, the leader is unreachable, or a rule of this name exists.
 #[tandem_common::boxed]
 pub async fn put(services: &Services, context: &Context, request: RuleRequest) -> Result<()> {
-    let mut rule = checked(request)?;
+    let (rule, _) = authorized(services, context, checked(request)?).await?;
+    if rule.synchronous && !services.cluster.state().follow_rules.contains_key(&rule.key()) {
+        synchronous::put_rule(services, context, &rule).await?;
+    }
+    match services.cluster.submit(context, Command::PutFollowRule(PutFollowRule { rule })).await {
+        Err(cause @ Error::AlreadyExists { .. }) => Err(Error::FollowRuleExists { cause: Box::new(cause) }),
+        other => other.map(|_| ()),
+    }
+}
+
+/// Checks a rule against the permissions of the caller in both clusters. Returns it as it is stored, and the leader's indices.
+#[tandem_common::boxed]
+pub(super) async fn authorized(
+    services: &Services,
+    context: &Context,
+    mut rule: FollowRule,
+) -> Result<(FollowRule, wire::WatchIndicesResponse)> {
     let state = services.cluster.state();
     rule.roles = roles::to_store(services, context, rule.roles.take())?;
     roles::require_start(services, context, rule.roles.as_ref(), &rule.renamed(&rule.pattern))?;
@@ -73,10 +91,7 @@ pub async fn put(services: &Services, context: &Context, request: RuleRequest) -
     resolve::refuse_read_only(&state)?;
     overrides::check(&rule.settings)?;
     context.warnings.extend(warnings(&rule.settings));
-    match services.cluster.submit(context, Command::PutFollowRule(PutFollowRule { rule })).await {
-        Err(cause @ Error::AlreadyExists { .. }) => Err(Error::FollowRuleExists { cause: Box::new(cause) }),
-        other => other.map(|_| ()),
-    }
+    Ok((rule, there))
 }
 
 /// Returns the request for all that a rule wants to know of its leader, to be answered at once.
@@ -108,7 +123,11 @@ pub async fn pause(services: &Services, context: &Context, request: RuleRequest,
 #[tandem_common::boxed]
 pub async fn delete(services: &Services, context: &Context, request: RuleRequest) -> Result<()> {
     let (leader_alias, name) = named(request)?;
-    resolve::refuse_read_only(&services.cluster.state())?;
+    let state = services.cluster.state();
+    resolve::refuse_read_only(&state)?;
+    if let Some(rule) = state.follow_rules.get(&FollowRule::key_of(&leader_alias, &name)).filter(|rule| rule.synchronous) {
+        synchronous::delete_rule(services, context, rule).await;
+    }
     services.cluster.submit(context, Command::DeleteFollowRule(DeleteFollowRule { leader_alias, name })).await.map(|_| ())
 }
 
@@ -134,7 +153,8 @@ fn named(request: RuleRequest) -> Result<(String, String)> {
 
 const MISSING: &str = "Missing connection or name in the request";
 
-fn checked(request: RuleRequest) -> Result<FollowRule> {
+/// Validates a request, and returns its rule. Pure.
+pub(super) fn checked(request: RuleRequest) -> Result<FollowRule> {
     let mut reasons = Vec::new();
     if request.leader_alias.is_none() || request.name.is_none() {
         reasons.push(MISSING.to_owned());
@@ -168,6 +188,7 @@ fn checked(request: RuleRequest) -> Result<FollowRule> {
             kept: request.kept,
             roles: request.roles,
             user: None,
+            synchronous: request.synchronous,
         }),
         _ => Err(Error::ActionRequestValidation { reasons }),
     }

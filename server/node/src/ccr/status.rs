@@ -2,10 +2,11 @@
 
 use super::CcrServices;
 use super::questions::{CcrAnswer, CcrQuestion};
-use super::roles;
+use super::{delay, roles, synchronous};
 use crate::action::ask::ask;
 use crate::indices::recovery::bootstrap;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::state::{CopyState, ReplicationEntry, ReplicationState, ShardDelta};
@@ -50,6 +51,12 @@ pub struct StatusDetails {
     pub lag: Option<Lag>,
     /// The current or last delta resync of each shard that has one.
     pub deltas: BTreeMap<u32, ShardDelta>,
+    /// The group of the index, if it is in one.
+    pub group: Option<String>,
+    /// `tandem.synchronous`, if the leader has named this follower.
+    pub synchronous: Option<Value>,
+    /// `tandem.delay`, if operations are held back.
+    pub delay: Option<Value>,
 }
 
 /// `syncing_details`.
@@ -141,9 +148,23 @@ pub struct Lag {
 /// None at present. If the leader is unreachable, the last known values are shown.
 #[tandem_common::boxed]
 pub async fn status(services: &CcrServices, context: &Context, index: &str) -> Result<ReplicationStatus> {
+    let (mut status, synchronous, delay) = tokio::join!(
+        progress(services, context, index),
+        synchronous::status_of(services, context, index),
+        delay::index_status(services, context, index)
+    );
+    if let Some(details) = &mut status.details {
+        (details.synchronous, details.delay) = (synchronous, delay);
+    }
+    Ok(status)
+}
+
+/// Returns the status of an index without the parts about synchronous writes and delays.
+#[tandem_common::boxed]
+pub(super) async fn progress(services: &CcrServices, context: &Context, index: &str) -> ReplicationStatus {
     let state = services.cluster.state();
     let Some(entry) = state.replications.get(index) else {
-        return Ok(ReplicationStatus { status: NOT_IN_PROGRESS, details: None });
+        return ReplicationStatus { status: NOT_IN_PROGRESS, details: None };
     };
     let mut details = StatusDetails {
         reason: entry.reason.clone(),
@@ -151,13 +172,14 @@ pub async fn status(services: &CcrServices, context: &Context, index: &str) -> R
         leader_index: entry.leader_index.clone(),
         follower_index: index.to_owned(),
         deltas: entry.deltas.clone(),
+        group: state.group_of_follower(index).map(|group| group.name.clone()),
         ..StatusDetails::default()
     };
     if entry.state != ReplicationState::Running {
-        return Ok(ReplicationStatus { status: entry.state.as_str(), details: Some(details) });
+        return ReplicationStatus { status: entry.state.as_str(), details: Some(details) };
     }
     let Some(follower) = state.indices.get(index).filter(|found| entry.follows(found)) else {
-        return Ok(ReplicationStatus { status: NOT_IN_PROGRESS, details: None });
+        return ReplicationStatus { status: NOT_IN_PROGRESS, details: None };
     };
     let asked = (0..follower.number_of_shards()).map(|shard| ask_status(services, context, &state, follower, shard));
     details.shards = futures::future::join_all(asked).await.into_iter().flatten().collect();
@@ -167,7 +189,7 @@ pub async fn status(services: &CcrServices, context: &Context, index: &str) -> R
         Some(ShardStatus::Bootstrapping { .. }) => "BOOTSTRAPPING",
     };
     summarize(&mut details);
-    Ok(ReplicationStatus { status, details: Some(details) })
+    ReplicationStatus { status, details: Some(details) }
 }
 
 /// The status of every follower by name, hidden and failed ones included.
@@ -259,13 +281,14 @@ pub(super) async fn shard_status(services: &CcrServices, name: &str, number: u32
     let waits = entry.deltas.get(&number).is_some_and(|delta| delta.wanted().is_some());
     if let Some((shard, _)) = services.indices.active_primary(&key).ok().filter(|_| !waits) {
         let history = shard.history();
-        let at = history.global_checkpoint;
+        // Under a delay the global checkpoint stays behind on purpose, so the lag counts what has been received.
+        let at = shard.confirmed_checkpoint();
         let place = SharedHistory { history: &history.history, last: at, op_term: history.lineage.op_term_at(at) };
         let answer = ask_leader(services, state, entry, number, place).await;
         let stats = shard.stats();
         let progress = services.follow_progress(&key).unwrap_or_default();
         let known = progress.get();
-        let follower_checkpoint = stats.global_checkpoint;
+        let follower_checkpoint = stats.confirmed();
         let last_heard = known.leader_checkpoint.map_or(-1, |checkpoint| checkpoint.0);
         let leader_checkpoint = answer.as_ref().map_or(last_heard, |answer| answer.global_checkpoint).max(follower_checkpoint);
         let operations = leader_checkpoint - follower_checkpoint;

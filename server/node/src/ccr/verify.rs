@@ -63,9 +63,15 @@ pub struct Difference {
 /// Compares every shard of a follower index.
 ///
 /// # Errors
-/// No replication is in progress, a shard is not active, or the leader does not respond.
+/// No replication is in progress, the index is in a group, a shard is not active, or the leader does not respond.
 #[tandem_common::boxed]
 pub async fn verify(services: &CcrServices, context: &Context, index: &str) -> Result<Vec<VerifiedShard>> {
+    super::groups::refuse_member(&services.cluster.state(), context, index, "_verify")?;
+    verify_index(services, context, index).await
+}
+
+/// As [`verify`], also for a member of a group.
+pub(super) async fn verify_index(services: &CcrServices, context: &Context, index: &str) -> Result<Vec<VerifiedShard>> {
     let state = services.cluster.state();
     super::api::entry_of(&state, index)?;
     let follower = state.index(index)?;

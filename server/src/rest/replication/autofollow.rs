@@ -1,6 +1,7 @@
 //! Auto-follow rules: `/_plugins/_replication/_autofollow`.
 
 use super::lifecycle::{required_fields_for, unread, use_roles};
+use crate::rest::fields::Field;
 use crate::rest::respond::Answer;
 use crate::rest::routes::Route;
 use crate::rest::{App, Call};
@@ -13,7 +14,7 @@ use tandem_node::ccr::rules::{self, RuleRequest};
 const CHANGE: &[&[&str]] = &[&["cluster_manager_timeout"]];
 const PATH: &str = "/_plugins/_replication/_autofollow";
 const PARSER: &str = "AutoFollowRequestParser";
-const ACTION: Action = Action("cluster:admin/plugins/replication/autofollow/update");
+pub(super) const ACTION: Action = Action("cluster:admin/plugins/replication/autofollow/update");
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
@@ -69,23 +70,33 @@ async fn list(app: App, _call: Call) -> Result<Answer> {
 fn read(call: &Call) -> Result<RuleRequest> {
     let mut request = RuleRequest::default();
     for field in required_fields_for(call, PARSER, "request body is required")? {
-        match (field.name.as_str(), &field.value) {
-            ("leader_alias", _) => request.leader_alias = Some(field.text(PARSER)?),
-            ("name", _) => request.name = Some(field.text(PARSER)?),
-            ("pattern", _) => request.pattern = Some(field.text(PARSER)?),
-            ("follower_index_pattern", _) => request.follower_pattern = Some(field.text(PARSER)?),
-            ("settings", Value::Object(_)) => request.settings = Settings::from_json(&field.value)?,
-            ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(call, &field, PARSER)?,
-            ("filters", Value::Object(filters)) => request.excludes = excludes(filters)?,
-            ("templates", names) => request.templates = texts("templates", Some(names))?,
-            ("pipelines", names) => request.kept.pipelines = texts("pipelines", Some(names))?,
-            ("scripts", names) => request.kept.scripts = texts("scripts", Some(names))?,
-            ("policies", names) => request.kept.policies = texts("policies", Some(names))?,
-            ("settings" | "use_roles" | "filters", _) => return Err(field.wrong_kind(PARSER)),
-            _ => return Err(field.unknown(PARSER)),
-        }
+        read_field(call, &field, PARSER, &mut request)?;
     }
     Ok(request)
+}
+
+/// Reads one field of a rule into `request`.
+///
+/// # Errors
+/// The field is unknown, or its value is of the wrong kind.
+pub(super) fn read_field(call: &Call, field: &Field, parser: &str, request: &mut RuleRequest) -> Result<()> {
+    match (field.name.as_str(), &field.value) {
+        ("leader_alias", _) => request.leader_alias = Some(field.text(parser)?),
+        ("name", _) => request.name = Some(field.text(parser)?),
+        ("pattern", _) => request.pattern = Some(field.text(parser)?),
+        ("follower_index_pattern", _) => request.follower_pattern = Some(field.text(parser)?),
+        ("settings", Value::Object(_)) => request.settings = Settings::from_json(&field.value)?,
+        ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(call, field, parser)?,
+        ("filters", Value::Object(filters)) => request.excludes = excludes(filters)?,
+        ("templates", names) => request.templates = texts("templates", Some(names))?,
+        ("pipelines", names) => request.kept.pipelines = texts("pipelines", Some(names))?,
+        ("scripts", names) => request.kept.scripts = texts("scripts", Some(names))?,
+        ("policies", names) => request.kept.policies = texts("policies", Some(names))?,
+        ("synchronous", _) => request.synchronous = field.bool(parser)?,
+        ("settings" | "use_roles" | "filters", _) => return Err(field.wrong_kind(parser)),
+        _ => return Err(field.unknown(parser)),
+    }
+    Ok(())
 }
 
 /// The patterns in `filters.exclude_index`; other filters are ignored.
@@ -96,7 +107,8 @@ pub(super) fn excludes(filters: &Map<String, Value>) -> Result<Vec<String>> {
     texts("exclude_index", filters.get("exclude_index"))
 }
 
-fn texts(field: &str, value: Option<&Value>) -> Result<Vec<String>> {
+/// Reads a name or a list of names.
+pub(super) fn texts(field: &str, value: Option<&Value>) -> Result<Vec<String>> {
     let wrong = || Error::XContentParse { reason: format!("[{field}] must be a list of names or patterns"), cause: None };
     match value {
         None | Some(Value::Null) => Ok(Vec::new()),
@@ -106,7 +118,7 @@ fn texts(field: &str, value: Option<&Value>) -> Result<Vec<String>> {
     }
 }
 
-fn rule_json(rule: &FollowRule) -> Value {
+pub(super) fn rule_json(rule: &FollowRule) -> Value {
     let mut body = json!({"name": rule.name, "leader_alias": rule.leader_alias, "pattern": rule.pattern});
     if let Some(pattern) = &rule.follower_pattern {
         body["follower_index_pattern"] = pattern.as_str().into();
@@ -125,6 +137,9 @@ fn rule_json(rule: &FollowRule) -> Value {
     }
     if let Some(roles) = &rule.roles {
         body["use_roles"] = json!({"leader_cluster_role": roles.leader, "follower_cluster_role": roles.follower});
+    }
+    if rule.synchronous {
+        body["synchronous"] = true.into();
     }
     if rule.paused {
         body["paused"] = true.into();

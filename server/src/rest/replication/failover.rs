@@ -14,7 +14,7 @@ use tandem_node::ccr::verify::{self, VerifiedShard};
 
 const PARSER: &str = "PromoteReplicationRequestParser";
 /// The default for `drain_timeout`: how long a promotion waits for the leader's remaining operations.
-const DRAIN: Duration = Duration::from_secs(30);
+pub(super) const DRAIN: Duration = Duration::from_secs(30);
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
@@ -62,7 +62,7 @@ fn read(call: &Call) -> Result<PromoteRequest> {
     Ok(request)
 }
 
-fn promoted_json(promoted: &[Promoted]) -> Value {
+pub(super) fn promoted_json(promoted: &[Promoted]) -> Value {
     let indices: Map<String, Value> = promoted.iter().map(|one| (one.index.clone(), one_json(one))).collect();
     let failed = promoted.iter().filter(|one| one.failure.is_some()).count();
     json!({"acknowledged": failed == 0, "promoted": promoted.len() - failed, "failed": failed, "indices": indices})
@@ -93,6 +93,9 @@ fn one_json(one: &Promoted) -> Value {
     if one.lacks != Lacks::default() {
         body["lacks"] = json!(one.lacks);
     }
+    if let Some(synchronous) = &one.synchronous {
+        body["synchronous"] = synchronous.clone();
+    }
     if let Some(failure) = &one.failure {
         body["error"] = errors::item(failure);
     }
@@ -105,7 +108,7 @@ async fn verify(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&verified_json(index, &shards))
 }
 
-fn verified_json(index: &str, shards: &[VerifiedShard]) -> Value {
+pub(super) fn verified_json(index: &str, shards: &[VerifiedShard]) -> Value {
     let each: Vec<Value> = shards
         .iter()
         .map(|shard| {

@@ -16,7 +16,7 @@ use tandem_node::ccr::api::{
 use tandem_node::ccr::status::of_all_followers;
 use tandem_node::indices::recovery::progress::{rate, time_left};
 
-const CHANGE: &[&[&str]] = &[&["cluster_manager_timeout"]];
+pub(super) const CHANGE: &[&[&str]] = &[&["cluster_manager_timeout"]];
 
 /// The parameters that `_update` accepts. None of them changes what is updated.
 const UPDATE: &[&[&str]] = &[&[
@@ -264,6 +264,14 @@ pub(super) fn status_json(status: &ReplicationStatus, verbose: bool) -> Value {
             own["last_failure"] = failure;
         }
     }
+    if let Some(name) = &details.group {
+        own["group"] = json!({"name": name});
+    }
+    for (key, part) in [("synchronous", &details.synchronous), ("delay", &details.delay)] {
+        if let Some(part) = part {
+            own[key] = part.clone();
+        }
+    }
     if own != json!({}) {
         body.insert("tandem".into(), own);
     }
@@ -456,7 +464,7 @@ mod tests {
             bootstrap: None,
             shards: vec![ShardStatus::Syncing { shard_id: "[f][0]".into(), details: syncing, lag: Lag::default(), leader }],
             lag: Some(Lag::default()),
-            deltas: BTreeMap::new(),
+            ..StatusDetails::default()
         };
         let status = ReplicationStatus { status: "SYNCING", details: Some(details) };
         assert_eq!(

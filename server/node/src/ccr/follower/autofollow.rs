@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::command::PauseFollowRule;
+use tandem_cluster::command::groups::{GroupCommand, PauseGroup};
 use tandem_cluster::state::{FollowRule, PersistentTask};
 use tandem_cluster::{ClusterState, Command};
 use tandem_common::env::clock;
@@ -64,7 +65,7 @@ pub fn start(services: &CcrServices, tasks: &Tasks) {
 
 fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut BTreeMap<String, (Arc<FollowRule>, CancellationToken)>) {
     let is_manager = services.cluster.is_manager();
-    let wanted: BTreeMap<&String, &Arc<FollowRule>> = state.follow_rules.iter().filter(|(_, rule)| is_manager && !rule.paused).collect();
+    let wanted: BTreeMap<String, &Arc<FollowRule>> = state.all_follow_rules().filter(|(_, rule)| is_manager && !rule.paused).collect();
     running.retain(|key, (rule, cancelled)| {
         let keep = wanted.get(key).is_some_and(|wanted| ***wanted == **rule);
         if !keep {
@@ -73,7 +74,7 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut BTreeMa
         }
         keep
     });
-    for (key, rule) in wanted {
+    for (key, &rule) in &wanted {
         // Clear a recorded failure once an operator has started the index.
         let rules = &services.rules;
         rules.keep(key, |leader, attempt| attempt.failure.is_none() || !is_followed(state, rule, leader, &attempt.follower_index));
@@ -115,12 +116,10 @@ impl RuleTask {
 
     /// Pauses the rule after a user cancelled its task. The rule stays paused until resumed; the state change ends this task.
     async fn hold_still(&self) {
-        let FollowRule { leader_alias, name, .. } = &*self.rule;
         let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
         loop {
             let context = Context::with_timeout(Subject::Node, ACTION, START_LIMIT);
-            let command = PauseFollowRule { leader_alias: leader_alias.clone(), name: name.clone(), paused: true };
-            let outcome = self.services.cluster.submit(&context, Command::PauseFollowRule(command)).await;
+            let outcome = self.services.cluster.submit(&context, pause_command(&self.services.cluster.state(), &self.rule)).await;
             if !outcome.is_err_and(|error| error.is_retryable()) {
                 tracing::info!(rule = self.key, "the task of a rule was cancelled");
                 return;
@@ -270,6 +269,19 @@ impl RuleTask {
             Attempt { follower_index: follower_index.to_owned(), at_millis: clock::wall_millis(), failure: Some(error), retry_millis: 0 };
         self.services.rules.record(&self.key, leader_index, attempt);
     }
+}
+
+/// Returns the command that pauses a rule. The rule of a group is paused with its group.
+fn pause_command(state: &ClusterState, rule: &FollowRule) -> Command {
+    let Some(group) = state.groups.values().find(|group| group.rule.name == rule.name) else {
+        return Command::PauseFollowRule(PauseFollowRule {
+            leader_alias: rule.leader_alias.clone(),
+            name: rule.name.clone(),
+            paused: true,
+        });
+    };
+    let pause = PauseGroup { group: group.name.clone(), reason: "AutoPaused: the task of the group was cancelled by user".into() };
+    Command::Group(Box::new(GroupCommand::Pause(pause)))
 }
 
 /// Whether `follower` replicates this index of the rule's leader cluster.

@@ -1,12 +1,76 @@
-//! Replication groups.
+//! Replication groups: indices that are followed, paused, verified and promoted as one, and their moments.
+//!
+//! The follower's cluster manager runs one task per group (`moment_task`), which asks the leader for a moment once a second and
+//! advances the common checkpoint. Any node of the leader answers (`serve`): it holds the global checkpoints of all primaries (`take`),
+//! or hands on a moment of its own leader. New indices are started by the group's rule, as by any auto-follow rule.
 
+mod common;
+mod define;
+mod drain;
+mod leader_calls;
+mod moment_task;
+mod promote;
 pub mod questions;
+mod rejoin;
+mod serve;
+mod status;
+mod take;
+mod verbs;
 
-use super::CcrServices;
+pub use define::{GroupRequest, delete, put};
+pub(in crate::ccr) use promote::open;
+pub use promote::{GroupPromotion, PromotedGroup, promote};
+pub(in crate::ccr) use rejoin::follow_again;
+pub use serve::answer_take_moment;
+pub use status::{GroupProgress, GroupStatus, get, list, moment_ages, status};
+pub use verbs::{pause, resume, verify};
+
+use super::{CcrServices, roles};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_cluster::command::groups::GroupCommand;
+use tandem_cluster::state::groups::Group;
+use tandem_cluster::{ClusterState, Command};
+use tandem_common::{Context, Error, Result, Subject};
 
 /// What this node keeps in memory about replication groups.
 #[derive(Default)]
-pub struct GroupMemory {}
+pub struct GroupMemory {
+    /// The holds on this node's primaries.
+    holds: take::Holds,
+    /// What the tasks of the groups have seen, by group. Only the cluster manager runs them.
+    watched: Mutex<BTreeMap<String, moment_task::Watched>>,
+}
 
 /// Starts the background tasks.
-pub fn start(_services: &CcrServices) {}
+pub fn start(services: &CcrServices) {
+    moment_task::start(services);
+}
+
+/// Refuses a client's request for a single index that is a member of a group. `verb` is the group's to use instead, or empty for the
+/// group's definition. Lifecycle policies, which act as the node, are not refused: they delete old indices.
+pub(super) fn refuse_member(state: &ClusterState, context: &Context, index: &str, verb: &str) -> Result<()> {
+    match state.group_of_follower(index) {
+        Some(group) if !matches!(context.subject, Subject::Node) => Err(member_refusal(index, &group.name, verb)),
+        _ => Ok(()),
+    }
+}
+
+/// The error of [`refuse_member`].
+pub(super) fn member_refusal(index: &str, group: &str, verb: &str) -> Error {
+    let path = format!("/_plugins/_replication/_group/{group}/{verb}");
+    let path = path.trim_end_matches('/');
+    Error::illegal_argument(format!("index [{index}] is in replication group [{group}], whose indices act as one; use [{path}]"))
+}
+
+/// Requires the user's permission on the group's pattern, and so on all indices that it has or will have.
+fn require_whole(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, action: &str) -> Result<()> {
+    let members = state.members_of(group).into_iter().map(|index| index.wanted_name().to_owned());
+    let names: Vec<String> = std::iter::once(group.local_pattern()).chain(members).collect();
+    roles::require_each(services, context, action, &names)
+}
+
+async fn submit(services: &CcrServices, context: &Context, command: GroupCommand) -> Result<Arc<ClusterState>> {
+    services.cluster.submit(context, Command::Group(Box::new(command))).await
+}

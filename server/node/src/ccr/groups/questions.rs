@@ -1,17 +1,69 @@
 //! Node-level requests about replication groups.
 
+use super::status::GroupProgress;
+use super::{common, moment_task, take};
+use crate::action::ask::ask;
 use crate::ccr::CcrServices;
+use crate::ccr::questions::{CcrAnswer, CcrQuestion};
+use crate::indices::ShardKey;
 use serde::{Deserialize, Serialize};
-use tandem_common::Result;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tandem_common::{Context, Error, NodeId, PrimaryTerm, Result, SeqNo};
 
 /// A request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum GroupQuestion {}
+pub enum GroupQuestion {
+    /// Holds the global checkpoints of these primaries, under this id.
+    Hold(u64, Vec<ShardKey>),
+    /// Ends a hold before its time.
+    Release(u64),
+    /// The confirmed checkpoints of these follower primaries.
+    Confirmed(Vec<ShardKey>),
+    /// What the cluster manager has seen of each group.
+    Progress,
+}
 
 /// Its response.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum GroupAnswer {}
+pub enum GroupAnswer {
+    /// The held checkpoint and the primary term of each shard, in the order of the request.
+    Held(Vec<(SeqNo, PrimaryTerm)>),
+    /// The hold has ended.
+    Released,
+    /// The checkpoints of the shards that are active as followers on the node.
+    Confirmed(Vec<(ShardKey, SeqNo)>),
+    /// The progress, by group.
+    Progress(BTreeMap<String, GroupProgress>),
+}
 
-pub(in crate::ccr) async fn answer(_services: &CcrServices, question: &GroupQuestion) -> Result<GroupAnswer> {
-    match *question {}
+pub(in crate::ccr) async fn answer(services: &CcrServices, question: &GroupQuestion) -> Result<GroupAnswer> {
+    Ok(match question {
+        GroupQuestion::Hold(id, shards) => GroupAnswer::Held(take::hold_here(services, *id, shards)?),
+        GroupQuestion::Release(id) => {
+            services.groups.holds.release(*id);
+            GroupAnswer::Released
+        }
+        GroupQuestion::Confirmed(shards) => GroupAnswer::Confirmed(common::confirmed_here(services, shards)),
+        GroupQuestion::Progress => GroupAnswer::Progress(moment_task::progress_here(services)),
+    })
+}
+
+/// Sends a request to a node.
+pub(super) async fn ask_node(
+    services: &CcrServices,
+    context: &Context,
+    node: &NodeId,
+    question: GroupQuestion,
+    limit: Duration,
+) -> Result<GroupAnswer> {
+    match ask(services, context, node, CcrQuestion::Group(question), limit).await? {
+        CcrAnswer::Group(answer) => Ok(answer),
+        _ => Err(other_answer()),
+    }
+}
+
+/// The error for a response that does not fit its request.
+pub(super) fn other_answer() -> Error {
+    Error::internal("a node answered another question")
 }

@@ -1,0 +1,71 @@
+//! Moments: what they contain, how they travel down a chain, and what holds the common checkpoint back.
+
+use super::*;
+use tandem_cluster_tests::cluster::{Plan, TestCluster};
+
+fn is_full() -> bool {
+    std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full")
+}
+
+/// Writes to `shop-a` and then to `shop-b`, which are on different nodes, until `wanted` moments were taken meanwhile. Returns the places
+/// of those in which one write is missing although a later one is there.
+fn moments_with_gaps(name: &str, variables: &[(&str, &str)], wanted: usize) -> Vec<(i64, i64)> {
+    let (east, west) =
+        (TestCluster::start_as(NODE, name, 2, &Plan { variables, ..Plan::default() }), TestNode::start(NODE, &format!("{name}-west")));
+    for (index, node) in ["shop-a", "shop-b"].into_iter().zip(&east.nodes) {
+        let settings = json!({"number_of_replicas": 0, "routing.allocation.require._name": node.name()});
+        east.any().must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": settings})));
+    }
+    let mut body = definition(east.any(), &west);
+    // A delay keeps all moments.
+    body["apply_delay"] = "1h".into();
+    body["settings"] = json!({"index.routing.allocation.require._name": ""});
+    west.must(200, "PUT", GROUP, Some(&body));
+    let places = || {
+        let place = |moment: &Value, index: &str| moment["indices"][index][0].as_i64();
+        let all = moments_of(&west).into_iter().filter_map(|moment| place(&moment, "shop-a").zip(place(&moment, "shop-b")));
+        all.filter(|(a, _)| *a >= 0).collect::<Vec<_>>()
+    };
+    let client = east.any().client();
+    std::thread::scope(|scope| {
+        let waiting =
+            scope.spawn(|| eventually(LIMIT + Duration::from_secs(wanted as u64), "moments are taken", || places().len() >= wanted));
+        while !waiting.is_finished() {
+            client.must(201, "POST", "/shop-a/_doc", Some(&json!({})));
+            client.must(201, "POST", "/shop-b/_doc", Some(&json!({})));
+        }
+    });
+    places().into_iter().filter(|(a, b)| !(0..=1).contains(&(a - b))).collect()
+}
+
+#[test]
+fn a_moment_that_has_a_write_has_all_that_were_acknowledged_before_it() {
+    assert_eq!(moments_with_gaps("order", &[], if is_full() { 50 } else { 2 }), []);
+    if is_full() && cfg!(debug_assertions) {
+        assert_ne!(moments_with_gaps("planted", &[("PLANTED_BUG", "MomentWithoutHold")], 10), [], "the planted bug is found");
+    }
+}
+
+#[test]
+fn moments_are_handed_down_a_chain_and_an_index_that_stands_still_is_named() {
+    let [east, west, south] = clusters(["chain-east", "chain-west", "chain-south"]);
+    create(&east, "shop-a");
+    write(&east, "shop-a", "1");
+    west.must(200, "PUT", GROUP, Some(&definition(&east, &west)));
+    south.must(200, "PUT", GROUP, Some(&definition(&west, &south)));
+    let common = |node: &TestNode| moments_of(node).into_iter().rfind(|moment| moment["common"] == true).unwrap_or_default();
+    eventually(LIMIT, "south has a moment of east", || common(&south)["indices"] == json!({"shop-a": [0]}));
+    assert_eq!(common(&south)["at"], common(&west)["at"]);
+
+    // West has an index of that name, so it cannot follow this one.
+    create(&west, "shop-b");
+    create(&east, "shop-b");
+    write(&east, "shop-a", "2");
+    let status = status_when(&west, "the index is named", |status| {
+        status["tandem"]["group"]["waiting_for"] == json!(["shop-b"]) && status["status"] == "DEGRADED"
+    });
+    assert!(status["tandem"]["group"]["not_followed"]["shop-b"].is_object(), "{status}");
+    eventually(LIMIT, "the others go on", || has(&west, "shop-a", "2"));
+    east.must(200, "DELETE", "/shop-b", None);
+    eventually(LIMIT, "the common checkpoint goes on", || common(&west)["indices"] == json!({"shop-a": [1]}));
+}

@@ -1,0 +1,102 @@
+//! What may be done to the definition of a group. Commands enforce these checks, and actions make them early. Pure.
+
+use crate::state::groups::{GROUPS_MAX, Group, Side};
+use crate::state::{ClusterState, FollowRule};
+use std::sync::Arc;
+use tandem_common::{Error, Result, pattern};
+
+/// How to end a delay, for the refusals of what would end it by the way.
+const END_THE_DELAY: &str = "First set [apply_delay] to [0s], which applies all that is held back, or promote the group";
+
+impl ClusterState {
+    /// Checks that a group can be stored, in place of the one of its name if there is one.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception` if there are too many groups, or if an index could be a member of this group and of another.
+    pub fn check_room_for(&self, group: &Group) -> Result<()> {
+        let others = || self.groups.values().filter(|other| other.name != group.name);
+        if others().count() >= GROUPS_MAX {
+            return Err(Error::illegal_argument(format!("a cluster has at most [{GROUPS_MAX}] replication groups")));
+        }
+        let overlaps = |other: &&Arc<Group>| {
+            pattern::overlap(&group.local_pattern(), &other.local_pattern()) && !group.excludes(other) && !other.excludes(group)
+        };
+        match others().find(overlaps) {
+            None => Ok(()),
+            Some(other) => Err(Error::illegal_argument(format!(
+                "the pattern [{}] overlaps the pattern [{}] of replication group [{}]; an index is in one group only",
+                group.local_pattern(),
+                other.local_pattern(),
+                other.name
+            ))),
+        }
+    }
+
+    /// Checks that a group can be deleted.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception` if it has a delay or automatic failover, whose protection a deletion would end.
+    pub fn check_group_deletable(&self, group: &Group) -> Result<()> {
+        if group.may_hold_back() {
+            let name = &group.name;
+            return Err(Error::illegal_argument(format!(
+                "replication group [{name}] cannot be deleted while it has a delay. {END_THE_DELAY}"
+            )));
+        }
+        self.leads.refuse_while_on(&group.name, "be deleted")
+    }
+
+    /// Returns what this cluster stores for a group that its follower announces, with the epoch of the group that it replaces.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception` if this cluster follows the group, or is bound to another follower of a group of that name.
+    pub fn adopted(&self, announced: &Group) -> Result<Group> {
+        let mut group = announced.for_leader(announced.peer.clone());
+        // Only the commands of the lead switch failover on and off.
+        group.options.failover = None;
+        let Some(before) = self.groups.get(&group.name) else { return Ok(group) };
+        let is_bound = before.options.synchronous || before.options.failover.is_some();
+        if before.side == Side::Follower || (is_bound && before.peer.uuid != group.peer.uuid) {
+            let role = if before.is_followed() { "follows it" } else { "leads it for another follower" };
+            return Err(Error::illegal_argument(format!("the leader cluster has a replication group [{}], and {role}", group.name)));
+        }
+        group.options.failover.clone_from(&before.options.failover);
+        // A group that was promoted here keeps its connection and roles, with which it can follow again.
+        let rule =
+            FollowRule { pattern: group.rule.pattern.clone(), excludes: group.rule.excludes.clone(), ..FollowRule::clone(&before.rule) };
+        let promotions = group.promotions.max(before.promotions);
+        Ok(Group { rule: Arc::new(rule), options: group.options, peer: group.peer, promotions, ..Group::clone(before) })
+    }
+}
+
+impl Group {
+    /// Returns the pattern of the members' names in this cluster.
+    pub fn local_pattern(&self) -> String {
+        self.rule.renamed(&self.rule.pattern)
+    }
+
+    /// Whether this group leaves out all that the pattern of `other` matches.
+    fn excludes(&self, other: &Group) -> bool {
+        self.rule.excludes.iter().any(|excluded| pattern::matches(&self.rule.renamed(excluded), &other.local_pattern()))
+    }
+
+    /// Checks that the definition of a followed group may be replaced by `wanted`.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception` if the members would change while operations are held back: an index that left would apply them.
+    pub fn check_change(&self, wanted: &Group) -> Result<()> {
+        let (old, new) = (&self.rule, &wanted.rule);
+        let has_same_members = old.leader_alias == new.leader_alias
+            && old.pattern == new.pattern
+            && old.excludes == new.excludes
+            && old.follower_pattern == new.follower_pattern
+            && self.peer.uuid == wanted.peer.uuid;
+        if has_same_members || !self.may_hold_back() {
+            return Ok(());
+        }
+        Err(Error::illegal_argument(format!(
+            "the leader and the patterns of replication group [{}] cannot change while it has a delay. {END_THE_DELAY}",
+            self.name
+        )))
+    }
+}

@@ -1,0 +1,146 @@
+//! Creates, changes and deletes the definition of a group, on the follower's and on the leader's side.
+
+use super::super::{Facts, FollowAgain};
+use super::{member_names, raise_epochs, stale};
+use crate::state::groups::{Group, Side};
+use crate::state::{ClusterState, FollowRule};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::Result;
+
+/// Creates or changes a group that this cluster follows. A group that this cluster has led turns round.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PutGroup {
+    /// The definition. Only its name, rule, options, peer and promotions count.
+    pub group: Group,
+    /// The epoch of the group of this name that the submitter saw; `None` if there was none.
+    pub replaces: Option<u64>,
+    /// The regular indices that become members by a delta resync.
+    pub resyncs: Vec<FollowAgain>,
+}
+
+/// Deletes a group. Its members go on as single indices.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct DeleteGroup {
+    /// The group.
+    pub group: String,
+}
+
+/// Stores on the leader a group that its follower has announced.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct AdoptGroup {
+    /// The group, from [`Group::for_leader`].
+    pub group: Group,
+}
+
+/// Drops on the leader a group that its follower has deleted.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct WithdrawGroup {
+    /// The group.
+    pub group: String,
+    /// The UUID of the follower cluster. The group of another follower stays.
+    pub follower: String,
+}
+
+impl PutGroup {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        let name = &self.group.name;
+        let before = state.groups.get(name).cloned();
+        if before.as_ref().map(|group| group.epoch) != self.replaces {
+            return Err(stale(name));
+        }
+        let mut group = self.group.clone();
+        // Only the commands of the lead switch failover on and off.
+        group.options.failover = before.as_ref().and_then(|before| before.options.failover.clone());
+        let followed = before.filter(|before| before.is_followed());
+        let has_new_settings =
+            followed.as_ref().map_or(!group.rule.settings.is_empty(), |before| before.rule.settings != group.rule.settings);
+        match followed {
+            Some(before) => change(state, &before, group)?,
+            None => follow(state, group)?,
+        }
+        let members = member_names(state, name)?;
+        raise_epochs(state, &members);
+        for member in &members {
+            let Some(entry) = state.replications.get_mut(member).map(Arc::make_mut) else { continue };
+            if self.group.rule.roles.is_some() {
+                entry.roles.clone_from(&self.group.rule.roles);
+            }
+            if has_new_settings {
+                entry.overrides = self.group.rule.settings.clone();
+                // The task of the new epoch then begins with a comparison of the settings.
+                entry.taken_over.settings = 0;
+            }
+        }
+        self.resyncs.iter().try_for_each(|resync| resync.apply(state, facts))
+    }
+}
+
+/// Stores a group that this cluster begins to follow, in place of the one that it has led, if any.
+fn follow(state: &mut ClusterState, mut group: Group) -> Result<()> {
+    let before = state.groups.get(&group.name);
+    group.side = Side::Follower;
+    group.epoch = before.map_or(0, |before| before.epoch) + 1;
+    group.moments = before.map(|before| before.moments.clone()).unwrap_or_default();
+    group.moments.clear();
+    group.reason.clear();
+    group.deleted.clear();
+    group.promoted.clear();
+    let rule = Arc::make_mut(&mut group.rule);
+    (rule.name, rule.paused) = (Group::rule_name(&group.name), false);
+    insert(state, group)
+}
+
+/// Replaces the definition of a followed group, and keeps its progress.
+fn change(state: &mut ClusterState, before: &Group, wanted: Group) -> Result<()> {
+    before.check_change(&wanted)?;
+    let mut group = Group {
+        rule: Arc::new(FollowRule { paused: before.is_paused(), ..FollowRule::clone(&wanted.rule) }),
+        options: wanted.options,
+        peer: wanted.peer,
+        promotions: wanted.promotions,
+        epoch: before.epoch + 1,
+        ..before.clone()
+    };
+    // The moments of another cluster say nothing here. Those without a delay have no metadata, so they cannot be released.
+    if group.peer.uuid != before.peer.uuid || (group.is_delayed() && !before.may_hold_back()) {
+        group.moments.clear();
+    }
+    insert(state, group)
+}
+
+impl DeleteGroup {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        let group = state.group(&self.group)?;
+        state.check_group_deletable(group)?;
+        if group.is_followed() {
+            let members = member_names(state, &self.group)?;
+            raise_epochs(state, &members);
+        }
+        state.groups.remove(&self.group);
+        Ok(())
+    }
+}
+
+impl AdoptGroup {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        let group = state.adopted(&self.group)?;
+        insert(state, Group { epoch: group.epoch + 1, ..group })
+    }
+}
+
+impl WithdrawGroup {
+    pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        if state.groups.get(&self.group).is_some_and(|group| !group.is_followed() && group.peer.uuid == self.follower) {
+            state.leads.refuse_while_on(&self.group, "be deleted")?;
+            state.groups.remove(&self.group);
+        }
+        Ok(())
+    }
+}
+
+fn insert(state: &mut ClusterState, group: Group) -> Result<()> {
+    state.check_room_for(&group)?;
+    state.groups.insert(group.name.clone(), Arc::new(group));
+    Ok(())
+}

@@ -1,0 +1,252 @@
+//! The persistent state of replication groups: a follow rule whose indices act as one.
+//!
+//! Membership is derived, never stored. Where a group is followed, its members are the follower indices that its rule would have
+//! started. Where it is led, they are the regular indices that its pattern matches.
+
+mod moments;
+mod thinning;
+
+pub use moments::{IndexPlace, MOMENTS_MAX, Moment, Moments, PLACES_MAX, Places};
+
+use super::streams::split_backing_name;
+use super::{ClusterState, FollowRule, IndexMetadata, ReplicationEntry};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::{Error, IndexUuid, Result};
+
+/// The most groups that a cluster has.
+pub const GROUPS_MAX: usize = 64;
+
+/// The name prefix of a follower index that waits for its name until the deletion of its predecessor is released.
+pub const HELD_PREFIX: &str = ".held-";
+
+/// Indices that are followed and promoted as one.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Group {
+    /// The name, which is the same in the leader and the follower cluster.
+    pub name: String,
+    /// Whether this cluster follows or leads the group.
+    pub side: Side,
+    /// Which indices belong to it. `rule.paused` says whether the group is paused. Where the group is led, the patterns are in this
+    /// cluster's names, and `leader_alias` is the connection to the other cluster, or empty if none is known.
+    pub rule: Arc<FollowRule>,
+    /// How the group is replicated.
+    pub options: GroupOptions,
+    /// The other cluster: the leader where the group is followed, the follower or former leader where it is led.
+    pub peer: Peer,
+    /// Increases with each change of the definition, pause, resume and promotion. Work begun under an older epoch is abandoned.
+    pub epoch: u64,
+    /// How often the group has been promoted, in any cluster, as far as this one knows.
+    pub promotions: u64,
+    /// Why the group is paused; empty if it is not.
+    pub reason: String,
+    /// The moments that were taken on the leader. Empty where the group is led.
+    pub moments: Moments,
+    /// The leader indices that were deleted while their followers stay. Those are no longer members.
+    pub deleted: BTreeSet<IndexUuid>,
+    /// The leader indices whose followers were promoted without the rest of the group. The common checkpoint does not wait for them.
+    pub promoted: BTreeSet<IndexUuid>,
+}
+
+/// The part that a cluster has in a group.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Side {
+    /// Its indices follow those of the peer.
+    #[default]
+    Follower,
+    /// Its indices take writes: it was promoted, or the follower has announced a group that the leader has to obey.
+    Leader,
+}
+
+/// The other cluster of a group.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Peer {
+    /// The cluster UUID.
+    pub uuid: String,
+    /// The cluster name.
+    pub name: String,
+}
+
+/// How a group is replicated. The options stay with the group when it is promoted.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct GroupOptions {
+    /// How long the follower holds operations back before it applies them; zero for no delay.
+    pub apply_delay: Duration,
+    /// Whether the leader acknowledges a write only when the follower has it on disk.
+    pub synchronous: bool,
+    /// Whether the follower forwards document writes to the leader.
+    pub forward_writes: bool,
+    /// Automatic failover; `None` if it is off.
+    pub failover: Option<Failover>,
+}
+
+/// The configuration of automatic failover.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Failover {
+    /// Whether the follower takes over, or only reports that it would.
+    pub mode: FailoverMode,
+    /// The connection aliases of the witnesses.
+    pub witnesses: Vec<String>,
+    /// How long a lead lasts without a renewal.
+    pub lease: Duration,
+    /// How far behind a follower may be that takes over although it may lack acknowledged writes.
+    pub max_loss: Duration,
+    /// Whether a former leader follows the new one by itself.
+    pub rejoin: bool,
+}
+
+/// What a follower does when the leader's lease has expired.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum FailoverMode {
+    /// It reports what it would do.
+    Observe,
+    /// It takes over.
+    Automatic,
+}
+
+impl FailoverMode {
+    /// Returns the name in the REST API.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            FailoverMode::Observe => "observe",
+            FailoverMode::Automatic => "automatic",
+        }
+    }
+}
+
+impl Group {
+    /// Returns the name of the rule of a group. No auto-follow rule can have it.
+    pub fn rule_name(group: &str) -> String {
+        format!("_group/{group}")
+    }
+
+    /// Whether this cluster follows the group.
+    pub fn is_followed(&self) -> bool {
+        self.side == Side::Follower
+    }
+
+    /// Whether the group is paused.
+    pub fn is_paused(&self) -> bool {
+        self.rule.paused
+    }
+
+    /// Whether this cluster follows the group with a delay.
+    pub fn is_delayed(&self) -> bool {
+        self.is_followed() && !self.options.apply_delay.is_zero()
+    }
+
+    /// Whether operations may be held back: the group has a delay, or had one that is not lifted yet.
+    pub fn may_hold_back(&self) -> bool {
+        self.is_delayed() || self.moments.released.is_some()
+    }
+
+    /// Whether the follower index `name` is a member.
+    pub fn has_follower(&self, name: &str, entry: &ReplicationEntry) -> bool {
+        self.is_followed()
+            && entry.leader_alias == self.rule.leader_alias
+            && !is_system(&entry.leader_index)
+            && !self.deleted.contains(&entry.leader_uuid)
+            && self.rule.follower_of(&entry.leader_index).is_some_and(|wanted| wanted == name || name.starts_with(HELD_PREFIX))
+    }
+
+    /// Whether the patterns take in an index of the leader cluster. Hidden indices are left out, except backing indices.
+    pub fn covers(&self, index: &IndexMetadata) -> bool {
+        let is_hidden = index.is_hidden() && split_backing_name(&index.name).is_none();
+        !is_hidden && self.covers_name(&index.name)
+    }
+
+    /// Whether the patterns take in an index of this name in the leader cluster, if it is not hidden.
+    pub fn covers_name(&self, name: &str) -> bool {
+        !is_system(name) && self.rule.follower_of(name).is_some()
+    }
+
+    /// Returns the group as its leader cluster stores it. `follower` is the cluster that follows it.
+    #[must_use]
+    pub fn for_leader(&self, follower: Peer) -> Group {
+        let rule = FollowRule {
+            name: self.rule.name.clone(),
+            pattern: self.rule.pattern.clone(),
+            excludes: self.rule.excludes.clone(),
+            ..FollowRule::default()
+        };
+        Group {
+            name: self.name.clone(),
+            side: Side::Leader,
+            rule: Arc::new(rule),
+            options: self.options.clone(),
+            peer: follower,
+            promotions: self.promotions,
+            ..Group::default()
+        }
+    }
+}
+
+/// Whether the name of an index, or of its data stream, begins with a dot.
+fn is_system(index: &str) -> bool {
+    split_backing_name(index).map_or(index, |(stream, _)| stream).starts_with('.')
+}
+
+impl ClusterState {
+    /// Looks up a group by name.
+    ///
+    /// # Errors
+    /// `resource_not_found_exception`.
+    pub fn group(&self, name: &str) -> Result<&Arc<Group>> {
+        self.groups.get(name).ok_or_else(|| Error::ResourceNotFound { reason: format!("replication group [{name}] does not exist") })
+    }
+
+    /// Looks up a group that this cluster follows.
+    ///
+    /// # Errors
+    /// `resource_not_found_exception`; `illegal_argument_exception` if this cluster leads it.
+    pub fn followed_group(&self, name: &str) -> Result<&Arc<Group>> {
+        let group = self.group(name)?;
+        if group.is_followed() {
+            return Ok(group);
+        }
+        Err(Error::illegal_argument(format!("this cluster leads replication group [{name}]; send the request to its follower")))
+    }
+
+    /// Returns the group that the follower index `name` is a member of.
+    pub fn group_of_follower(&self, name: &str) -> Option<&Arc<Group>> {
+        let entry = self.replications.get(name)?;
+        self.groups.values().find(|group| group.has_follower(name, entry))
+    }
+
+    /// Returns the group that this cluster leads and that a regular index is a member of. Cheap if there are no groups.
+    pub fn group_of_leader(&self, index: &IndexMetadata) -> Option<&Arc<Group>> {
+        let group = self.groups.values().find(|group| !group.is_followed() && group.covers(index))?;
+        (!self.replications.get(&index.name).is_some_and(|entry| entry.follows(index))).then_some(group)
+    }
+
+    /// Returns the group of an index, on either side.
+    pub fn group_of(&self, index: &IndexMetadata) -> Option<&Arc<Group>> {
+        self.group_of_follower(&index.name).or_else(|| self.group_of_leader(index))
+    }
+
+    /// Returns the names and replication entries of the members of a followed group, sorted by name. An entry whose start has failed
+    /// has no index.
+    pub fn followers_of(&self, group: &Group) -> Vec<(&String, &Arc<ReplicationEntry>)> {
+        self.replications.iter().filter(|(name, entry)| group.has_follower(name, entry)).collect()
+    }
+
+    /// Returns the indices of a group in this cluster, on either side, sorted by name.
+    pub fn members_of(&self, group: &Group) -> Vec<&Arc<IndexMetadata>> {
+        self.indices.values().filter(|index| self.group_of(index).is_some_and(|found| found.name == group.name)).collect()
+    }
+
+    /// Iterates over the auto-follow rules and the rules of followed groups, with their keys.
+    pub fn all_follow_rules(&self) -> impl Iterator<Item = (String, &Arc<FollowRule>)> {
+        let of_groups = self.groups.values().filter(|group| group.is_followed()).map(|group| &group.rule);
+        self.follow_rules.values().chain(of_groups).map(|rule| (rule.key(), rule))
+    }
+
+    /// Returns a group for modification.
+    pub(crate) fn group_mut(&mut self, name: &str) -> Result<&mut Group> {
+        let missing = || Error::ResourceNotFound { reason: format!("replication group [{name}] does not exist") };
+        self.groups.get_mut(name).map(Arc::make_mut).ok_or_else(missing)
+    }
+}

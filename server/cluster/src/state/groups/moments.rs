@@ -1,0 +1,123 @@
+//! Moments: one place in the log of every shard of a group, such that a write that was acknowledged before another began is in the
+//! moment if the other is.
+//!
+//! Indices are identified by their UUID in the leader cluster, because a moment may name an index that is not followed yet.
+
+use super::super::LeaderVersions;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::{IndexUuid, SeqNo};
+
+/// The most moments that a group keeps.
+pub const MOMENTS_MAX: usize = 512;
+/// The most places that the groups of a cluster keep together.
+pub const PLACES_MAX: usize = 200_000;
+
+/// The indices of a moment, by the UUID of the leader index. Moments share the entries that did not change.
+pub type Places = BTreeMap<IndexUuid, Arc<IndexPlace>>;
+
+/// A consistent state of all indices of a group.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Moment {
+    /// The number of the moment in this cluster, from 1.
+    pub id: u64,
+    /// The wall clock of the cluster that took it, in epoch milliseconds. Only a label.
+    pub at_millis: i64,
+    /// For how long the leader had been heard when the moment was noted, in milliseconds of monotonic time. Delays count by it.
+    pub heard_millis: u64,
+    /// The indices that the group had on the leader. An index that an earlier moment has and this one lacks was deleted.
+    pub indices: Places,
+}
+
+/// One leader index in a moment.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IndexPlace {
+    /// The name of the leader index.
+    pub name: String,
+    /// The global checkpoint of each shard. Empty if the index was closed.
+    pub checkpoints: Vec<SeqNo>,
+    /// The versions of its settings and aliases.
+    pub versions: LeaderVersions,
+    /// The version of its mapping.
+    pub mapping_version: u64,
+    /// The aliases for which it was the write index. A follower has that flag turned off until it is promoted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub write_aliases: Vec<String>,
+}
+
+/// The moments of a group.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Moments {
+    /// Oldest first, from the released moment on, or from the common one if the group has no delay.
+    pub kept: Vec<Arc<Moment>>,
+    /// The id of the last moment that was noted; 0 if there was none.
+    pub last_id: u64,
+    /// The id of the common checkpoint: the newest moment whose places are all confirmed.
+    pub common: Option<u64>,
+    /// The id of the newest moment that a delayed group has released.
+    pub released: Option<u64>,
+}
+
+impl Moment {
+    /// Returns the place of a shard of a leader index.
+    pub fn place(&self, leader: &IndexUuid, shard: u32) -> Option<SeqNo> {
+        self.indices.get(leader)?.checkpoints.get(shard as usize).copied()
+    }
+
+    /// Returns the number of places.
+    pub fn places(&self) -> usize {
+        self.indices.values().map(|index| index.checkpoints.len().max(1)).sum()
+    }
+
+    /// Returns the indices of this moment that `next` lacks.
+    pub fn deleted_by<'a>(&'a self, next: &'a Moment) -> impl Iterator<Item = &'a Arc<IndexPlace>> {
+        self.indices.iter().filter(|(uuid, _)| !next.indices.contains_key(*uuid)).map(|(_, index)| index)
+    }
+}
+
+impl Moments {
+    /// Looks up a moment by id.
+    pub fn get(&self, id: u64) -> Option<&Arc<Moment>> {
+        self.kept.binary_search_by_key(&id, |moment| moment.id).ok().map(|position| &self.kept[position])
+    }
+
+    /// The newest moment.
+    pub fn newest(&self) -> Option<&Arc<Moment>> {
+        self.kept.last()
+    }
+
+    /// The common checkpoint.
+    pub fn common(&self) -> Option<&Arc<Moment>> {
+        self.get(self.common?)
+    }
+
+    /// The newest released moment.
+    pub fn released(&self) -> Option<&Arc<Moment>> {
+        self.get(self.released?)
+    }
+
+    /// Whether the newest moment has anything that the released one lacks.
+    pub fn holds_back(&self) -> bool {
+        self.newest().map(|moment| &moment.indices) != self.released().map(|moment| &moment.indices)
+    }
+
+    /// Returns the newest moment, up to the common one, that was noted at least `delay` before the newest, unless it is released.
+    pub fn due(&self, delay: Duration) -> Option<&Arc<Moment>> {
+        let until = self.newest()?.heard_millis.checked_sub(u64::try_from(delay.as_millis()).ok()?)?;
+        let due = self.kept.iter().rev().find(|moment| Some(moment.id) <= self.common && moment.heard_millis <= until)?;
+        (Some(due.id) > self.released).then_some(due)
+    }
+
+    /// Records that a moment is released, and drops those before it.
+    pub fn release(&mut self, id: u64) {
+        self.released = self.released.max(Some(id));
+        self.kept.retain(|moment| moment.id >= id);
+    }
+
+    /// Drops all moments. Their numbers are not used again.
+    pub fn clear(&mut self) {
+        *self = Moments { last_id: self.last_id, ..Moments::default() };
+    }
+}

@@ -1,0 +1,216 @@
+//! The task of a followed group on the cluster manager: once a second it asks the leader for a moment, notes it if anything has changed
+//! or is held back, and advances the common checkpoint. A task belongs to one epoch of its group.
+
+use super::leader_calls::{self, LeaderMoment, Purpose};
+use super::status::GroupProgress;
+use super::{common, submit};
+use crate::ccr::{CcrServices, delay};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_cluster::ClusterState;
+use tandem_cluster::command::groups::{GroupCommand, NewMoment, NoteMoment};
+use tandem_cluster::state::groups::{Group, Moment};
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::tasks::CancellationToken;
+use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject};
+
+const ACTION: Action = Action("internal:replication/group");
+/// How often a moment is taken.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// The wait after a moment that did not count, as long as the leader answers.
+const RETRY_WAIT: Duration = Duration::from_millis(500);
+/// The timeout for a moment.
+const MOMENT_LIMIT: Duration = Duration::from_secs(5);
+/// The timeout for a round, including its commit.
+const ROUND_LIMIT: Duration = Duration::from_secs(30);
+/// How many rounds pass before an announcement that has failed is repeated.
+const ANNOUNCE_ROUNDS: u64 = 5;
+/// How long rounds may fail before that is logged. A single moment that does not count is normal.
+const QUIET_FAILURES: Duration = Duration::from_secs(10);
+
+/// What the task of a group has seen.
+#[derive(Debug, Default)]
+pub(super) struct Watched {
+    /// For the moments from the common one on: when the leader was last asked and found at it, and the age that it gave.
+    current: BTreeMap<u64, (Instant, Duration)>,
+    waiting_for: Vec<String>,
+    /// The error of the last round, and its time in epoch milliseconds.
+    failure: Option<(Error, i64)>,
+}
+
+/// Starts the loop that reconciles the tasks with the cluster state.
+pub(super) fn start(services: &CcrServices) {
+    let services = services.clone();
+    services.tasks.clone().spawn("groups", async move {
+        let mut running: BTreeMap<(String, u64), CancellationToken> = BTreeMap::new();
+        let mut states = services.cluster.watch();
+        loop {
+            let state = states.borrow_and_update().clone();
+            reconcile(&services, &state, &mut running);
+            // Becoming the cluster manager need not change the state.
+            if clock::timeout(INTERVAL, states.changed()).await.is_some_and(|changed| changed.is_err()) {
+                return;
+            }
+        }
+    });
+}
+
+fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut BTreeMap<(String, u64), CancellationToken>) {
+    let is_manager = services.cluster.is_manager();
+    let followed = |name: &String| state.groups.get(name).filter(|group| is_manager && group.is_followed());
+    services.groups.watched.lock().retain(|name, _| followed(name).is_some());
+    running.retain(|(name, epoch), cancelled| {
+        let keep = followed(name).is_some_and(|group| group.epoch == *epoch);
+        if !keep {
+            cancelled.cancel();
+        }
+        keep
+    });
+    for group in state.groups.keys().filter_map(followed).filter(|group| !group.is_paused()) {
+        running.entry((group.name.clone(), group.epoch)).or_insert_with(|| {
+            let cancelled = services.tasks.cancellation().child_token();
+            let (token, task) = (cancelled.clone(), run(services.clone(), group.name.clone()));
+            services.tasks.spawn("group-moments", async move {
+                tokio::select! {
+                    biased;
+                    () = token.cancelled() => {}
+                    () = task => {}
+                }
+            });
+            cancelled
+        });
+    }
+}
+
+async fn run(services: CcrServices, name: String) {
+    let (mut is_announced, mut is_logged, mut succeeded) = (false, false, clock::now());
+    for number in 0u64.. {
+        let (began, state) = (clock::now(), services.cluster.state());
+        let context = Context::with_timeout(Subject::Node, ACTION, ROUND_LIMIT);
+        let Ok(group) = state.followed_group(&name) else { return };
+        // The request that put the group has announced it as well, unless it was interrupted.
+        if !is_announced && number % ANNOUNCE_ROUNDS == ANNOUNCE_ROUNDS - 1 {
+            is_announced = leader_calls::tell(&services, &context, group, Purpose::Announce).await.is_ok();
+        }
+        let failure = Box::pin(round(&services, &context, &state, group)).await.err();
+        match &failure {
+            None => (is_logged, succeeded) = (false, clock::now()),
+            Some(error) if !is_logged && clock::now().saturating_duration_since(succeeded) > QUIET_FAILURES => {
+                tracing::warn!(group = name, %error, "a group gets no moments");
+                is_logged = true;
+            }
+            Some(_) => {}
+        }
+        let wait = if failure.is_some() && !is_logged { RETRY_WAIT } else { INTERVAL };
+        watch(&services, &name, |watched| watched.failure = failure.map(|error| (error, clock::wall_millis())));
+        clock::sleep((began + wait).saturating_duration_since(clock::now())).await;
+    }
+}
+
+/// Takes one moment. The common checkpoint advances even if that fails.
+async fn round(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<()> {
+    let asked = clock::now();
+    let answer = leader_calls::take_moment(services, state, group, MOMENT_LIMIT).await;
+    let mut note = NoteMoment { group: group.name.clone(), epoch: group.epoch, after: group.moments.last_id, ..NoteMoment::default() };
+    if let Ok(moment) = &answer {
+        note.moment = difference(group, moment);
+        note.deleted = departed(state, group, moment);
+    }
+    let new = note.moment.as_mut().map(|new| {
+        new.elapsed_millis = delay::heard_since(services, group);
+        new.after(group.moments.newest(), note.after + 1)
+    });
+    let above = group.moments.kept.iter().map(|moment| &**moment).filter(|moment| Some(moment.id) > group.moments.common);
+    let open: Vec<&Moment> = above.chain(&new).collect();
+    let confirmed = if open.is_empty() { common::Confirmed::new() } else { common::confirmed(services, context, state, group).await };
+    let is_exempt =
+        |leader: &IndexUuid| !confirmed.contains_key(leader) && (group.promoted.contains(leader) || state.lifecycle.was_deleted(leader));
+    let reached = common::reached(&open, &confirmed, &is_exempt);
+    note.common = reached.common;
+    let newest = note.after + u64::from(new.is_some());
+    if new.is_some() || note.common.is_some() || !note.deleted.is_empty() {
+        submit(services, context, GroupCommand::NoteMoment(note)).await?;
+    }
+    let now = services.cluster.state();
+    let moments = &now.group(&group.name)?.moments;
+    watch(services, &group.name, |watched| {
+        watched.waiting_for = reached.waiting_for;
+        watched.current.extend(answer.as_ref().ok().map(|moment| (newest, (asked, moment.age))));
+        watched.current.retain(|id, _| Some(*id) >= moments.common && moments.get(*id).is_some());
+    });
+    answer.map(drop)
+}
+
+/// Returns a moment as its difference from the newest of the group, or `None` if it need not be noted. Pure.
+fn difference(group: &Group, moment: &LeaderMoment) -> Option<NewMoment> {
+    let before = group.moments.newest().map(|newest| &newest.indices);
+    let is_changed = |uuid: &IndexUuid| before.and_then(|before| before.get(uuid)).map(Arc::as_ref) != moment.indices.get(uuid);
+    let new = NewMoment {
+        at_millis: moment.at_millis,
+        elapsed_millis: 0,
+        changed: moment.indices.iter().filter(|(uuid, _)| is_changed(uuid)).map(|(uuid, place)| (uuid.clone(), place.clone())).collect(),
+        gone: before.into_iter().flat_map(BTreeMap::keys).filter(|uuid| !moment.indices.contains_key(*uuid)).cloned().collect(),
+        metadata: moment.metadata.clone(),
+    };
+    // Moments are the clock of a delay, so they go on while anything is held back.
+    let is_clock = group.may_hold_back() && group.moments.holds_back();
+    (before.is_none() || !new.changed.is_empty() || !new.gone.is_empty() || is_clock).then_some(new)
+}
+
+/// Returns the deleted leader indices whose followers leave the group now. Under a delay they stay while a moment names them. Pure.
+fn departed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<IndexUuid> {
+    let is_held = |leader: &IndexUuid| group.may_hold_back() && group.moments.kept.iter().any(|kept| kept.indices.contains_key(leader));
+    let leaders = state.followers_of(group).into_iter().map(|(_, entry)| &entry.leader_uuid);
+    leaders.filter(|leader| moment.deleted.contains(leader) && !is_held(leader)).cloned().collect()
+}
+
+fn watch(services: &CcrServices, group: &str, change: impl FnOnce(&mut Watched)) {
+    change(services.groups.watched.lock().entry(group.to_owned()).or_default());
+}
+
+/// Returns what this node has seen of each group as the cluster manager.
+pub(super) fn progress_here(services: &CcrServices) -> BTreeMap<String, GroupProgress> {
+    let state = services.cluster.state();
+    let mut all = BTreeMap::new();
+    for (name, watched) in services.groups.watched.lock().iter() {
+        let Some(group) = state.groups.get(name) else { continue };
+        let current = group.moments.common.and_then(|id| watched.current.get(&id));
+        let attempts = services.rules.of(&group.rule.key()).attempts.into_iter();
+        let progress = GroupProgress {
+            age: current.map(|(asked, age)| age.saturating_add(clock::now().saturating_duration_since(*asked))),
+            waiting_for: watched.waiting_for.clone(),
+            failure: watched.failure.clone(),
+            not_followed: attempts.filter_map(|(_, attempt)| Some((attempt.follower_index, attempt.failure?))).collect(),
+        };
+        all.insert(name.clone(), progress);
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::common::tests::moment;
+    use super::*;
+
+    fn answered(places: &[(&str, i64)]) -> LeaderMoment {
+        let indices = moment(0, places).indices.into_iter().map(|(uuid, place)| (uuid, Arc::unwrap_or_clone(place))).collect();
+        LeaderMoment { indices, ..LeaderMoment::default() }
+    }
+
+    #[test]
+    fn a_moment_is_noted_as_its_difference_and_only_if_something_changed_or_is_held_back() {
+        let mut group = Group::default();
+        assert!(difference(&group, &answered(&[])).is_some(), "the first one");
+        group.moments.kept.push(Arc::new(moment(1, &[("a", 1), ("b", 2), ("c", 3)])));
+        let same = answered(&[("a", 1), ("b", 2), ("c", 3)]);
+        assert_eq!(difference(&group, &same), None);
+        let new = difference(&group, &answered(&[("a", 1), ("b", 4), ("d", -1)])).unwrap();
+        assert_eq!((new.changed.len(), new.gone.len()), (2, 1));
+        assert_eq!(new.after(group.moments.newest(), 2), moment(2, &[("a", 1), ("b", 4), ("d", -1)]));
+        group.options.apply_delay = Duration::from_secs(5);
+        assert!(difference(&group, &same).is_some_and(|new| new.changed.is_empty()));
+        group.moments.release(1);
+        assert_eq!(difference(&group, &same), None);
+    }
+}

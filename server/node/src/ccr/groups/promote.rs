@@ -1,0 +1,206 @@
+//! Promotes a group: its members become writable in one command, at all that was received or at a moment that a delay has kept.
+
+use super::drain::drain;
+use super::{require_whole, submit};
+use crate::action::questions::figures;
+use crate::action::resolve;
+use crate::ccr::delay::{self, Target};
+use crate::ccr::promote::{self as single, OPEN_LIMIT, PROMOTE, Promoted};
+use crate::ccr::{CcrServices, api, lead, synchronous};
+use serde_json::Value;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_cluster::command::groups::{GroupCommand, OpenedIndex, PromoteGroup};
+use tandem_cluster::{ClusterState, IndexMetadata};
+use tandem_common::planted::{self, Bug};
+use tandem_common::{Context, Error, PrimaryTerm, Result};
+
+/// How often a promotion is planned, if the group keeps changing before it is committed.
+const ATTEMPTS: usize = 3;
+/// How many reports are completed at once.
+const AT_ONCE: usize = 64;
+
+/// The parsed request of `_group/{name}/_promote`.
+#[derive(Clone, Debug, Default)]
+pub struct GroupPromotion {
+    /// How long to wait for the group to catch up with its leader.
+    pub drain_timeout: Duration,
+    /// Whether only to report what would happen.
+    pub dry_run: bool,
+    /// The members to promote; empty for the whole group.
+    pub indices: Vec<String>,
+    /// Where to cut a delayed group; `None` to open all that was received.
+    pub target: Option<Target>,
+    /// Whether to promote a group with failover without its votes.
+    pub accept_two_leaders: bool,
+}
+
+/// The report of a promotion.
+#[derive(Clone, Debug, Default)]
+pub struct PromotedGroup {
+    /// The members that were opened, or would be.
+    pub indices: Vec<Promoted>,
+    /// The indices of the group that were not, each with the reason.
+    pub not_promoted: Vec<(String, &'static str)>,
+    /// What the cut to a moment gives up.
+    pub way_back: Option<Value>,
+}
+
+/// A promotion that is ready to be committed.
+struct Planned {
+    /// The state that it was planned in.
+    before: Arc<ClusterState>,
+    command: PromoteGroup,
+    opened: Vec<Arc<IndexMetadata>>,
+    way_back: Option<Value>,
+}
+
+/// Promotes a group, or some of its members. Works without the leader.
+///
+/// # Errors
+/// The group is unknown or led here; the target cannot be had; the votes are refused. Then nothing is promoted.
+#[tandem_common::boxed]
+pub async fn promote(services: &CcrServices, context: &Context, name: &str, request: GroupPromotion) -> Result<PromotedGroup> {
+    let state = services.cluster.state();
+    require_whole(services, context, &state, state.followed_group(name)?, PROMOTE)?;
+    resolve::refuse_read_only(&state)?;
+    if request.dry_run || !request.indices.is_empty() {
+        if !request.indices.is_empty() {
+            state.leads.refuse_while_on(name, "be promoted in part")?;
+        }
+        return drain_and_open(services, context, name, &request).await;
+    }
+    // What is wrong with the request must show before the leader is made to stop.
+    plan(services, context, name, &request).await?;
+    lead::promote_through_votes(services, context, name, request.accept_two_leaders, drain_and_open(services, context, name, &request))
+        .await
+}
+
+/// Promotes a group for an automatic failover: without a drain, a report or a call to its leader. Returns once that is committed.
+///
+/// # Errors
+/// The group is unknown or led here, or the command is not committed.
+#[tandem_common::boxed]
+pub(in crate::ccr) async fn open(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<()> {
+    let (planned, after) = commit(services, context, name, request).await?;
+    let (services, context) = (services.clone(), Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT));
+    // A leader that is up after all need not keep history for these followers.
+    services.tasks.clone().spawn("promoted-group", async move {
+        for index in &planned.opened {
+            let Some(entry) = planned.before.replications.get(&index.name) else { continue };
+            drop(api::finish_stop(&services, &context, (&planned.before, &after), entry, index).await);
+        }
+    });
+    Ok(())
+}
+
+#[tandem_common::boxed]
+async fn drain_and_open(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<PromotedGroup> {
+    let waits = request.target.is_none() && !request.dry_run;
+    let (seen, unfollowed) =
+        drain(services, context, name, &request.indices, if waits { request.drain_timeout } else { Duration::ZERO }).await;
+    let context = &Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
+    let (planned, after) = if request.dry_run {
+        (plan(services, context, name, request).await?, None)
+    } else {
+        commit(services, context, name, request).await.map(|(planned, after)| (planned, Some(after)))?
+    };
+    let mut indices = Vec::new();
+    for some in planned.opened.chunks(AT_ONCE) {
+        let each = some.iter().map(|index| report(services, context, (&planned.before, after.as_deref()), index, &seen));
+        indices.extend(futures::future::join_all(each).await);
+    }
+    let mut not_promoted = left_out(&planned);
+    if request.target.is_none() {
+        not_promoted.extend(unfollowed.into_iter().map(|leader| (leader, "the leader has it, and it was not followed")));
+    }
+    Ok(PromotedGroup { indices, not_promoted, way_back: planned.way_back })
+}
+
+/// Plans and commits the promotion. Returns the plan and the state after it.
+async fn commit(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<(Planned, Arc<ClusterState>)> {
+    let mut attempts = 1;
+    loop {
+        let planned = plan(services, context, name, request).await?;
+        let mut command = planned.command.clone();
+        while planted::is(Bug::GroupOneByOne) && command.indices.len() > 1 {
+            let one = PromoteGroup { indices: vec![command.indices.remove(0)], whole: false, ..command.clone() };
+            submit(services, context, GroupCommand::Promote(one)).await?;
+            command.epoch += 1;
+        }
+        match submit(services, context, GroupCommand::Promote(command)).await {
+            Err(Error::IllegalState { .. }) if attempts < ATTEMPTS => attempts += 1,
+            outcome => {
+                let after = outcome?;
+                tracing::info!(
+                    group = name,
+                    indices = planned.opened.len(),
+                    whole = planned.command.whole,
+                    "a replication group is promoted"
+                );
+                return Ok((planned, after));
+            }
+        }
+    }
+}
+
+async fn plan(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<Planned> {
+    let before = services.cluster.state();
+    let group = before.followed_group(name)?;
+    let cut = match (&request.target, request.indices.is_empty()) {
+        (None, true) => None,
+        (target, _) => Some(delay::plan(services, context, name, target.as_ref().unwrap_or(&Target::Received), &request.indices).await?),
+    };
+    let is_opened = |index: &IndexMetadata| cut.as_ref().map_or(index.was_whole(), |cut| cut.indices.contains(&index.name));
+    let opened: Vec<Arc<IndexMetadata>> = before.members_of(group).into_iter().filter(|index| is_opened(index)).cloned().collect();
+    opened.iter().try_for_each(|index| synchronous::check_promote(&before, &index.name))?;
+    let copies = figures(services, context, opened.iter().map(|index| index.uuid.clone()).collect()).await;
+    let with_term = |index: &Arc<IndexMetadata>| {
+        let op_terms = copies.values().filter(|copy| copy.uuid == index.uuid).filter_map(|copy| copy.last_op_term);
+        OpenedIndex { uuid: index.uuid.clone(), highest_op_term: op_terms.max().unwrap_or(PrimaryTerm(0)) }
+    };
+    let command = PromoteGroup {
+        group: name.to_owned(),
+        epoch: group.epoch,
+        indices: opened.iter().map(with_term).collect(),
+        whole: request.indices.is_empty(),
+        way_back: cut.as_ref().map(|cut| cut.way_back.clone()),
+    };
+    let way_back = cut.as_ref().map(|cut| cut.to_json());
+    Ok(Planned { before: Arc::clone(&before), command, opened, way_back })
+}
+
+/// Waits until a promoted member accepts writes, and reports on it. `after` is `None` in a dry run.
+async fn report(
+    services: &CcrServices,
+    context: &Context,
+    (before, after): (&ClusterState, Option<&ClusterState>),
+    index: &IndexMetadata,
+    seen: &[Promoted],
+) -> Promoted {
+    let last_seen = seen.iter().find(|seen| seen.index == index.name).cloned();
+    let mut promoted = last_seen.unwrap_or_else(|| Promoted { index: index.name.clone(), ..Promoted::default() });
+    let Some((after, entry)) = after.zip(before.replications.get(&index.name)) else {
+        single::describe(services, before, &mut promoted).await;
+        return promoted;
+    };
+    promoted.failure = api::finish_stop(services, context, (before, after), entry, index).await.err();
+    single::complete(services, context, before, &mut promoted).await;
+    // An index that waited for its name has it now.
+    if let Some(opened) = after.index_by_uuid(&index.uuid) {
+        promoted.index.clone_from(&opened.name);
+    }
+    promoted
+}
+
+/// Returns the members that a whole promotion does not open. Pure.
+fn left_out(planned: &Planned) -> Vec<(String, &'static str)> {
+    let Planned { before, command, opened, .. } = planned;
+    let Some(group) = before.groups.get(&command.group).filter(|_| command.whole) else { return Vec::new() };
+    let why = match command.way_back {
+        Some(_) => "it is not in the chosen moment, and stays as a paused follower",
+        None => "its first copy was not complete, and is dropped",
+    };
+    let members = before.followers_of(group).into_iter();
+    members.filter(|(name, _)| !opened.iter().any(|index| index.name == **name)).map(|(name, _)| (name.clone(), why)).collect()
+}

@@ -1,0 +1,199 @@
+//! Serves `Region.TakeMoment` in the leader cluster: moments, and the announcement of a group by its follower.
+
+use super::{submit, take};
+use crate::ccr::follower::metadata;
+use crate::ccr::{CcrServices, names, synchronous};
+use crate::indices::history::guard::{Follower, VALIDATE};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_cluster::command::groups::{AdoptGroup, GroupCommand, WithdrawGroup};
+use tandem_cluster::state::groups::{Group, Peer};
+use tandem_cluster::state::{LeaderVersions, ReplicationState};
+use tandem_cluster::{ClusterState, IndexMetadata};
+use tandem_common::json::to_bytes;
+use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Subject};
+use tandem_proto::region as wire;
+use tandem_proto::region::take_moment_request::Purpose;
+
+/// The largest definition of a group that a leader reads.
+pub(super) const DEFINITION_BYTES_MAX: usize = 64 * 1024;
+
+/// Serves a request of a follower cluster.
+///
+/// # Errors
+/// The caller may not follow, or may not hold writes; the group conflicts with one of this cluster; no moment could be taken.
+#[tandem_common::boxed]
+pub async fn answer_take_moment(
+    services: &CcrServices,
+    context: &Context,
+    request: wire::TakeMomentRequest,
+) -> Result<wire::TakeMomentResponse> {
+    let follower = Follower::of(services, context, &request.role, &request.user)?;
+    follower.require_listing()?;
+    let state = services.cluster.state();
+    state.require_feature_level(5, "replication groups")?;
+    let group = read_group(context, &request.group)?;
+    let own = state.groups.get(&group.name);
+    let mut response = wire::TakeMomentResponse {
+        cluster_uuid: state.cluster_uuid.clone(),
+        cluster_name: state.cluster_name.clone(),
+        promotions: own.map_or(0, |own| own.promotions),
+        follows_caller: own.is_some_and(|own| own.is_followed() && own.peer.uuid == group.peer.uuid && own.peer.uuid != state.cluster_uuid),
+        ..wire::TakeMomentResponse::default()
+    };
+    let is_announced = own.is_some_and(|own| !own.is_followed() && own.peer.uuid == group.peer.uuid);
+    match Purpose::try_from(request.purpose).map_err(|_| Error::illegal_argument("the purpose of the call is unknown"))? {
+        Purpose::Moment => Asked::new(&group, &follower, &request).moment(services, &state, &mut response).await?,
+        Purpose::Withdraw if is_announced => {
+            submit(services, context, GroupCommand::Withdraw(WithdrawGroup { group: group.name, follower: group.peer.uuid })).await?;
+        }
+        // A leader stores only a group that it has to obey, or that it has stored before.
+        purpose @ (Purpose::Check | Purpose::Announce) if !response.follows_caller && (is_announced || binds(&group)) => {
+            let adopted = state.adopted(&group)?;
+            if binds(&group) {
+                follower.require(VALIDATE, &group.rule.pattern)?;
+                synchronous::check_group(&state, &group)?;
+            }
+            state.check_room_for(&adopted)?;
+            if purpose == Purpose::Announce && own.is_none_or(|own| **own != adopted) {
+                submit(services, context, GroupCommand::Adopt(AdoptGroup { group })).await?;
+            }
+        }
+        Purpose::Check | Purpose::Announce | Purpose::Withdraw => {}
+    }
+    Ok(response)
+}
+
+fn binds(group: &Group) -> bool {
+    group.options.synchronous || group.options.failover.is_some()
+}
+
+/// Reads the group of a request. Its peer is the caller, whatever the request says.
+fn read_group(context: &Context, json: &[u8]) -> Result<Group> {
+    let sent = Some(json).filter(|json| json.len() <= DEFINITION_BYTES_MAX).and_then(|json| serde_json::from_slice::<Group>(json).ok());
+    let is_valid = |group: &Group| !group.name.is_empty() && names::violations(&group.name).is_empty();
+    let sent = sent.filter(is_valid).ok_or_else(|| Error::illegal_argument("the group of the call cannot be read"))?;
+    Ok(sent.for_leader(match &context.subject {
+        Subject::RemoteCluster { uuid, name } => Peer { uuid: uuid.clone(), name: name.clone() },
+        _ => sent.peer.clone(),
+    }))
+}
+
+/// A request for a moment.
+struct Asked<'a> {
+    group: &'a Group,
+    follower: &'a Follower<'a>,
+    with_metadata: bool,
+    /// The versions of settings and aliases, and of the mapping, by index UUID.
+    known: BTreeMap<&'a str, (LeaderVersions, u64)>,
+}
+
+impl<'a> Asked<'a> {
+    fn new(group: &'a Group, follower: &'a Follower<'a>, request: &'a wire::TakeMomentRequest) -> Self {
+        let known = request.known.iter().map(|index| {
+            let versions = LeaderVersions { settings: index.settings_version, aliases: index.aliases_version };
+            (index.uuid.as_str(), (versions, index.mapping_version))
+        });
+        Self { group, follower, with_metadata: request.with_metadata, known: known.collect() }
+    }
+
+    async fn moment(&self, services: &CcrServices, state: &ClusterState, response: &mut wire::TakeMomentResponse) -> Result<()> {
+        let indices = self.indices(state)?;
+        let current = if let Some(upstream) = upstream(state, &indices)? {
+            // Whether an index is gone must not be judged by an old state.
+            let current = services.cluster.read_index(&take::context()).await?;
+            self.hand_on(&current, upstream, response)?;
+            response.age_millis = super::status::age_millis(services, &upstream.name, response.at_millis).await;
+            current
+        } else {
+            let taken = take::take(services, state, &indices).await?;
+            response.at_millis = taken.at_millis;
+            for index in self.indices(&taken.state)? {
+                response.indices.push(self.entry(index, &taken.places(index)?, None)?);
+            }
+            taken.state
+        };
+        let is_deleted = |uuid: &&&str| current.index_by_uuid(&IndexUuid((**uuid).to_owned())).is_none();
+        response.deleted = self.known.keys().filter(is_deleted).map(|uuid| (*uuid).to_owned()).collect();
+        Ok(())
+    }
+
+    /// Returns the indices of the group. An index that the follower knows stays in it when it is hidden, and fails the moment when it is
+    /// no longer allowed: a moment without it would say that it was deleted.
+    fn indices<'s>(&self, state: &'s ClusterState) -> Result<Vec<&'s Arc<IndexMetadata>>> {
+        let mut found = Vec::new();
+        for index in state.indices.values().filter(|index| self.group.covers_name(&index.name)) {
+            let came_from_caller = state.replications.get(&index.name).is_some_and(|entry| entry.leader_cluster == self.group.peer.uuid);
+            if self.known.contains_key(index.uuid.as_str()) {
+                self.follower.require(VALIDATE, &index.name)?;
+            } else if came_from_caller || !self.group.covers(index) || !self.follower.lists(state, &index.name) {
+                continue;
+            }
+            found.push(index);
+        }
+        Ok(found)
+    }
+
+    /// Answers with the newest moment of `upstream` that this cluster has applied. Its places are the same numbers here.
+    fn hand_on(&self, state: &ClusterState, upstream: &Group, response: &mut wire::TakeMomentResponse) -> Result<()> {
+        let upstream = state.followed_group(&upstream.name)?;
+        let moment = if upstream.may_hold_back() { upstream.moments.released() } else { upstream.moments.common() };
+        let none =
+            || Error::ShardNotReady { reason: format!("replication group [{}] of the leader has no common moment yet", upstream.name) };
+        let moment = moment.ok_or_else(none)?;
+        response.at_millis = moment.at_millis;
+        for index in self.indices(state)? {
+            match state.replications.get(&index.name).and_then(|entry| moment.indices.get(&entry.leader_uuid)) {
+                Some(place) => response.indices.push(self.entry(index, &place.checkpoints, Some(place.write_aliases.as_slice()))?),
+                // It was deleted upstream and is kept here, so it stands still like a closed index.
+                None if self.known.get(index.uuid.as_str()).is_some_and(|(versions, _)| versions.settings > 0) => {
+                    response.indices.push(self.entry(index, &[], None)?);
+                }
+                None => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn entry(&self, index: &IndexMetadata, places: &[SeqNo], write_aliases: Option<&[String]>) -> Result<wire::MomentIndex> {
+        let is_known = self.known.get(index.uuid.as_str()) == Some(&(metadata::versions(index), index.mapping.version));
+        let own = || index.aliases.iter().filter(|(_, alias)| alias.is_write_index == Some(true)).map(|(name, _)| name.clone()).collect();
+        Ok(wire::MomentIndex {
+            uuid: index.uuid.to_string(),
+            name: index.name.clone(),
+            checkpoints: places.iter().map(|place| place.0).collect(),
+            settings_version: index.settings_version,
+            aliases_version: index.aliases_version,
+            mapping_version: index.mapping.version,
+            write_aliases: write_aliases.map_or_else(own, <[String]>::to_vec),
+            metadata: if self.with_metadata && !is_known { to_bytes(index)? } else { bytes::Bytes::new() },
+        })
+    }
+}
+
+/// Returns the group by which this cluster follows `indices`, or `None` if it leads them. Followers outside a group count only while they
+/// run. Pure.
+///
+/// # Errors
+/// The indices have no common moments: their shards follow at their own paces, or they have different leaders.
+fn upstream<'s>(state: &'s ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<Option<&'s Group>> {
+    let mut sources = Vec::new();
+    for index in indices {
+        let group = state.group_of_follower(&index.name);
+        match state.replications.get(&index.name).filter(|_| group.is_none()) {
+            Some(entry) if entry.state == ReplicationState::Running => {
+                let name = &index.name;
+                return Err(Error::illegal_argument(format!("[{name}] follows another cluster outside a group, so it has no moments")));
+            }
+            Some(_) => {}
+            None => sources.push((&index.name, group)),
+        }
+    }
+    let Some((first, source)) = sources.first() else { return Ok(None) };
+    match sources.iter().find(|(_, other)| other.map(|group| &group.name) != source.map(|group| &group.name)) {
+        Some((other, _)) => {
+            Err(Error::illegal_argument(format!("[{first}] and [{other}] have no common moments: they are not led as one")))
+        }
+        None => Ok(source.map(|group| &**group)),
+    }
+}

@@ -1,0 +1,186 @@
+//! Takes a moment in the cluster that leads its indices.
+//!
+//! All primaries hold their global checkpoints. When all have answered, the cluster state is read linearizably. The moment counts if that
+//! ended before any hold could, and if the state names the same primaries. So there was an instant at which nothing above the places was
+//! acknowledged or visible, and the state was current.
+
+use super::questions::{GroupAnswer, GroupQuestion, ask_node, other_answer};
+use crate::ccr::CcrServices;
+use crate::indices::ShardKey;
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_cluster::state::IndexState;
+use tandem_cluster::{ClusterState, IndexMetadata};
+use tandem_common::env::{clock, rng};
+use tandem_common::planted::{self, Bug};
+use tandem_common::{Action, Context, Error, NodeId, PrimaryTerm, Result, SeqNo, Subject};
+use tandem_engine::shard::{CheckpointHold, HOLD_MAX};
+
+const ACTION: Action = Action("internal:replication/moment");
+/// How long after its first question a moment must be complete. Less than [`HOLD_MAX`] by more than clocks drift.
+const WINDOW: Duration = Duration::from_millis(45);
+/// The timeout of the requests to other nodes. It is longer than the window, so that a new connection is there for the next moment.
+const ASK_LIMIT: Duration = Duration::from_secs(1);
+/// The most moments for which a node holds checkpoints at once.
+const HOLDS_MAX: usize = 256;
+
+/// The held checkpoint and the primary term of each shard.
+type Held = BTreeMap<ShardKey, (SeqNo, PrimaryTerm)>;
+
+/// The holds on a node's primaries, by the id of their moment.
+#[derive(Default)]
+pub(super) struct Holds(Mutex<BTreeMap<u64, Vec<CheckpointHold>>>);
+
+impl Holds {
+    pub(super) fn release(&self, id: u64) {
+        // The holds are dropped after the lock.
+        let holds = self.0.lock().remove(&id);
+        drop(holds);
+    }
+}
+
+/// The result of holding the primaries.
+pub(super) struct Taken {
+    /// The cluster state of the moment.
+    pub(super) state: Arc<ClusterState>,
+    /// The wall clock while all stood still.
+    pub(super) at_millis: i64,
+    held: Held,
+}
+
+/// The context of the requests within the cluster that a moment needs.
+pub(super) fn context() -> Context {
+    Context::with_timeout(Subject::Node, ACTION, ASK_LIMIT)
+}
+
+/// Holds the primaries of `indices`, which are indices of `state`, and reads the cluster state meanwhile.
+///
+/// # Errors
+/// A primary is not active, or it all took too long.
+pub(super) async fn take(services: &CcrServices, state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<Taken> {
+    let by_node = primaries(state, indices)?;
+    let (id, context) = (rng::next_u64(), context());
+    let began = clock::now();
+    let taken = hold_all(services, &context, id, &by_node).await;
+    let took = clock::now().saturating_duration_since(began);
+    for node in by_node.into_keys() {
+        let (services, context) = (services.clone(), context.clone());
+        // The holds end by themselves if this is lost.
+        services.tasks.clone().spawn("moment-release", async move {
+            drop(ask_node(&services, &context, &node, GroupQuestion::Release(id), ASK_LIMIT).await);
+        });
+    }
+    let taken = taken?;
+    if took > WINDOW && !planted::is(Bug::MomentWithoutHold) {
+        return Err(Error::Timeout {
+            reason: format!(
+                "the primaries and the quorum took [{}ms] for a moment of at most [{}ms]",
+                took.as_millis(),
+                WINDOW.as_millis()
+            ),
+        });
+    }
+    Ok(taken)
+}
+
+async fn hold_all(services: &CcrServices, context: &Context, id: u64, by_node: &BTreeMap<NodeId, Vec<ShardKey>>) -> Result<Taken> {
+    let asked = by_node.iter().map(|(node, shards)| hold_on(services, context, node, id, shards));
+    let held = futures::future::try_join_all(asked).await?.into_iter().flatten().collect();
+    // The quorum round comes after the places: a deposed cluster manager must not vouch for its old state.
+    let state = services.cluster.read_index(context).await?;
+    Ok(Taken { state, at_millis: clock::wall_millis(), held })
+}
+
+async fn hold_on(services: &CcrServices, context: &Context, node: &NodeId, id: u64, shards: &[ShardKey]) -> Result<Held> {
+    if planted::is(Bug::MomentWithoutHold) {
+        return read_one_by_one(services, context, node, shards).await;
+    }
+    match ask_node(services, context, node, GroupQuestion::Hold(id, shards.to_vec()), ASK_LIMIT).await? {
+        GroupAnswer::Held(places) => Ok(shards.iter().cloned().zip(places).collect()),
+        _ => Err(other_answer()),
+    }
+}
+
+/// The planted bug: each checkpoint is read at another time, and moves on at once.
+async fn read_one_by_one(services: &CcrServices, context: &Context, node: &NodeId, shards: &[ShardKey]) -> Result<Held> {
+    let mut held = Held::new();
+    for shard in shards {
+        clock::sleep(HOLD_MAX).await;
+        let id = rng::next_u64();
+        if let GroupAnswer::Held(places) =
+            ask_node(services, context, node, GroupQuestion::Hold(id, vec![shard.clone()]), ASK_LIMIT).await?
+        {
+            held.extend(places.into_iter().map(|place| (shard.clone(), place)));
+        }
+        ask_node(services, context, node, GroupQuestion::Release(id), ASK_LIMIT).await?;
+    }
+    Ok(held)
+}
+
+/// Groups the shards of the open indices by the node of their primary. Leaves out shards that have never started. Pure.
+fn primaries(state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<BTreeMap<NodeId, Vec<ShardKey>>> {
+    let mut by_node: BTreeMap<NodeId, Vec<ShardKey>> = BTreeMap::new();
+    for index in indices.iter().filter(|index| index.state == IndexState::Open) {
+        for (number, _) in (0u32..).zip(&index.shards).filter(|(_, shard)| !shard.in_sync.is_empty()) {
+            let node = state.primary(&index.uuid, number).and_then(|copy| copy.node.clone());
+            let inactive = || Error::UnavailableShards { reason: format!("[{}][{number}] primary shard is not active", index.name) };
+            by_node.entry(node.ok_or_else(inactive)?).or_default().push((index.uuid.clone(), number));
+        }
+    }
+    Ok(by_node)
+}
+
+impl Taken {
+    /// Returns the places of an index of the moment's state; none if it is closed.
+    ///
+    /// # Errors
+    /// A shard has a primary that was not held, which may have acknowledged writes meanwhile.
+    pub(super) fn places(&self, index: &IndexMetadata) -> Result<Vec<SeqNo>> {
+        let shards = (0u32..).zip(&index.shards).filter(|_| index.state == IndexState::Open);
+        let place = shards.map(|(number, shard)| match self.held.get(&(index.uuid.clone(), number)) {
+            Some((checkpoint, primary_term)) if *primary_term == shard.primary_term => Ok(*checkpoint),
+            None if shard.in_sync.is_empty() => Ok(SeqNo::NONE),
+            _ => Err(Error::ShardNotReady { reason: format!("[{}][{number}] got a new primary while a moment was taken", index.name) }),
+        });
+        place.collect()
+    }
+}
+
+/// Holds the global checkpoints of primaries on this node, until they are released or [`HOLD_MAX`] is over.
+pub(super) fn hold_here(services: &CcrServices, id: u64, shards: &[ShardKey]) -> Result<Vec<(SeqNo, PrimaryTerm)>> {
+    if services.groups.holds.0.lock().len() >= HOLDS_MAX {
+        return Err(Error::Rejected { reason: format!("more than [{HOLDS_MAX}] moments are being taken at once") });
+    }
+    let hold = |shard: &ShardKey| services.indices.active_primary(shard)?.0.hold_checkpoint();
+    let holds: Vec<CheckpointHold> = shards.iter().map(hold).collect::<Result<_>>()?;
+    let places = holds.iter().map(|hold| (hold.checkpoint, hold.primary_term)).collect();
+    services.groups.holds.0.lock().insert(id, holds);
+    let memory = Arc::clone(&services.groups);
+    services.tasks.spawn("moment-hold", async move {
+        clock::sleep(HOLD_MAX).await;
+        memory.holds.release(id);
+    });
+    Ok(places)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::common::tests::index;
+    use super::*;
+
+    #[test]
+    fn a_moment_counts_only_if_every_started_shard_was_held_under_its_current_term() {
+        let mut index = index("a", 2);
+        let held = Held::from([((index.uuid.clone(), 0), (SeqNo(7), PrimaryTerm(1)))]);
+        let taken = Taken { state: Arc::default(), at_millis: 0, held };
+        assert!(taken.places(&index).is_err(), "shard 1 has started meanwhile");
+        index.shards[1].in_sync.clear();
+        assert_eq!(taken.places(&index), Ok(vec![SeqNo(7), SeqNo::NONE]));
+        index.shards[0].primary_term = PrimaryTerm(2);
+        assert!(taken.places(&index).is_err(), "shard 0 has failed over");
+        index.state = IndexState::Close;
+        assert_eq!(taken.places(&index), Ok(Vec::new()));
+    }
+}
