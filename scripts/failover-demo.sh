@@ -1,28 +1,32 @@
 #!/usr/bin/env bash
 # The runbook of docs/failover.md from the disaster to the failback, on two clusters of three nodes each.
 #
-#   scripts/failover-demo.sh [--binary FILE] [--compose]
+#   scripts/failover-demo.sh [--binary FILE] [--compose | --groups]
 #
 # Starts the clusters with scripts/dev-cluster.sh on free ports and in a folder of its own, and removes them. With --compose it uses
 # the running clusters of docker-compose.yml, which must be empty, and kills and starts the leader's containers. Every answer is checked;
-# ends with 0 only when each was what it must be.
+# ends with 0 only when each was what it must be. With --groups it plays the page's three cases with replication groups instead: a wrong
+# deletion is undone, a region is lost and nothing acknowledged is, and a region dies and applications go on within 10 s.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 source scripts/demo-lib.sh
 
-in_compose=
+in_compose='' with_groups=''
 while [[ $# -gt 0 ]]; do
   case $1 in
     --binary) tandem=${2:?--binary needs a file}; shift 2 ;;
     --compose) in_compose=yes; shift ;;
+    --groups) with_groups=yes; shift ;;
     *) usage scripts/failover-demo.sh ;;
   esac
 done
 
+[[ -z $in_compose || -z $with_groups ]] || usage scripts/failover-demo.sh
 [[ -n $tandem ]] || tandem=$(cargo_binary build --release)
 folder=$(mktemp -d)
 finish() {
+  if [[ -n ${witness_pid:-} ]]; then kill "$witness_pid" 2> /dev/null && wait "$witness_pid" || true; fi
   [[ -n $in_compose ]] || scripts/dev-cluster.sh stop --folder "$folder" || true
   rm -rf "$folder"
 }
@@ -91,6 +95,11 @@ else
   for node in 0 1 2; do east_seeds+=("127.0.0.1:$((port + 100 + node))") west_seeds+=("127.0.0.1:$((port + 110 + node))"); done
 fi
 cluster_at=(["$east"]=east ["$west"]=west)
+
+if [[ -n $with_groups ]]; then
+  source scripts/failover-cases.sh
+  exit
+fi
 
 say "East takes the writes; a rule in west follows what there is and what comes"
 ask "$east" PUT /orders '{"settings":{"number_of_shards":2,"number_of_replicas":1},"aliases":{"orders-write":{"is_write_index":true}}}'
