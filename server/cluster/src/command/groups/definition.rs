@@ -1,12 +1,12 @@
 //! Creates, changes and deletes the definition of a group, on the follower's and on the leader's side.
 
-use super::super::{Facts, FollowAgain};
+use super::super::{Facts, FollowAgain, synchronous};
 use super::{member_names, raise_epochs, stale};
 use crate::state::groups::{Group, Side};
 use crate::state::{ClusterState, FollowRule};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::Result;
+use tandem_common::{IndexUuid, Result};
 
 /// Creates or changes a group that this cluster follows. A group that this cluster has led turns round.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -72,7 +72,11 @@ impl PutGroup {
                 entry.taken_over.settings = 0;
             }
         }
-        self.resyncs.iter().try_for_each(|resync| resync.apply(state, facts))
+        for resync in &self.resyncs {
+            resync.apply(state, facts)?;
+            synchronous::forget_index(state, &resync.follower_uuid);
+        }
+        Ok(())
     }
 }
 
@@ -117,7 +121,7 @@ impl DeleteGroup {
             let members = member_names(state, &self.group)?;
             raise_epochs(state, &members);
         }
-        state.groups.remove(&self.group);
+        remove(state, &self.group);
         Ok(())
     }
 }
@@ -133,9 +137,19 @@ impl WithdrawGroup {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         if state.groups.get(&self.group).is_some_and(|group| !group.is_followed() && group.peer.uuid == self.follower) {
             state.leads.refuse_while_on(&self.group, "be deleted")?;
-            state.groups.remove(&self.group);
+            remove(state, &self.group);
         }
         Ok(())
+    }
+}
+
+/// Removes a group. If this cluster has led it, its indices stop waiting for its follower.
+fn remove(state: &mut ClusterState, name: &str) {
+    let Some(group) = state.groups.get(name).cloned() else { return };
+    let members: Vec<IndexUuid> = state.members_of(&group).into_iter().map(|index| index.uuid.clone()).collect();
+    state.groups.remove(name);
+    if !group.is_followed() {
+        synchronous::release(state, &members, &group.peer.uuid);
     }
 }
 

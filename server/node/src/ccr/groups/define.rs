@@ -1,7 +1,7 @@
 //! Creates, changes and deletes groups. Putting a group on a former leader is the failback: its indices follow by delta resync.
 
 use super::leader_calls::{Purpose, tell};
-use super::{rejoin, require_whole, submit};
+use super::{publish, rejoin, require_whole, submit};
 use crate::action::resolve;
 use crate::ccr::rules::{self, RuleRequest};
 use crate::ccr::{CcrServices, lead, overrides, roles};
@@ -59,7 +59,7 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     };
     let resynced = resyncs.iter().map(|resync| resync.follower_index.clone()).collect();
     let put = PutGroup { group: group.clone(), replaces: before.map(|before| before.epoch), resyncs };
-    submit(services, context, GroupCommand::Put(put)).await?;
+    publish(services, context, GroupCommand::Put(put)).await?;
     tracing::info!(group = group.name, leader = group.peer.name, "a replication group is put");
     tell(services, context, &group, Purpose::Announce).await?;
     lead::configure(services, context, &group.name, group.options.failover.clone()).await?;

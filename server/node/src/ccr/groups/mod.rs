@@ -26,6 +26,7 @@ pub use status::{GroupProgress, GroupStatus, get, list, moment_ages, status};
 pub use verbs::{pause, resume, verify};
 
 use super::{CcrServices, roles};
+use crate::action::admin;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -73,4 +74,9 @@ fn require_whole(services: &CcrServices, context: &Context, state: &ClusterState
 
 async fn submit(services: &CcrServices, context: &Context, command: GroupCommand) -> Result<Arc<ClusterState>> {
     services.cluster.submit(context, Command::Group(Box::new(command))).await
+}
+
+/// As [`submit`], but waits until every node has applied the command, so that the next write obeys it wherever it arrives.
+async fn publish(services: &CcrServices, context: &Context, command: GroupCommand) -> Result<()> {
+    admin::publish::publish(services, context, Command::Group(Box::new(command))).await.map(drop)
 }

@@ -1,11 +1,12 @@
 //! Serves `Region.TakeMoment` in the leader cluster: moments, and the announcement of a group by its follower.
 
-use super::{submit, take};
+use super::{publish, submit, take};
 use crate::ccr::follower::metadata;
 use crate::ccr::{CcrServices, names, synchronous};
 use crate::indices::history::guard::{Follower, VALIDATE};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 use tandem_cluster::command::groups::{AdoptGroup, GroupCommand, WithdrawGroup};
 use tandem_cluster::state::groups::{Group, Peer};
 use tandem_cluster::state::{LeaderVersions, ReplicationState};
@@ -17,6 +18,8 @@ use tandem_proto::region::take_moment_request::Purpose;
 
 /// The largest definition of a group that a leader reads.
 pub(super) const DEFINITION_BYTES_MAX: usize = 64 * 1024;
+/// How long an announcement waits for its commit and for the nodes. It is less than the caller waits, so a hung node does not fail it.
+const ADOPT_LIMIT: Duration = Duration::from_secs(7);
 
 /// Serves a request of a follower cluster.
 ///
@@ -56,7 +59,8 @@ pub async fn answer_take_moment(
             }
             state.check_room_for(&adopted)?;
             if purpose == Purpose::Announce && own.is_none_or(|own| **own != adopted) {
-                submit(services, context, GroupCommand::Adopt(AdoptGroup { group })).await?;
+                let adopting = Context::with_timeout(Subject::Node, context.action, ADOPT_LIMIT);
+                publish(services, &adopting, GroupCommand::Adopt(AdoptGroup { group })).await?;
             }
         }
         Purpose::Check | Purpose::Announce | Purpose::Withdraw => {}
