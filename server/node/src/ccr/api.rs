@@ -237,8 +237,8 @@ pub(super) fn entry_of<'a>(state: &'a ClusterState, index: &str) -> Result<&'a R
 pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
-    // A failed start has no index, and only a stop clears it.
-    if entry_of(&state, index)?.state != ReplicationState::Failed {
+    // Only a stop clears a failed start, or opens a copy that was given up. Either would stand in the way of its group.
+    if entry_of(&state, index)?.state != ReplicationState::Failed && synchronous::check_promote(&state, index).is_ok() {
         refuse_member(&state, context, index, "_promote")?;
     }
     synchronous::check_stop(services, context, index).await?;

@@ -110,8 +110,8 @@ fn check_direction(before: Option<&Group>, group: &Group, leader: &TakeMomentRes
 /// Deletes a group. Its indices stay, and followers go on following, each by itself.
 ///
 /// # Errors
-/// The group is unknown, or has a delay or failover. It is synchronous, and its leader is unreachable or, on the leader,
-/// `accept_data_loss` is not set.
+/// The group is unknown, or has a delay or failover. It is synchronous, `accept_data_loss` is not set, and this cluster leads it or
+/// cannot reach its leader.
 #[tandem_common::boxed]
 pub async fn delete(services: &CcrServices, context: &Context, name: &str, accept_data_loss: bool) -> Result<()> {
     let state = services.cluster.state();
@@ -119,10 +119,10 @@ pub async fn delete(services: &CcrServices, context: &Context, name: &str, accep
     require_whole(services, context, &state, group, UPDATE)?;
     resolve::refuse_read_only(&state)?;
     state.check_group_deletable(group)?;
-    if group.options.synchronous && group.is_followed() {
+    if group.options.synchronous && accept_data_loss {
+        tracing::warn!(group = name, peer = group.peer.name, "a synchronous group is deleted without the consent of the other cluster");
+    } else if group.options.synchronous && group.is_followed() {
         tell(services, context, group, Purpose::Withdraw).await?;
-    } else if group.options.synchronous && accept_data_loss {
-        tracing::warn!(group = name, follower = group.peer.name, "writes no longer wait for the follower, which has not agreed");
     } else if group.options.synchronous {
         return Err(Error::illegal_argument(format!(
             "cluster [{}] counts on having every acknowledged write of replication group [{name}]; delete the group there, or set \
