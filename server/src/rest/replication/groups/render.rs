@@ -39,6 +39,7 @@ fn head(group: &Group) -> Value {
         "name": group.name,
         "role": if group.is_followed() { "follower" } else { "leader" },
         "peer": {"cluster_name": group.peer.name, "cluster_uuid": group.peer.uuid},
+        "promotions": group.promotions,
     })
 }
 
