@@ -14,8 +14,13 @@ use tandem_common::{Context, Error, NodeId, PrimaryTerm, Result, SeqNo};
 /// A request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum GroupQuestion {
-    /// Holds the global checkpoints of these primaries, under this id.
-    Hold(u64, Vec<ShardKey>),
+    /// The global checkpoints of primaries.
+    Places {
+        /// The shards.
+        shards: Vec<ShardKey>,
+        /// The id of the moment for which to hold them; `None` only to read them.
+        hold: Option<u64>,
+    },
     /// Ends a hold before its time.
     Release(u64),
     /// The confirmed checkpoints of these follower primaries.
@@ -27,8 +32,8 @@ pub enum GroupQuestion {
 /// Its response.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum GroupAnswer {
-    /// The held checkpoint and the primary term of each shard, in the order of the request.
-    Held(Vec<(SeqNo, PrimaryTerm)>),
+    /// The checkpoint and the primary term of each shard, in the order of the request.
+    Places(Vec<(SeqNo, PrimaryTerm)>),
     /// The hold has ended.
     Released,
     /// The checkpoints of the shards that are active as followers on the node.
@@ -39,7 +44,7 @@ pub enum GroupAnswer {
 
 pub(in crate::ccr) async fn answer(services: &CcrServices, question: &GroupQuestion) -> Result<GroupAnswer> {
     Ok(match question {
-        GroupQuestion::Hold(id, shards) => GroupAnswer::Held(take::hold_here(services, *id, shards)?),
+        GroupQuestion::Places { shards, hold } => GroupAnswer::Places(take::places_here(services, shards, *hold)?),
         GroupQuestion::Release(id) => {
             services.groups.holds.release(*id);
             GroupAnswer::Released

@@ -1,8 +1,8 @@
 //! Takes a moment in the cluster that leads its indices.
 //!
 //! All primaries hold their global checkpoints. When all have answered, the cluster state is read linearizably. The moment counts if that
-//! ended before any hold could, and if the state names the same primaries. So there was an instant at which nothing above the places was
-//! acknowledged or visible, and the state was current.
+//! ended before any hold could, or no checkpoint has moved, and if the state names the same primaries. So there was an instant at which
+//! nothing above the places was acknowledged or visible, and the state was current.
 
 use super::questions::{GroupAnswer, GroupQuestion, ask_node, other_answer};
 use crate::ccr::CcrServices;
@@ -21,13 +21,16 @@ use tandem_engine::shard::{CheckpointHold, HOLD_MAX};
 const ACTION: Action = Action("internal:replication/moment");
 /// How long after its first question a moment must be complete. Less than [`HOLD_MAX`] by more than clocks drift.
 const WINDOW: Duration = Duration::from_millis(45);
-/// The timeout of the requests to other nodes. It is longer than the window, so that a new connection is there for the next moment.
-const ASK_LIMIT: Duration = Duration::from_secs(1);
+/// The timeout of the requests to other nodes. It is longer than the window, because a quiet group needs no holds.
+const ASK_LIMIT: Duration = Duration::from_secs(2);
 /// The most moments for which a node holds checkpoints at once.
 const HOLDS_MAX: usize = 256;
 
 /// The held checkpoint and the primary term of each shard.
 type Held = BTreeMap<ShardKey, (SeqNo, PrimaryTerm)>;
+
+/// Shards by the node of their primary.
+type Primaries = BTreeMap<NodeId, Vec<ShardKey>>;
 
 /// The holds on a node's primaries, by the id of their moment.
 #[derive(Default)]
@@ -60,12 +63,19 @@ pub(super) fn context() -> Context {
 /// # Errors
 /// A primary is not active, or it all took too long.
 pub(super) async fn take(services: &CcrServices, state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<Taken> {
-    let by_node = primaries(state, indices)?;
-    let (id, context) = (rng::next_u64(), context());
-    let began = clock::now();
-    let taken = hold_all(services, &context, id, &by_node).await;
+    let (by_node, context) = (primaries(state, indices)?, context());
+    if planted::is(Bug::MomentWithoutHold) {
+        return take_one_by_one(services, &context, &by_node).await;
+    }
+    let (id, began) = (rng::next_u64(), clock::now());
+    let taken = async {
+        let held = ask_all(services, &context, &by_node, Some(id)).await?;
+        // The quorum round comes after the places: a deposed cluster manager must not vouch for its old state.
+        Ok::<_, Error>(Taken { state: services.cluster.read_index(&context).await?, at_millis: clock::wall_millis(), held })
+    }
+    .await;
     let took = clock::now().saturating_duration_since(began);
-    for node in by_node.into_keys() {
+    for node in by_node.keys().cloned() {
         let (services, context) = (services.clone(), context.clone());
         // The holds end by themselves if this is lost.
         services.tasks.clone().spawn("moment-release", async move {
@@ -73,55 +83,44 @@ pub(super) async fn take(services: &CcrServices, state: &ClusterState, indices: 
         });
     }
     let taken = taken?;
-    if took > WINDOW && !planted::is(Bug::MomentWithoutHold) {
+    // A checkpoint never moves back, so one that is still the same has stood still without its hold, too.
+    if took > WINDOW && ask_all(services, &context, &by_node, None).await? != taken.held {
+        let (took, window) = (took.as_millis(), WINDOW.as_millis());
         return Err(Error::Timeout {
-            reason: format!(
-                "the primaries and the quorum took [{}ms] for a moment of at most [{}ms]",
-                took.as_millis(),
-                WINDOW.as_millis()
-            ),
+            reason: format!("the primaries and the quorum took [{took}ms] for a moment of at most [{window}ms]"),
         });
     }
     Ok(taken)
 }
 
-async fn hold_all(services: &CcrServices, context: &Context, id: u64, by_node: &BTreeMap<NodeId, Vec<ShardKey>>) -> Result<Taken> {
-    let asked = by_node.iter().map(|(node, shards)| hold_on(services, context, node, id, shards));
-    let held = futures::future::try_join_all(asked).await?.into_iter().flatten().collect();
-    // The quorum round comes after the places: a deposed cluster manager must not vouch for its old state.
-    let state = services.cluster.read_index(context).await?;
-    Ok(Taken { state, at_millis: clock::wall_millis(), held })
+/// Reads the checkpoints of all primaries. With the id of a moment, they are held.
+async fn ask_all(services: &CcrServices, context: &Context, by_node: &Primaries, hold: Option<u64>) -> Result<Held> {
+    let asked = by_node.iter().map(|(node, shards)| ask_one(services, context, node, shards, hold));
+    Ok(futures::future::try_join_all(asked).await?.into_iter().flatten().collect())
 }
 
-async fn hold_on(services: &CcrServices, context: &Context, node: &NodeId, id: u64, shards: &[ShardKey]) -> Result<Held> {
-    if planted::is(Bug::MomentWithoutHold) {
-        return read_one_by_one(services, context, node, shards).await;
-    }
-    match ask_node(services, context, node, GroupQuestion::Hold(id, shards.to_vec()), ASK_LIMIT).await? {
-        GroupAnswer::Held(places) => Ok(shards.iter().cloned().zip(places).collect()),
+async fn ask_one(services: &CcrServices, context: &Context, node: &NodeId, shards: &[ShardKey], hold: Option<u64>) -> Result<Held> {
+    match ask_node(services, context, node, GroupQuestion::Places { shards: shards.to_vec(), hold }, ASK_LIMIT).await? {
+        GroupAnswer::Places(places) => Ok(shards.iter().cloned().zip(places).collect()),
         _ => Err(other_answer()),
     }
 }
 
 /// The planted bug: each checkpoint is read at another time, and moves on at once.
-async fn read_one_by_one(services: &CcrServices, context: &Context, node: &NodeId, shards: &[ShardKey]) -> Result<Held> {
+async fn take_one_by_one(services: &CcrServices, context: &Context, by_node: &Primaries) -> Result<Taken> {
     let mut held = Held::new();
-    for shard in shards {
-        clock::sleep(HOLD_MAX).await;
-        let id = rng::next_u64();
-        if let GroupAnswer::Held(places) =
-            ask_node(services, context, node, GroupQuestion::Hold(id, vec![shard.clone()]), ASK_LIMIT).await?
-        {
-            held.extend(places.into_iter().map(|place| (shard.clone(), place)));
+    for (node, shards) in by_node {
+        for shard in shards.chunks(1) {
+            clock::sleep(HOLD_MAX).await;
+            held.extend(ask_one(services, context, node, shard, None).await?);
         }
-        ask_node(services, context, node, GroupQuestion::Release(id), ASK_LIMIT).await?;
     }
-    Ok(held)
+    Ok(Taken { state: services.cluster.read_index(context).await?, at_millis: clock::wall_millis(), held })
 }
 
 /// Groups the shards of the open indices by the node of their primary. Leaves out shards that have never started. Pure.
-fn primaries(state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<BTreeMap<NodeId, Vec<ShardKey>>> {
-    let mut by_node: BTreeMap<NodeId, Vec<ShardKey>> = BTreeMap::new();
+fn primaries(state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<Primaries> {
+    let mut by_node = Primaries::new();
     for index in indices.iter().filter(|index| index.state == IndexState::Open) {
         for (number, _) in (0u32..).zip(&index.shards).filter(|(_, shard)| !shard.in_sync.is_empty()) {
             let node = state.primary(&index.uuid, number).and_then(|copy| copy.node.clone());
@@ -148,14 +147,16 @@ impl Taken {
     }
 }
 
-/// Holds the global checkpoints of primaries on this node, until they are released or [`HOLD_MAX`] is over.
-pub(super) fn hold_here(services: &CcrServices, id: u64, shards: &[ShardKey]) -> Result<Vec<(SeqNo, PrimaryTerm)>> {
+/// Returns the global checkpoints of primaries on this node. With the id of a moment, holds them until that is released or [`HOLD_MAX`]
+/// is over.
+pub(super) fn places_here(services: &CcrServices, shards: &[ShardKey], id: Option<u64>) -> Result<Vec<(SeqNo, PrimaryTerm)>> {
     if services.groups.holds.0.lock().len() >= HOLDS_MAX {
         return Err(Error::Rejected { reason: format!("more than [{HOLDS_MAX}] moments are being taken at once") });
     }
     let hold = |shard: &ShardKey| services.indices.active_primary(shard)?.0.hold_checkpoint();
     let holds: Vec<CheckpointHold> = shards.iter().map(hold).collect::<Result<_>>()?;
     let places = holds.iter().map(|hold| (hold.checkpoint, hold.primary_term)).collect();
+    let Some(id) = id else { return Ok(places) };
     services.groups.holds.0.lock().insert(id, holds);
     let memory = Arc::clone(&services.groups);
     services.tasks.spawn("moment-hold", async move {
