@@ -4,7 +4,7 @@ use super::super::delay::{self, WayBack};
 use super::super::{Facts, StopReplication};
 use super::pause::pause_entry;
 use super::{member_names, stale};
-use crate::state::groups::{IndexPlace, Side};
+use crate::state::groups::Side;
 use crate::state::{ClusterState, FollowRule};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -64,7 +64,15 @@ impl PromoteGroup {
         for (stop, leader) in stops.iter().zip(&leaders) {
             stop.apply(state)?;
             if let Some(place) = moment.and_then(|moment| moment.indices.get(leader)) {
-                restore_write_aliases(state, &stop.follower_index, place);
+                restore_write_aliases(state, &stop.follower_index, &place.write_aliases);
+            }
+        }
+        // The leader may have rolled over to an index that never arrived. The alias then keeps the write index that it had before.
+        if let Some((newest, common)) = moment.zip(group.moments.common()).filter(|_| self.whole && chosen.is_none()) {
+            let is_written = |alias: &&String| newest.indices.values().any(|place| place.write_aliases.contains(alias));
+            for (stop, leader) in stops.iter().zip(&leaders) {
+                let before = common.indices.get(leader).into_iter().flat_map(|place| &place.write_aliases);
+                restore_write_aliases(state, &stop.follower_index, &before.filter(is_written).cloned().collect::<Vec<_>>());
             }
         }
         if self.whole {
@@ -96,9 +104,9 @@ impl PromoteGroup {
     }
 }
 
-/// Makes an opened index the write index of the aliases for which its leader was, unless another index here is that already.
-fn restore_write_aliases(state: &mut ClusterState, name: &str, place: &IndexPlace) {
-    for alias in &place.write_aliases {
+/// Makes an opened index the write index of these aliases, except where another index is that already.
+fn restore_write_aliases(state: &mut ClusterState, name: &str, aliases: &[String]) {
+    for alias in aliases {
         let is_taken = state.alias(alias).iter().any(|index| index.aliases[alias].is_write_index == Some(true));
         let Some(index) = state.indices.get_mut(name).filter(|index| !is_taken && index.aliases.contains_key(alias)) else { continue };
         let index = Arc::make_mut(index);

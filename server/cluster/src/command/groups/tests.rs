@@ -125,6 +125,21 @@ fn a_promotion_opens_all_members_or_none_and_restores_the_write_alias() {
 }
 
 #[test]
+fn an_alias_whose_new_write_index_never_arrived_keeps_the_one_before() {
+    let mut state = shop();
+    let common = NoteMoment { common: Some(1), ..note(&state, &[("shop-a", 3), ("shop-b", 4)]) };
+    apply(&mut state, GroupCommand::NoteMoment(common)).unwrap();
+    let mut rolled = note(&state, &[("shop-b", 4), ("shop-c", 0)]);
+    for place in rolled.moment.iter_mut().flat_map(|moment| moment.changed.values_mut()) {
+        place.write_aliases = if place.name == "shop-c" { vec!["writes".into()] } else { Vec::new() };
+    }
+    apply(&mut state, GroupCommand::NoteMoment(rolled)).unwrap();
+    let whole = promotion(&state, &["shop-a", "shop-b"], true);
+    apply(&mut state, whole).unwrap();
+    assert_eq!(state.indices["shop-b"].aliases["writes"].is_write_index, Some(true));
+}
+
+#[test]
 fn after_a_promotion_in_part_the_rest_goes_on_following() {
     let mut state = shop();
     let part = promotion(&state, &["shop-a"], false);
