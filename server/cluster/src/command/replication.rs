@@ -98,7 +98,7 @@ impl StartReplication {
         }
         let is_paused = |group: &&Arc<Group>| group.is_paused() && group.has_follower(&self.follower_index, &self.entry(0));
         if let Some(group) = state.groups.values().find(is_paused) {
-            return Err(Error::IllegalState { reason: format!("replication group [{}] is paused", group.name) });
+            return Err(Error::illegal_argument(format!("replication group [{}] is paused; resume it first", group.name)));
         }
         let epoch = match state.replications.get(&self.follower_index) {
             // A failed start that left no index does not block a new start.

@@ -5,6 +5,8 @@ use crate::state::{ClusterState, FollowRule};
 use std::sync::Arc;
 use tandem_common::{Error, Result, pattern};
 
+/// The longest pattern, which is the longest index name. Comparing two patterns takes the product of their lengths.
+const PATTERN_BYTES_MAX: usize = 255;
 /// How to end a delay, for the refusals of what would end it by the way.
 const END_THE_DELAY: &str = "First set [apply_delay] to [0s], which applies all that is held back, or promote the group";
 
@@ -12,11 +14,14 @@ impl ClusterState {
     /// Checks that a group can be stored, in place of the one of its name if there is one.
     ///
     /// # Errors
-    /// `illegal_argument_exception` if there are too many groups, or if an index could be a member of this group and of another.
+    /// `illegal_argument_exception` if there are too many groups, the pattern is too long, or an index could be in two groups.
     pub fn check_room_for(&self, group: &Group) -> Result<()> {
         let others = || self.groups.values().filter(|other| other.name != group.name);
         if others().count() >= GROUPS_MAX {
             return Err(Error::illegal_argument(format!("a cluster has at most [{GROUPS_MAX}] replication groups")));
+        }
+        if group.rule.pattern.len().max(group.local_pattern().len()) > PATTERN_BYTES_MAX {
+            return Err(Error::illegal_argument(format!("the pattern of a group must not be longer than {PATTERN_BYTES_MAX} bytes")));
         }
         let overlaps = |other: &&Arc<Group>| {
             pattern::overlap(&group.local_pattern(), &other.local_pattern()) && !group.excludes(other) && !other.excludes(group)

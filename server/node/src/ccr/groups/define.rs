@@ -15,6 +15,8 @@ use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
 use tandem_proto::region::TakeMomentResponse;
 
+/// The shortest delay: moments are a second apart.
+const DELAY_MIN: Duration = Duration::from_secs(1);
 /// The longest delay. The follower keeps the translog of that time.
 const DELAY_MAX: Duration = Duration::from_secs(30 * 24 * 3_600);
 /// How long a deletion waits for a leader that does not depend on the group.
@@ -76,8 +78,8 @@ fn checked(request: GroupRequest) -> Result<Group> {
     if rule.name.is_empty() || rule.name.contains(char::is_control) {
         return Err(Error::invalid_request("the name of a group must not be empty or contain control characters"));
     }
-    if options.apply_delay > DELAY_MAX {
-        return Err(Error::invalid_request("apply_delay must be at most [30d]"));
+    if !options.apply_delay.is_zero() && !(DELAY_MIN..=DELAY_MAX).contains(&options.apply_delay) {
+        return Err(Error::invalid_request("apply_delay must be [0s], or between [1s] and [30d]"));
     }
     if options.failover.is_some() && rule.follower_pattern.is_some() {
         return Err(Error::invalid_request(

@@ -10,7 +10,8 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::state::groups::Group;
+use tandem_cluster::ClusterState;
+use tandem_cluster::state::groups::{Group, IndexPlace};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
 
@@ -91,8 +92,22 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
     let (indices, mut progress) = (indices?, all.remove(name).unwrap_or_default());
     progress.age = age(&group, Some(&progress));
     progress.not_followed.retain(|follower, _| !indices.iter().any(|(member, _)| member == follower));
+    progress.not_followed.extend(blocked_successors(&services.cluster.state(), &group));
     let status = summary(&group, &indices, &progress);
     Ok(GroupStatus { group, status, indices, progress, synchronous, delay, lead })
+}
+
+/// Returns the indices that were made anew on the leader, and whose names still belong to the followers of their predecessors. Pure.
+fn blocked_successors(state: &ClusterState, group: &Group) -> Vec<(String, Error)> {
+    let blocked = |place: &Arc<IndexPlace>| {
+        let name = group.rule.follower_of(&place.name)?;
+        state.replications.get(&name).filter(|entry| group.deleted.contains(&entry.leader_uuid))?;
+        let reason = format!(
+            "index [{name}] follows an index that was deleted and made anew; _resume it with [force_resume] to take over the new one"
+        );
+        Some((name, Error::illegal_argument(reason)))
+    };
+    group.moments.newest().into_iter().flat_map(|moment| moment.indices.values()).filter_map(blocked).collect()
 }
 
 /// Names the state of a group by the worst of its parts. Pure.
