@@ -75,8 +75,8 @@ pub(super) async fn take(services: &CcrServices, state: &ClusterState, indices: 
     }
     .await;
     let took = clock::now().saturating_duration_since(began);
-    for node in by_node.keys().cloned() {
-        let (services, context) = (services.clone(), context.clone());
+    for node in by_node.keys() {
+        let (services, context, node) = (services.clone(), context.clone(), node.clone());
         // The holds end by themselves if this is lost.
         services.tasks.clone().spawn("moment-release", async move {
             drop(ask_node(&services, &context, &node, GroupQuestion::Release(id), ASK_LIMIT).await);
