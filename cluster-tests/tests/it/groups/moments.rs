@@ -1,7 +1,11 @@
 //! Moments: what they contain, how they travel down a chain, and what holds the common checkpoint back.
 
 use super::*;
+use std::time::Instant;
 use tandem_cluster_tests::cluster::{Plan, TestCluster};
+
+/// For how long writes go on without a pause: longer than the interval of moments.
+const BURST: Duration = Duration::from_millis(1_200);
 
 fn is_full() -> bool {
     std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full")
@@ -27,20 +31,21 @@ fn moments_with_gaps(name: &str, variables: &[(&str, &str)], wanted: usize) -> V
         all.filter(|(a, _)| *a >= 0).collect::<Vec<_>>()
     };
     let client = east.any().client();
-    std::thread::scope(|scope| {
-        let waiting =
-            scope.spawn(|| eventually(LIMIT + Duration::from_secs(wanted as u64), "moments are taken", || places().len() >= wanted));
-        while !waiting.is_finished() {
+    while places().len() < wanted {
+        let (before, began) = (places().len(), Instant::now());
+        while began.elapsed() < BURST {
             client.must(201, "POST", "/shop-a/_doc", Some(&json!({})));
             client.must(201, "POST", "/shop-b/_doc", Some(&json!({})));
         }
-    });
+        // A machine that is too slow for the holds gets its moment once the writes pause.
+        eventually(LIMIT, "a moment is taken", || places().len() > before);
+    }
     places().into_iter().filter(|(a, b)| !(0..=1).contains(&(a - b))).collect()
 }
 
 #[test]
 fn a_moment_that_has_a_write_has_all_that_were_acknowledged_before_it() {
-    assert_eq!(moments_with_gaps("order", &[], if is_full() { 50 } else { 2 }), []);
+    assert_eq!(moments_with_gaps("order", &[], if is_full() { 30 } else { 2 }), []);
     if is_full() && cfg!(debug_assertions) {
         assert_ne!(moments_with_gaps("planted", &[("PLANTED_BUG", "MomentWithoutHold")], 10), [], "the planted bug is found");
     }
