@@ -20,6 +20,11 @@ fn moments_with_gaps(name: &str, variables: &[(&str, &str)], wanted: usize) -> V
         let settings = json!({"number_of_replicas": 0, "routing.allocation.require._name": node.name()});
         east.any().must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": settings})));
     }
+    if !variables.is_empty() {
+        // The planted bug reads shard after shard, so these put more time between the two that are written.
+        let settings = json!({"number_of_shards": 10, "number_of_replicas": 0});
+        east.any().must(200, "PUT", "/shop-ab", Some(&json!({"settings": settings})));
+    }
     let mut body = definition(east.any(), &west);
     // A delay keeps all moments.
     body["apply_delay"] = "1h".into();
