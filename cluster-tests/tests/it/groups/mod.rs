@@ -1,5 +1,6 @@
 //! Replication groups between real processes.
 
+mod crash;
 mod failback;
 mod moments;
 mod secured;
