@@ -72,6 +72,7 @@ fn open_shard(folder: &str) -> Result<OpenShard> {
         settings: Arc::new(settings),
         buffer: tandem_engine::shard::IndexBuffer::default(),
         tasks: Tasks::new(),
+        ceiling: None,
     })
 }
 

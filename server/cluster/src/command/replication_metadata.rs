@@ -3,11 +3,78 @@
 use super::delete_index::DeleteIndex;
 use super::replication::{entry_of, stale};
 use super::{Facts, UpdateIndexSettings};
-use crate::state::{AliasMetadata, ClusterState, IndexState, LeaderVersions, ReplicationState};
+use crate::state::{AliasMetadata, ClusterState, IndexMetadata, IndexState, LeaderVersions, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_common::settings::catalogue::{
+    ALONE_AFTER, AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE,
+    INDEX_ALLOCATION_ENABLE, INDEX_REBALANCE_ENABLE, LEADER_INDEX, LEASE_PRUNING, NUMBER_OF_REPLICAS, READ_CONSISTENCY,
+    RETENTION_LEASE_PERIOD, SYNCHRONOUS_FOLLOWERS, WAIT_FOR_ACTIVE_SHARDS, scope_of,
+};
+use tandem_common::settings::{Definition, SettingScope, SettingValue};
 use tandem_common::{Error, Result, Settings};
+
+/// Leader settings that are never replicated. Overrides may set some of them.
+const NOT_COPIED: &[&Definition] = &[
+    BLOCKS_READ_ONLY.definition(),
+    BLOCKS_READ.definition(),
+    BLOCKS_WRITE.definition(),
+    BLOCKS_METADATA.definition(),
+    BLOCKS_READ_ONLY_ALLOW_DELETE.definition(),
+    INDEX_REBALANCE_ENABLE.definition(),
+    INDEX_ALLOCATION_ENABLE.definition(),
+    RETENTION_LEASE_PERIOD.definition(),
+    WAIT_FOR_ACTIVE_SHARDS.definition(),
+    LEASE_PRUNING.definition(),
+    LEADER_INDEX.definition(),
+    SYNCHRONOUS_FOLLOWERS.definition(),
+    ALONE_AFTER.definition(),
+    READ_CONSISTENCY.definition(),
+];
+
+/// Whether a setting can change after an index was made.
+fn can_change(key: &str) -> bool {
+    !matches!(scope_of(key), Some(SettingScope::IndexPrivate | SettingScope::IndexFinal))
+}
+
+/// What a follower takes from the metadata of its leader.
+impl IndexMetadata {
+    /// Returns the settings that are replicated.
+    pub fn replicated_settings(&self) -> Settings {
+        let wanted = |key: &str| !NOT_COPIED.iter().any(|setting| setting.key == key) && scope_of(key) != Some(SettingScope::IndexPrivate);
+        self.settings.iter().filter(|(key, _)| wanted(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
+    }
+
+    /// Returns the aliases with `is_write_index` turned off.
+    pub fn replicated_aliases(&self) -> BTreeMap<String, AliasMetadata> {
+        let mut aliases = self.aliases.clone();
+        for alias in aliases.values_mut().filter(|alias| alias.is_write_index == Some(true)) {
+            alias.is_write_index = Some(false);
+        }
+        aliases
+    }
+
+    /// Returns the changes that make a follower's settings equal to these plus the overrides. Null removes a setting.
+    pub fn changes_for_follower(&self, overrides: &Settings, follower: &Settings) -> Settings {
+        let mut wanted = self.replicated_settings();
+        wanted.apply(overrides);
+        let expands = AUTO_EXPAND_REPLICAS.text(&wanted) != "false";
+        // The flood-stage block depends on the follower's own disks, so leave it alone.
+        let own = |key: &str| key == BLOCKS_READ_ONLY_ALLOW_DELETE.key && overrides.get(key).is_none();
+        let compared = |key: &str| can_change(key) && !own(key) && !(expands && key == NUMBER_OF_REPLICAS.key);
+        let mut changes = Settings::new();
+        for (key, value) in wanted.iter().filter(|(key, value)| compared(key) && follower.get(key) != Some(*value)) {
+            if *value != SettingValue::Null || follower.get(key).is_some() {
+                changes.insert(key, value.clone());
+            }
+        }
+        for (key, _) in follower.iter().filter(|(key, _)| compared(key) && *key != LEADER_INDEX.key && wanted.get(key).is_none()) {
+            changes.insert(key, SettingValue::Null);
+        }
+        changes
+    }
+}
 
 /// Copies the settings and aliases of a leader index to its follower. The submitter has computed the differences.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -50,7 +117,12 @@ impl SyncFollower {
         if entry.epoch != self.epoch || entry.state != ReplicationState::Running {
             return Err(stale(&self.follower_index));
         }
+        let entry = Arc::clone(entry);
         let uuid = entry.follower_uuid.clone();
+        // A delay has begun since the submitter looked.
+        if state.delays.journals.contains_key(&uuid) {
+            return Err(stale(&self.follower_index));
+        }
         // A slow answer of the leader must not undo a newer one.
         let newer = LeaderVersions {
             settings: self.taken_over.settings.max(entry.taken_over.settings),

@@ -1,7 +1,149 @@
-//! The persistent state of delayed followers.
+//! The persistent state of delayed followers: how far each may apply its translog, and the leader's metadata that waits meanwhile.
 
+use super::groups::{HELD_PREFIX, IndexPlace};
+use super::{ClusterState, IndexMetadata, LeaderVersions, ReplicationEntry};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_common::settings::catalogue::PROVIDED_NAME;
+use tandem_common::{HistoryId, IndexUuid, SeqNo};
 
 /// What the delayed groups hold back.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Delays {}
+#[serde(default)]
+pub struct Delays {
+    /// The delayed follower indices, by their own UUID. A journal outlives its group if the group is promoted without the index.
+    pub journals: BTreeMap<IndexUuid, Arc<Journal>>,
+    /// The indices that were promoted to an earlier moment, with an entry for each shard. A copy that was away learns from it where to
+    /// truncate, so it stays as long as the index.
+    pub cuts: BTreeMap<IndexUuid, Vec<Option<Cut>>>,
+}
+
+/// What one delayed follower index holds back.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Journal {
+    /// The ceiling of each shard's global checkpoint.
+    pub ceilings: Vec<SeqNo>,
+    /// Versions of the leader's metadata, oldest first. The first is in force. The last is enough for every operation in the translogs.
+    pub metadata: Vec<Arc<IndexMetadata>>,
+    /// The first moment that applies to the index. Those before a delta resync name places of another history.
+    pub first_moment: u64,
+}
+
+/// Where a promoted shard leaves the history of its leader.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cut {
+    /// The last operation that it keeps.
+    pub place: SeqNo,
+    /// The history that it continues under.
+    pub history: HistoryId,
+}
+
+/// The versions of the mapping, the settings and the aliases. On one leader index, each only grows.
+fn versions(index: &IndexMetadata) -> [u64; 3] {
+    [index.mapping.version, index.settings_version, index.aliases_version]
+}
+
+fn is_at_least(index: &IndexMetadata, wanted: [u64; 3]) -> bool {
+    versions(index).into_iter().zip(wanted).all(|(have, wanted)| have >= wanted)
+}
+
+impl Journal {
+    /// Starts the journal of a follower with the metadata that it has now. Nothing more is released.
+    pub(crate) fn begin(index: &IndexMetadata, entry: &ReplicationEntry) -> Journal {
+        let LeaderVersions { settings, aliases } = entry.taken_over;
+        // Version 0 stands for overrides that are not applied yet, so no entry has it.
+        let own = IndexMetadata { settings_version: settings.max(1), aliases_version: aliases, ..index.clone() };
+        Journal { ceilings: vec![SeqNo::NONE; index.shards.len()], metadata: vec![Arc::new(own)], first_moment: 0 }
+    }
+
+    /// Adds a version of the leader's metadata, unless the journal has it or has released a later one.
+    pub(crate) fn add(&mut self, leader: &Arc<IndexMetadata>) {
+        let wanted = versions(leader);
+        match self.metadata.iter().position(|known| is_at_least(known, wanted)) {
+            Some(position) if position == 0 || versions(&self.metadata[position]) == wanted => {}
+            Some(position) => self.metadata.insert(position, Arc::clone(leader)),
+            None => self.metadata.push(Arc::clone(leader)),
+        }
+    }
+
+    /// Returns the position of the metadata that the leader had at a moment, or else of the next later one, or else of the last.
+    pub(crate) fn position_at(&self, place: &IndexPlace) -> usize {
+        let wanted = [place.mapping_version, place.versions.settings, place.versions.aliases];
+        self.metadata.partition_point(|known| !is_at_least(known, wanted)).min(self.metadata.len().saturating_sub(1))
+    }
+
+    /// Drops the versions that are neither the first, nor the last, nor that of one of `places`.
+    pub(crate) fn thin<'a>(&mut self, places: impl Iterator<Item = &'a Arc<IndexPlace>>) {
+        let last = self.metadata.len().saturating_sub(1);
+        let mut needed: Vec<bool> = (0..=last).map(|position| position == 0 || position == last).collect();
+        for place in places {
+            needed[self.position_at(place)] = true;
+        }
+        let mut needed = needed.into_iter();
+        self.metadata.retain(|_| needed.next().unwrap_or(true));
+    }
+}
+
+impl IndexMetadata {
+    /// Whether the index has a provisional name, because its own is taken.
+    pub fn is_held(&self) -> bool {
+        self.name != self.wanted_name()
+    }
+
+    /// Returns the name that a `.held-` index waits for or has given up; for any other index, its name.
+    pub fn wanted_name(&self) -> &str {
+        let provided = self.name.starts_with(HELD_PREFIX).then(|| self.settings.text(PROVIDED_NAME.key)).flatten();
+        provided.unwrap_or(self.name.as_str())
+    }
+}
+
+/// Returns the provisional name for the follower of a leader index.
+pub fn held_name(leader: &IndexUuid) -> String {
+    format!("{HELD_PREFIX}{}", leader.as_str().to_lowercase())
+}
+
+impl ClusterState {
+    /// Whether `index` is a follower whose operations and metadata are held back. Cheap if there are no groups.
+    pub fn holds_back(&self, index: &IndexMetadata) -> bool {
+        let is_delayed = || !self.groups.is_empty() && self.group_of_follower(&index.name).is_some_and(|group| group.is_delayed());
+        (self.delays.journals.contains_key(&index.uuid) || is_delayed())
+            && self.replications.get(&index.name).is_some_and(|entry| entry.follows(index))
+    }
+
+    /// Returns the ceiling of a follower shard's global checkpoint. There is none while it waits for a delta resync, which starts from a
+    /// translog that is applied to its end.
+    pub fn ceiling(&self, index: &IndexMetadata, shard: u32) -> Option<SeqNo> {
+        if !self.holds_back(index) || self.replications.get(&index.name)?.deltas.get(&shard).is_some_and(|delta| delta.wanted().is_some()) {
+            return None;
+        }
+        let released = self.delays.journals.get(&index.uuid).and_then(|journal| journal.ceilings.get(shard as usize));
+        Some(released.copied().unwrap_or(SeqNo::NONE))
+    }
+
+    /// Returns where a shard was cut, if its present history began with a promotion to an earlier moment.
+    pub fn cut(&self, index: &IndexMetadata, shard: u32) -> Option<&Cut> {
+        let cut = self.delays.cuts.get(&index.uuid)?.get(shard as usize)?.as_ref()?;
+        let follows = self.replications.get(&index.name).is_some_and(|entry| entry.follows(index));
+        (!follows && index.shards.get(shard as usize)?.history == cut.history).then_some(cut)
+    }
+
+    /// Returns the newest versions of the leader's mapping, and of its settings and aliases, that a follower has applied or holds back.
+    pub fn received_versions(&self, entry: &ReplicationEntry) -> (u64, LeaderVersions) {
+        let mapping = self.index_by_uuid(&entry.follower_uuid).map_or(0, |index| index.mapping.version);
+        match self.delays.journals.get(&entry.follower_uuid).and_then(|journal| journal.metadata.last()) {
+            Some(last) => {
+                (mapping.max(last.mapping.version), LeaderVersions { settings: last.settings_version, aliases: last.aliases_version })
+            }
+            None => (mapping, entry.taken_over),
+        }
+    }
+
+    /// Returns the journal of a delayed follower for modification.
+    pub(crate) fn journal_mut(&mut self, follower: &IndexUuid) -> Option<&mut Journal> {
+        if !self.delays.journals.contains_key(follower) {
+            return None;
+        }
+        Arc::make_mut(&mut self.delays).journals.get_mut(follower).map(Arc::make_mut)
+    }
+}

@@ -39,10 +39,24 @@ impl IndexShard {
 
 impl Inner {
     async fn get_realtime(self: &Arc<Self>, id: &str, deadline: Instant) -> Result<Option<GetResult>> {
+        let mut has_entered = false;
         loop {
             let cuts = self.log.cuts();
-            let known = self.sequencer.lock().versions.get(id);
+            let (known, held_from, ceiling) = {
+                let sequencer = self.sequencer.lock();
+                (sequencer.versions.get(id), sequencer.held_from, sequencer.ceiling)
+            };
+            if let Some(from) = held_from.filter(|_| !has_entered) {
+                self.enter_released(from).await?;
+                has_entered = true;
+                continue;
+            }
             let Some(version) = known else { return self.get_refreshed(id).await };
+            if ceiling.is_some_and(|ceiling| version.seq_no > ceiling.max(self.global())) {
+                // The operation was in flight when the ceiling was set. Waiting for it would take the whole delay.
+                self.catch_up(self.global()).await?;
+                return self.get_refreshed(id).await;
+            }
             if version.seq_no > self.global() && !planted::is(Bug::InFlightShown) {
                 if self.settings.load().asynchronous {
                     // Only durable operations are visible, and under `async` durability no writer requests the sync.

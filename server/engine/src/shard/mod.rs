@@ -5,8 +5,8 @@
 //! - *Types to know*: [`IndexShard`], [`WriteOperation`], [`LoggedOperation`], [`ShardSearcher`], [`HistoryState`], [`CommitLease`],
 //!   [`CopiedLog`], [`IndexBuffer`], and the module [`delta`].
 //! - **Invariants**: the translog has no gaps. A write is acknowledged when the global checkpoint reaches it, and that checkpoint never
-//!   moves back. Operations above it go to replicas only, never to the index or to a follower. History is retained from the lowest
-//!   retention lease on. Nothing here knows other nodes or the cluster state.
+//!   moves back. Operations above it go to replicas only, never to the index or to a follower. A ceiling keeps it behind on a delayed
+//!   follower. History is retained from the lowest retention lease on. Nothing here knows other nodes or the cluster state.
 //! - *How it fails*: a failed sync, corruption or a tantivy error fails the shard: later calls return that error, and open searchers keep
 //!   working. A full disk refuses only writes, until there is space.
 //! - *How it is tested*: `tests/` holds crashes, corruption, a model under random operations, a leader with a follower, and three copies
@@ -42,13 +42,14 @@ pub use operation::{
     Condition, GetResult, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult,
 };
 pub use refresh::backlog::IndexBuffer;
+pub use replicate::ceiling::{CheckpointHold, HOLD_MAX};
 pub use replicate::copied_log::CopiedLog;
 pub use replicate::history::HistoryState;
 pub use replicate::replica::CopyProgress;
 pub use request_cache::{RequestCache, RequestCacheStats};
 pub use searcher::ShardSearcher;
 pub use seqno::{Fork, Lineage, RetentionLease, TermStart};
-pub use stats::{ContextCounter, ContextStats, SearchTotals, SegmentStats, ShardStats, Total};
+pub use stats::{ContextCounter, ContextStats, HeldStats, SearchTotals, SegmentStats, ShardStats, Total};
 pub use store::commit_stats::CommitStats;
 pub use store::files::{CommitFile, CommitLease, CopiedCommit};
 pub use store::open::stored_segments;
@@ -89,6 +90,8 @@ pub struct OpenShard {
     pub tasks: Tasks,
     /// The indexing buffer shared by the shards of a node.
     pub buffer: IndexBuffer,
+    /// The ceiling of the global checkpoint; see [`IndexShard::set_ceiling`].
+    pub ceiling: Option<SeqNo>,
 }
 
 /// One shard copy. Dropping it stops its background work without a flush, as a crash would.
@@ -315,6 +318,11 @@ impl IndexShard {
             merge: Total { count: inner.merges.started(), millis: merges.millis },
             merged_docs: inner.merges.docs(),
             activity: inner.counters.activity(),
+            held: self.ceiling().map(|_| HeldStats {
+                confirmed_checkpoint: progress.confirmed.0,
+                operations: u64::try_from(max_seq_no.0 - progress.global.0).unwrap_or(0),
+                bytes: inner.log.bytes_after(progress.global),
+            }),
             get: inner.counters.get.total(),
             get_missing: inner.counters.get_missing.load(Ordering::Relaxed),
             rejected_documents: inner.counters.rejected_documents.load(Ordering::Relaxed),

@@ -97,6 +97,27 @@ pub struct ShardStats {
     /// The work in progress, and times that are kept apart.
     #[serde(default)]
     pub activity: Activity,
+    /// What a ceiling holds back; `None` without a ceiling.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held: Option<HeldStats>,
+}
+
+/// The part of a translog that is above the global checkpoint of a copy with a ceiling.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HeldStats {
+    /// Everything up to here is durable on every in-sync copy. Only a primary knows that.
+    pub confirmed_checkpoint: i64,
+    /// The number of operations.
+    pub operations: u64,
+    /// Their size on disk, to within 64 kB.
+    pub bytes: u64,
+}
+
+impl ShardStats {
+    /// Returns the checkpoint up to which everything is durable on every in-sync copy, also above a ceiling.
+    pub fn confirmed(&self) -> i64 {
+        self.held.map_or(self.global_checkpoint, |held| held.confirmed_checkpoint)
+    }
 }
 
 /// The work that a shard copy does now, and the totals of two kinds of reads.
@@ -448,8 +469,10 @@ pub(super) struct Progress {
     pub(super) written: SeqNo,
     /// Everything up to here is durable on this copy.
     pub(super) local: SeqNo,
-    /// Everything up to here is durable on every in-sync copy.
+    /// The confirmed checkpoint, or less under a ceiling or a hold. Operations up to here are committed.
     pub(super) global: SeqNo,
+    /// Everything up to here is durable on every in-sync copy.
+    pub(super) confirmed: SeqNo,
     /// Everything up to here is durable on every other in-sync copy. Decreases when a lagging copy is marked in sync.
     pub(super) copied: SeqNo,
     /// The end of the translog when this copy was promoted. Until the global checkpoint reaches it, the copy cannot tell which of those

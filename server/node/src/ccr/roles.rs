@@ -56,6 +56,9 @@ pub(super) fn require_changes(services: &Services, roles: Option<&UseRoles>, fol
     if roles.is_none() {
         return Ok(());
     }
+    // A `.held-` index is judged by the name that it waits for.
+    let state = services.cluster.state();
+    let follower = state.indices.get(follower).map_or(follower, |index| index.wanted_name());
     let context = Context::background(tandem_common::Action(CHANGES));
     follower_role(services, &context, roles).map_or(Ok(()), |role| role.require_whole(&[CHANGES], follower))
 }

@@ -183,7 +183,7 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
             let Some((shard, Role::Follower, _)) = services.indices.active(&key) else { continue };
             let progress = services.follow_progress(&key).unwrap_or_default();
             let known = progress.get();
-            let here = shard.history().global_checkpoint.0;
+            let here = shard.confirmed_checkpoint().0;
             let leader = known.leader_checkpoint.map_or(here, |checkpoint| checkpoint.0).max(here);
             let behind = leader > here;
             let figures = FollowerFigures {

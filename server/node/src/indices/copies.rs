@@ -8,6 +8,7 @@
 //! that blocks a write and does not respond is reported as failed. The primary continues without it only after the cluster manager has
 //! committed the failure.
 
+use super::delay::Limits;
 use super::reconcile::Scope;
 use super::recovery::peer;
 use super::{IndicesService, ShardKey};
@@ -83,7 +84,7 @@ pub(super) fn reconcile(indices: &Arc<IndicesService>, state: &ClusterState, sco
     let mut wanted: BTreeMap<(ShardKey, AllocationId), (Purpose, AllocationId, Arc<IndexShard>)> = BTreeMap::new();
     // The shards whose primary is on this node. Only these may drop a replica based on the cluster state.
     let mut present: BTreeMap<ShardKey, Arc<IndexShard>> = BTreeMap::new();
-    for (key, me, session, shard) in active_primaries(indices, scope) {
+    for (key, me, session, shard) in active_primaries(indices, state, scope) {
         let is_it = |copy: &&ShardRouting| copy.is_started() && copy.allocation_id.as_ref() == Some(&me) && copy.session == Some(session);
         let Some(index) = state.index_by_uuid(&key.0).filter(|_| state.primary(&key.0, key.1).filter(is_it).is_some()) else { continue };
         let Some(metadata) = index.shards.get(key.1 as usize) else { continue };
@@ -146,13 +147,20 @@ fn end_leases(indices: &IndicesService, shard: &Arc<IndexShard>, copies: &BTreeS
     }
 }
 
-/// The copies on this node that are, or were until just now, primaries.
-fn active_primaries(indices: &IndicesService, scope: &Scope) -> Vec<(ShardKey, AllocationId, SessionId, Arc<IndexShard>)> {
+/// The copies on this node that are, or were until just now, primaries. One that has yet to truncate its translog for a promotion is left
+/// out: a replica is matched only once in a term, and would keep the truncated operations.
+fn active_primaries(
+    indices: &IndicesService,
+    state: &ClusterState,
+    scope: &Scope,
+) -> Vec<(ShardKey, AllocationId, SessionId, Arc<IndexShard>)> {
     let slots = indices.slots.lock();
     let active = slots.iter().filter(|(key, _)| scope.has(&key.0)).filter_map(|(key, slot)| {
         let (_, role) = slot.active.filter(|_| !slot.leaving)?;
         role.is_primary().then_some(())?;
-        Some((key.clone(), slot.allocation_id.clone(), slot.session, Arc::clone(slot.shard.as_ref()?)))
+        let shard = slot.shard.as_ref()?;
+        let cut = state.index_by_uuid(&key.0).and_then(|index| Limits::of(state, index, key.1).pending_cut(shard));
+        (cut.is_none() || slot.is_cut_back).then(|| (key.clone(), slot.allocation_id.clone(), slot.session, Arc::clone(shard)))
     });
     active.collect()
 }
@@ -206,7 +214,7 @@ impl Stream {
     /// have been acknowledged and that the primary lacks.
     fn has_more(&self, error: &Error) -> bool {
         let Error::HistoryMismatch { seq_no, .. } = error else { return false };
-        self.may_take_over() && self.shard.history().global_checkpoint.0 <= *seq_no
+        self.may_take_over() && self.shard.confirmed_checkpoint().0 <= *seq_no
     }
 
     /// Returns whether the replica is in sync and may replace this primary. False during a delta resync from the leader, which discards the
@@ -239,7 +247,7 @@ impl Stream {
             return true;
         }
         let history = self.shard.history();
-        let in_the_way = self.shard.copies_in_sync().contains(&self.id) && history.global_checkpoint < history.max_seq_no;
+        let in_the_way = self.shard.copies_in_sync().contains(&self.id) && self.shard.confirmed_checkpoint() < history.max_seq_no;
         let patience = match self.shard.recovered_max_seq_no().filter(|_| !was_heard) {
             Some(began) if began >= history.max_seq_no => RETURN_WAIT,
             None if self.routing().is_none() => Duration::ZERO,
@@ -473,6 +481,10 @@ pub async fn match_copy(indices: &IndicesService, _context: &Context, request: w
         return Err(Error::HistoryMismatch { seq_no: began, detail });
     }
     let last = shard.match_log(primary_term, &lineage, SeqNo(request.end)).await?;
+    if shard.ceiling().is_some() {
+        // The copy may just have learned of its promotion, which lifts the ceiling.
+        indices.changed(&key);
+    }
     Ok(wire::MatchResponse { last: last.0, session: session.0 })
 }
 
@@ -489,11 +501,11 @@ pub async fn append_to_copy(
     let (key, id, primary_term) = read_ref(request.copy)?;
     let (shard, _) = indices.copy(&key, &id).ok_or_else(|| not_here(&id))?;
     let mapping_version = request.operations.iter().map(|operation| operation.mapping_version).max();
-    if let Some(version) = mapping_version.filter(|version| *version > shard.mapping().version) {
-        // The mapping update was committed before the primary wrote the operation, so it will reach this node.
+    if let Some(version) = mapping_version.filter(|version| *version > shard.mapping().version && shard.ceiling().is_none()) {
+        // The mapping update was committed before the primary wrote the operation, so it will reach this node, unless a delay has begun.
         let newer = |state: &ClusterState| {
             let index = state.index_by_uuid(&key.0)?;
-            (index.mapping.version >= version).then(|| Arc::clone(&index.mapping))
+            (index.mapping.version >= version || state.holds_back(index)).then(|| Arc::clone(&index.mapping))
         };
         let mapping = indices.cluster.wait_for(context, newer).await;
         shard.set_mapping(mapping.ok_or_else(|| Error::ShardNotReady { reason: format!("mapping version [{version}] has not arrived") })?);

@@ -8,6 +8,7 @@
 //! - *How it is tested*: the reconcile decision by a table, the rest through the REST API.
 
 pub mod copies;
+mod delay;
 pub mod generations;
 pub mod history;
 pub mod reconcile;
@@ -76,6 +77,8 @@ struct Slot {
     given: Option<Arc<IndexMetadata>>,
     /// Whether its index has been closed at some time since the store was opened.
     index_was_closed: bool,
+    /// Whether the translog has been truncated for the promotion that the cluster state asks for.
+    is_cut_back: bool,
 }
 
 /// The role of an active copy.

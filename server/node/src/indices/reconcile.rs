@@ -8,9 +8,9 @@
 //! and the session, and activation is keyed by primary term. This order makes a restart safe: open the store, report it, and activate it
 //! only under the term that results from the report.
 
-use super::copies;
-use super::recovery;
+use super::delay::{self, Limits};
 use super::{IndicesService, Role, ShardKey, Slot};
+use super::{copies, recovery};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,6 +19,7 @@ use tandem_cluster::Command;
 use tandem_cluster::command::{ShardFailed, ShardStarted};
 use tandem_cluster::state::{ClusterState, CopyState, IndexMetadata, IndexOrigin, IndexState, UnassignedReason};
 use tandem_common::env::{clock, fs};
+use tandem_common::planted::{self, Bug};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, AllocationId, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, blocking};
 use tandem_engine::analysis::AnalyzerRegistry;
@@ -60,6 +61,8 @@ struct Desired {
     others_in_sync: BTreeSet<AllocationId>,
     /// Whether an operator has allocated it as an empty primary.
     forced_empty: bool,
+    /// What a delay means for it.
+    limits: Limits,
 }
 
 /// What a copy needs next.
@@ -143,6 +146,7 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
                 let changed = state.changed_since(before);
                 deleted.extend(changed.iter().filter(|uuid| !state.routing.contains_key(uuid)).cloned());
                 touched.extend(changed);
+                touched.extend(delay::changed_since(&state, before));
             }
             let now = clock::now();
             let scope = match before.filter(|_| now.saturating_duration_since(looked) < LOOK_INTERVAL) {
@@ -204,7 +208,8 @@ fn desired_copies(indices: &IndicesService, cluster: &ClusterState, scope: &Scop
             let (index, session) = (Arc::clone(index), mine.session);
             let forced_empty = mine.unassigned.as_ref().is_some_and(|why| why.reason == UnassignedReason::ForcedEmptyPrimary);
             let key = (index.uuid.clone(), shard);
-            desired.insert(key, Desired { index, shard, allocation_id: id, session, role, others_in_sync, forced_empty });
+            let limits = Limits::of(cluster, &index, shard);
+            desired.insert(key, Desired { index, shard, allocation_id: id, session, role, others_in_sync, forced_empty, limits });
         }
     }
     desired
@@ -284,18 +289,26 @@ fn new_slot(desired: &Desired) -> Slot {
         recovery: Arc::default(),
         given: None,
         index_was_closed: desired.index.state == IndexState::Close,
+        is_cut_back: false,
     }
 }
 
-/// Hands a new mapping and new settings to an open shard.
+/// Hands a new mapping, new settings and then the ceiling to an open shard. The operations that a ceiling releases may need the mapping.
 fn give_metadata(slot: &mut Slot, desired: Option<&Desired>) {
     let (Some(shard), Some(desired)) = (&slot.shard, desired) else { return };
     let same = slot.given.as_ref().is_some_and(|given| Arc::ptr_eq(given, &desired.index));
     if !same {
+        if slot.given.as_ref().is_some_and(|given| delay::needs_reopening(shard, given, &desired.index)) {
+            slot.index_was_closed = true;
+            return;
+        }
         shard.set_mapping(Arc::clone(&desired.index.mapping));
         shard.set_settings(Arc::clone(&desired.index.settings));
         slot.given = Some(Arc::clone(&desired.index));
     }
+    let cut = desired.limits.pending_cut(shard);
+    slot.is_cut_back &= cut.is_some();
+    shard.set_ceiling(desired.limits.ceiling.or(cut));
 }
 
 /// One step of one copy.
@@ -373,9 +386,17 @@ impl Job {
         let others = &desired.others_in_sync;
         match role {
             Role::Replica => shard.activate_replica(primary_term).await?,
-            Role::Follower => shard.activate_follower(primary_term, others).await?,
+            Role::Follower => {
+                if planted::is(Bug::CeilingForgotten) {
+                    shard.set_ceiling(None);
+                }
+                shard.activate_follower(primary_term, others).await?;
+            }
             // A new history means that a follower is being promoted and opens for writes.
             Role::Primary if shard.history().history != history => {
+                if !self.cut_back(shard, desired, primary_term).await? {
+                    return Ok(());
+                }
                 self.follow_first(shard, primary_term, others).await?;
                 match shard.open_for_writes(history, primary_term, others).await {
                     Err(error @ Error::Timeout { .. }) => {
@@ -393,6 +414,28 @@ impl Job {
         tracing::debug!(shard = %self.name(), primary_term = primary_term.0, ?role, "shard is active");
         self.flush_what_was_replayed(shard);
         Ok(())
+    }
+
+    /// Saves and truncates what a promotion to an earlier moment gives up, if anything. Only then do the streams to the replicas start.
+    /// Returns `false` if the step has to be repeated.
+    async fn cut_back(&self, shard: &IndexShard, desired: &Desired, primary_term: PrimaryTerm) -> Result<bool> {
+        let Some(place) = desired.limits.pending_cut(shard) else { return Ok(true) };
+        let file = self.indices.cut_file(&desired.index, desired.shard);
+        match shard.cut_back(place, file).await {
+            // The translog is unchanged. Failing the copy would not bring the disk back.
+            Err(error) if shard.failure().is_none() && !shard.is_closed() => {
+                tracing::warn!(shard = %self.name(), %error, "a shard does not open for writes before its later operations are saved");
+                clock::sleep(LOOK_INTERVAL).await;
+                return Ok(false);
+            }
+            cut => cut?,
+        }
+        shard.activate_follower(primary_term, &desired.others_in_sync).await?;
+        if let Some(slot) = self.own_slot(&mut self.indices.slots.lock()) {
+            slot.is_cut_back = true;
+        }
+        self.indices.changed(&self.key);
+        Ok(true)
     }
 
     /// Activates the copy as a follower primary before its promotion. The fork waits for the replicas, and only an active primary streams
@@ -509,13 +552,15 @@ pub(super) fn open_shard(indices: &IndicesService, key: &ShardKey, index: &Index
         settings: Arc::clone(&index.settings),
         tasks: indices.tasks.clone(),
         buffer: indices.buffer.clone(),
+        ceiling: Limits::of(&indices.cluster.state(), index, key.1).at_opening(),
     })
 }
 
 async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired) -> Result<Arc<IndexShard>> {
     let index = &desired.index;
     let shard = index.shards.get(key.1 as usize).ok_or_else(|| Error::internal("a shard without metadata"))?;
-    let open = || open_shard(indices, key, index);
+    // The delay may have ended since the state that `index` is from, whose mapping is then too old for what was held.
+    let open = || open_shard(indices, key, index).map(|open| OpenShard { ceiling: open.ceiling.or(desired.limits.at_opening()), ..open });
     // An in-sync copy is never recreated, even if its data is missing: that would lose acknowledged writes.
     if shard.in_sync.contains(&desired.allocation_id) {
         return IndexShard::open(open()?).await;
@@ -530,6 +575,7 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
             progress: &progress,
             pace: &indices.pace,
             saved: indices.saved_file(&index.name, key.1),
+            cut_file: indices.cut_file(index, key.1),
         };
         return recovery::peer::bring_up(&indices.cluster, &replica).await;
     }
@@ -578,7 +624,16 @@ mod tests {
             rollover_info: BTreeMap::new(),
         };
         let (index, allocation_id, session) = (Arc::new(index), AllocationId("a".into()), session.map(SessionId));
-        Desired { index, shard: 0, allocation_id, session, role, others_in_sync: BTreeSet::new(), forced_empty: false }
+        Desired {
+            index,
+            shard: 0,
+            allocation_id,
+            session,
+            role,
+            others_in_sync: BTreeSet::new(),
+            forced_empty: false,
+            limits: Limits::default(),
+        }
     }
 
     fn activate(primary_term: u64, role: Role) -> Step {

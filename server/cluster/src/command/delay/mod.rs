@@ -1,16 +1,59 @@
-//! The commands of delayed followers.
+//! The commands of delayed followers, and their part in the commands of groups.
+//!
+//! A delayed follower stores what its leader sends, but applies it only when a moment that has it is released. Operations wait above the
+//! ceilings of its shards, and metadata in its [`crate::state::delay::Journal`]. One command releases both.
+
+mod journal;
+mod metadata;
+mod names;
+mod promotion;
+mod release;
+#[cfg(test)]
+mod tests;
+
+pub use journal::NoteMetadata;
+pub(in crate::command) use journal::{begin_holding, note_moment, note_resync};
+pub use promotion::WayBack;
+pub(in crate::command) use promotion::{begin_promotion, stop_holding};
+pub use release::ReleaseMoment;
 
 use super::Facts;
 use crate::state::ClusterState;
 use serde::{Deserialize, Serialize};
-use tandem_common::Result;
+use tandem_common::{IndexUuid, Result};
 
 /// Changes what a delayed follower holds back.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum DelayCommand {}
+pub enum DelayCommand {
+    /// Adds the leader's metadata to a journal.
+    NoteMetadata(NoteMetadata),
+    /// Applies a group's operations, metadata and deletions up to a moment.
+    ReleaseMoment(ReleaseMoment),
+    /// Applies the changed overrides of this follower index, which are not delayed.
+    TakeOverrides(IndexUuid),
+    /// Releases all that this follower index holds back, because it runs outside a delayed group.
+    Lift(IndexUuid),
+}
 
 impl DelayCommand {
-    pub(super) fn apply(&self, _state: &mut ClusterState, _facts: &mut Facts) -> Result<()> {
-        match *self {}
+    /// Applies the command. On error, the state is unchanged.
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        match self {
+            DelayCommand::NoteMetadata(command) => command.apply(state),
+            DelayCommand::ReleaseMoment(command) => {
+                let mut changed = state.clone();
+                command.apply(&mut changed, facts)?;
+                *state = changed;
+                Ok(())
+            }
+            DelayCommand::TakeOverrides(follower) => {
+                release::take_overrides(state, facts, follower);
+                Ok(())
+            }
+            DelayCommand::Lift(follower) => {
+                release::lift(state, facts, follower);
+                Ok(())
+            }
+        }
     }
 }

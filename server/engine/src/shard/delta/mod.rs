@@ -14,7 +14,7 @@
 
 mod digest;
 mod messages;
-mod saved;
+pub(super) mod saved;
 mod seq_no_set;
 mod source;
 mod target;

@@ -1,7 +1,8 @@
-//! The file of what a delta takes away: one line of JSON for each document state that is dropped, and for each document that
-//! comes back although this copy had deleted it.
+//! The file of what a copy gives up, in lines of JSON. A delta writes each document state that is dropped, and each document that
+//! comes back although this copy had deleted it. A promotion to an earlier moment writes each operation after that moment.
 
 use super::DeltaDocument;
+use crate::shard::operation::{LoggedKind, LoggedOperation};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use tandem_common::env::fs::{self, File};
@@ -18,10 +19,12 @@ pub(super) enum Reason {
     Dropped,
     /// This copy had deleted the document, and has it again, like this.
     BroughtBack,
+    /// The leader deleted the document, and this copy never will. The line has no source.
+    DroppedDelete,
 }
 
 /// The file while it is written. Without a line there is no file, and until it is complete it has another name.
-pub(super) struct SavedFile {
+pub(in crate::shard) struct SavedFile {
     path: PathBuf,
     partial: PathBuf,
     file: Option<File>,
@@ -45,7 +48,7 @@ struct Line<'a> {
 
 impl SavedFile {
     /// Creates the file at `path`, replacing any leftover of an earlier attempt.
-    pub(super) fn begin(path: PathBuf) -> Result<SavedFile> {
+    pub(in crate::shard) fn begin(path: PathBuf) -> Result<SavedFile> {
         let partial = path.with_extension("partial");
         fs::remove_file_if_exists(&partial)?;
         Ok(SavedFile { path, partial, file: None, buffer: Vec::new() })
@@ -55,12 +58,29 @@ impl SavedFile {
     pub(super) fn add(&mut self, reason: Reason, document: &DeltaDocument) -> Result<()> {
         let DeltaDocument { id, routing, seq_no, op_term, version, source } = document;
         let line = Line { reason, id, routing: routing.as_deref(), seq_no: seq_no.0, op_term: op_term.0, version: *version };
-        serde_json::to_writer(&mut self.buffer, &line).map_err(|error| Error::internal(format!("cannot write a document: {error}")))?;
-        // The source goes in byte by byte, as it was sent; in valid JSON a line end is nothing but white space.
-        self.buffer.pop();
-        self.buffer.extend_from_slice(b",\"_source\":");
-        self.buffer.extend(source.iter().map(|byte| if matches!(byte, b'\n' | b'\r') { b' ' } else { *byte }));
-        self.buffer.extend_from_slice(b"}\n");
+        self.add_line(&line, Some(&source[..]))
+    }
+
+    /// Adds the line of an operation that is dropped.
+    pub(in crate::shard) fn add_operation(&mut self, operation: &LoggedOperation) -> Result<()> {
+        let (reason, source) = match &operation.kind {
+            LoggedKind::Index { source } => (Reason::Dropped, Some(&source[..])),
+            LoggedKind::Delete => (Reason::DroppedDelete, None),
+        };
+        let LoggedOperation { id, routing, seq_no, op_term, version, .. } = operation;
+        self.add_line(&Line { reason, id, routing: routing.as_deref(), seq_no: seq_no.0, op_term: op_term.0, version: *version }, source)
+    }
+
+    fn add_line(&mut self, line: &Line<'_>, source: Option<&[u8]>) -> Result<()> {
+        serde_json::to_writer(&mut self.buffer, line).map_err(|error| Error::internal(format!("cannot write a document: {error}")))?;
+        if let Some(source) = source {
+            // The source goes in byte by byte, as it was sent; in valid JSON a line end is nothing but white space.
+            self.buffer.pop();
+            self.buffer.extend_from_slice(b",\"_source\":");
+            self.buffer.extend(source.iter().map(|byte| if matches!(byte, b'\n' | b'\r') { b' ' } else { *byte }));
+            self.buffer.push(b'}');
+        }
+        self.buffer.push(b'\n');
         if self.buffer.len() >= WRITE_BYTES { self.write() } else { Ok(()) }
     }
 
@@ -81,7 +101,7 @@ impl SavedFile {
     }
 
     /// Makes the file durable. Returns its path, unless it is empty.
-    pub(super) fn finish(mut self) -> Result<Option<PathBuf>> {
+    pub(in crate::shard) fn finish(mut self) -> Result<Option<PathBuf>> {
         self.write()?;
         let Some(file) = &self.file else { return Ok(None) };
         file.sync_all()?;

@@ -43,7 +43,10 @@ impl Inner {
             let operations = self.log.read(engine.applied().next(), target, APPLY_STEP_BYTES)?;
             let Some(last) = operations.last().map(|operation| operation.seq_no) else { break };
             // Take the parsed documents before loading the mapping, so that it is never older than the one they were parsed with.
-            let mut prepared = self.sequencer.lock().take_prepared(last);
+            let (mut prepared, were_held) = {
+                let mut sequencer = self.sequencer.lock();
+                (sequencer.take_prepared(last), sequencer.enter_held(&operations))
+            };
             self.refresh_schema(engine)?;
             for operation in &operations {
                 while prepared.front().is_some_and(|first| first.seq_no < operation.seq_no) {
@@ -53,8 +56,18 @@ impl Inner {
                 engine.apply(operation, mine.and_then(|mine| mine.document))?;
                 bytes += operation.bytes();
             }
+            // No back-pressure has limited how much is released at once, so memory is freed on the way.
+            if were_held && self.is_refresh_needed(last) {
+                self.refresh(engine)?;
+            }
         }
         Ok(())
+    }
+
+    fn is_refresh_needed(&self, applied: SeqNo) -> bool {
+        let mut sequencer = self.sequencer.lock();
+        sequencer.backlog.note_applied(applied);
+        sequencer.backlog.needs_refresh_now()
     }
 
     fn refresh_schema(&self, engine: &mut Engine) -> Result<()> {
@@ -168,13 +181,16 @@ impl Inner {
             Err(_) => (progress.refreshed, true, false),
         };
         let durable = SeqNo(self.durable.load(Ordering::Acquire));
-        let (needs_refresh_now, exceeds_refresh_threshold, small) = {
+        let (needs_refresh_now, exceeds_refresh_threshold, small, holds) = {
             let mut sequencer = self.sequencer.lock();
             sequencer.backlog.note_applied(applied);
             // After a disk-full error, a commit tests whether space is available again.
             let full = applied >= progress.global && self.work.index_full.load(Ordering::Acquire);
-            (sequencer.backlog.needs_refresh_now() || full, sequencer.backlog.exceeds_refresh_threshold(), sequencer.backlog.is_small())
+            let backlog = &sequencer.backlog;
+            (backlog.needs_refresh_now() || full, backlog.exceeds_refresh_threshold(), backlog.is_small(), sequencer.held_from.is_some())
         };
+        // A flush frees nothing of what is held.
+        let held_bytes = if holds { self.log.bytes_after(applied) } else { 0 };
         let behind = applied < self.applicable(progress.global);
         // Operations from before this copy was promoted may already have been searchable on the old primary.
         let owed = !behind && progress.refreshed < progress.promoted;
@@ -189,7 +205,7 @@ impl Inner {
             has_writer,
             flush_due: applied > durable
                 && !self.work.flushing.load(Ordering::Acquire)
-                && self.log.bytes_above(durable) > settings.flush_threshold_bytes,
+                && self.log.bytes_above(durable).saturating_sub(held_bytes) > settings.flush_threshold_bytes,
             merging: self.work.merging.load(Ordering::Acquire) > 0,
             interval: settings.refresh_interval,
             searched: times.searched.is_some_and(|at| clock::now().saturating_duration_since(at) < settings.search_idle_after),

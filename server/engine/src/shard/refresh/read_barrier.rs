@@ -65,6 +65,7 @@ impl IndexShard {
         let inner = &self.inner;
         if inner.is_replica() {
             let (cuts, end) = (inner.log.cuts(), inner.log.max_seq_no());
+            let end = self.ceiling().map_or(end, |ceiling| ceiling.min(end));
             // Operations that are truncated meanwhile were never acknowledged.
             inner.wait_global(deadline, |progress| progress.cuts > cuts || progress.global >= end).await?;
         }

@@ -1,17 +1,31 @@
 //! Appends operations that another shard has sequenced. They keep their sequence numbers and op terms.
 
-use crate::shard::engine::Version;
 use crate::shard::operation::LoggedOperation;
 use crate::shard::stats::Progress;
-use crate::shard::write::operation_ids::Sequenced;
 use crate::shard::write::sequencer::{Sequencer, check_size};
 use crate::shard::{IndexShard, Inner, Role};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
 
+/// The in-memory tail of a translog with held operations. It only has to serve the replicas that keep up.
+const HELD_TAIL_BYTES: usize = 256 << 10;
+
 impl Inner {
+    /// Queues operations that the leader has sequenced and requests their sync. Returns the last of them.
+    fn queue_replicated(self: &Arc<Self>, operations: Vec<LoggedOperation>) -> Result<Option<(SeqNo, PrimaryTerm)>> {
+        self.check()?;
+        let last = self.sequence_replicated(operations)?;
+        self.work.times.lock().written = clock::now();
+        if let Some((seq_no, _)) = last
+            && (self.log.has_pending() || self.progress.borrow().local < seq_no)
+        {
+            self.want_sync();
+        }
+        Ok(last)
+    }
+
     /// Checks and queues operations that were sequenced elsewhere. Returns the last of them.
     fn sequence_replicated(&self, operations: Vec<LoggedOperation>) -> Result<Option<(SeqNo, PrimaryTerm)>> {
         let mut sequencer = self.sequencer.lock();
@@ -19,14 +33,17 @@ impl Inner {
             return Err(error.clone());
         }
         match sequencer.role {
-            Role::Follower(_) => {}
+            Role::Follower(_) if !sequencer.cut_back => {}
             Role::Closed => return Err(self.closed()),
-            Role::Inactive | Role::Primary(_) | Role::Replica(_) => {
+            Role::Inactive | Role::Primary(_) | Role::Follower(_) | Role::Replica(_) => {
                 return Err(Error::ShardNotReady { reason: format!("{} does not follow another shard", self.shard) });
             }
         }
         self.check_space()?;
-        sequencer.backlog.admit(&self.shard)?;
+        // Held operations take no memory, so a large release does not stop the receiving.
+        if sequencer.ceiling.is_none() {
+            sequencer.backlog.admit(&self.shard)?;
+        }
         self.take_logged(&mut sequencer, operations)
     }
 
@@ -69,16 +86,14 @@ impl Inner {
             logged.push(Arc::new(operation));
         }
         // Everything is checked; from here on nothing fails.
-        let now = clock::now();
-        let bytes: usize = logged.iter().map(|operation| operation.bytes()).sum();
-        for operation in &logged {
-            let sequenced = Sequenced::read_back(operation, sequencer.versions.get(&operation.id));
-            sequencer.operation_ids.put(operation.operation_id, sequenced, now);
-            sequencer.versions.put(&operation.id, Version::of(operation));
-        }
-        if !logged.is_empty() {
+        if let Some(first) = logged.first() {
+            if sequencer.ceiling.is_some() || sequencer.held_from.is_some() {
+                sequencer.held_from.get_or_insert(first.seq_no);
+                self.log.shrink_tail(HELD_TAIL_BYTES);
+            } else {
+                sequencer.enter(&logged);
+            }
             sequencer.last = end;
-            sequencer.backlog.add(end, bytes);
             self.log.append(logged);
             self.work.news.notify_waiters();
         }
@@ -88,7 +103,7 @@ impl Inner {
 
 impl IndexShard {
     /// Appends operations that the leader has sequenced. They must continue the translog without a gap. Operations already present with the
-    /// same op term are skipped. Waits until the global checkpoint covers them all, and returns it.
+    /// same op term are skipped. Waits until the confirmed checkpoint covers them all, and returns it.
     ///
     /// # Errors
     /// [`Error::HistoryMismatch`] for a conflicting op term, [`Error::IllegalState`] for a gap, [`Error::Rejected`] if the unrefreshed
@@ -96,20 +111,24 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn append_replicated(&self, operations: Vec<LoggedOperation>, deadline: Instant) -> Result<SeqNo> {
         let inner = &self.inner;
-        inner.check()?;
         let started = clock::now();
         let count = operations.len() as u64;
-        let last = inner.sequence_replicated(operations)?;
-        inner.work.times.lock().written = started;
-        if let Some((seq_no, op_term)) = last {
-            if inner.log.has_pending() || inner.progress.borrow().local < seq_no {
-                inner.work.sync_wanted.store(true, Ordering::Release);
-                inner.wake_log();
-            }
-            let reached = |progress: &Progress| progress.global >= seq_no;
+        if let Some((seq_no, op_term)) = inner.queue_replicated(operations)? {
+            let reached = |progress: &Progress| progress.confirmed >= seq_no;
             inner.wait_for_operation(deadline, "the replicated operations", (seq_no, op_term), reached).await?;
         }
         inner.counters.indexing.add(count, clock::now().saturating_duration_since(started));
-        Ok(inner.global())
+        Ok(self.confirmed_checkpoint())
+    }
+
+    /// Like [`Self::append_replicated`], but returns as soon as the operations are queued. [`Self::wait_confirmed`] waits for them.
+    ///
+    /// # Errors
+    /// As [`Self::append_replicated`].
+    pub fn queue_replicated(&self, operations: Vec<LoggedOperation>) -> Result<()> {
+        let count = operations.len() as u64;
+        self.inner.queue_replicated(operations)?;
+        self.inner.counters.indexing.add(count, Duration::ZERO);
+        Ok(())
     }
 }

@@ -45,6 +45,16 @@ impl IndexShard {
         }
     }
 
+    /// Returns the last operation in the translog, durable or not.
+    pub fn max_seq_no(&self) -> SeqNo {
+        self.inner.log.max_seq_no()
+    }
+
+    /// Starts a translog sync now. Under `async` durability no writer does.
+    pub fn request_sync(&self) {
+        self.inner.want_sync();
+    }
+
     /// Waits until the global checkpoint reaches `at_least`, `limit` elapses or the shard fails. Returns the global checkpoint.
     #[tandem_common::boxed]
     pub async fn wait_global_checkpoint(&self, at_least: SeqNo, limit: Duration) -> SeqNo {

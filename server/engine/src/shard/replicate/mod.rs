@@ -1,6 +1,7 @@
 //! Replication of a shard's history to replicas and followers, and the role changes of a copy.
 
 mod append;
+pub(super) mod ceiling;
 pub(super) mod copied_log;
 pub(super) mod history;
 mod primary;
@@ -8,3 +9,4 @@ mod promotion;
 pub(super) mod replica;
 mod retention;
 mod truncation;
+mod way_back;

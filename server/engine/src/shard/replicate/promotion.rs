@@ -49,6 +49,11 @@ impl Inner {
         if !self.log.stores_term(primary_term) && !planted::is(Bug::TermNotStored, &self.path) {
             self.store_identity().await?;
         }
+        if matches!(role, Role::Primary(_)) {
+            // Writes are checked against the version map, so it must cover the whole translog.
+            self.set_ceiling(None);
+            self.enter_all_held().await?;
+        }
         {
             let mut sequencer = self.sequencer.lock();
             if sequencer.role == Role::Closed {
@@ -56,8 +61,12 @@ impl Inner {
             }
             // Set under the same lock as the role, so that `promoted` excludes operations written in the new role.
             let end = sequencer.last;
-            self.progress.send_modify(|progress| progress.promoted = end);
+            // No primary has shown anything above the ceiling.
+            let shown = sequencer.ceiling.map_or(end, |ceiling| ceiling.min(end));
+            self.progress.send_modify(|progress| progress.promoted = shown);
             match sequencer.role {
+                // What the other copies have beyond the cut is given up on purpose.
+                _ if sequencer.cut_back && sequencer.ceiling <= Some(end) => sequencer.recovered_max_seq_no = None,
                 Role::Replica(_) if sequencer.matched => sequencer.recovered_max_seq_no = None,
                 Role::Inactive | Role::Replica(_) => sequencer.recovered_max_seq_no = Some(end),
                 Role::Primary(_) | Role::Follower(_) | Role::Closed => {}
@@ -83,6 +92,7 @@ impl Inner {
             }
             sequencer.role = role;
             sequencer.matched = false;
+            sequencer.cut_back = false;
             self.progress.send_modify(|progress| progress.promoted = SeqNo::NONE);
         }
         self.with_tracker(ReplicationTracker::deactivate);
@@ -95,13 +105,15 @@ impl Inner {
         let (outcome, moved) = {
             let mut tracker = self.tracker.lock();
             let outcome = change(&mut tracker);
-            let (global, copied) = (tracker.global_checkpoint(), tracker.others_checkpoint(SELF));
+            let (global, confirmed, copied) =
+                (tracker.global_checkpoint(), tracker.confirmed_checkpoint(), tracker.others_checkpoint(SELF));
             self.log.set_global_checkpoint(global);
             // Publish under the tracker lock: `copied` can also decrease, so the latest update must win.
             let mut moved = false;
             self.progress.send_if_modified(|progress| {
                 moved = global > progress.global;
-                let changed = moved || copied != progress.copied;
+                let changed = moved || copied != progress.copied || confirmed > progress.confirmed;
+                progress.confirmed = progress.confirmed.max(confirmed);
                 progress.global = progress.global.max(global);
                 progress.copied = copied;
                 changed
@@ -133,14 +145,14 @@ impl IndexShard {
         self.inner.activate(Role::Primary(primary_term), primary_term, others_in_sync).await
     }
 
-    /// Returns the max sequence number that this primary recovered from disk, as long as nothing newer is committed. During that time an
+    /// Returns the max sequence number that this primary recovered from disk, as long as nothing newer is confirmed. During that time an
     /// in-sync copy may have more acknowledged operations, and can be promoted instead without loss.
     ///
     /// Returns `None` for a promoted replica that had matched its previous primary: any extra operations on other copies were never
     /// acknowledged.
     pub fn recovered_max_seq_no(&self) -> Option<SeqNo> {
         let began = self.inner.sequencer.lock().recovered_max_seq_no;
-        began.filter(|began| self.inner.global() <= *began)
+        began.filter(|began| self.confirmed_checkpoint() <= *began)
     }
 
     /// Treats the whole translog as committed and applies it to the index, for a copy without in-sync peers. Afterwards the copy accepts no
@@ -205,11 +217,16 @@ impl IndexShard {
             sequencer.role = Role::Inactive;
         }
         let others = others_in_sync.iter().map(AllocationId::as_str);
+        inner.set_ceiling(None);
         inner.with_tracker(|tracker| if tracker.is_active() { tracker.expect(others) } else { tracker.activate(SELF, others) });
         let deadline = clock::now() + DRAIN_WAIT;
         inner.sync_log(deadline).await?;
         let end = inner.log.max_seq_no();
         inner.wait(deadline, "its copies", |progress| progress.global >= end).await?;
+        if inner.sequencer.lock().held_from.is_some() {
+            // Applying enters the held operations in the version map, a step at a time.
+            inner.catch_up(end).await?;
+        }
         if lineage.history != history {
             inner.log.fork(history, inner.log.max_seq_no());
         }
@@ -221,7 +238,10 @@ impl IndexShard {
                 return Err(inner.closed());
             }
             sequencer.role = Role::Primary(primary_term);
+            sequencer.cut_back = false;
         }
+        // The caller may have set the ceiling of the cut again meanwhile.
+        inner.set_ceiling(None);
         inner.catch_up(inner.global()).await
     }
 }

@@ -51,7 +51,8 @@ impl Inner {
         Err(Error::ShardNotReady { reason: format!("{} was not matched with its primary of term [{primary_term}]", self.shard) })
     }
 
-    /// Waits for the mapping version that the operations were parsed with. An older mapping would leave their new fields unindexed.
+    /// Waits for the mapping version that the operations were parsed with. An older mapping would leave their new fields unindexed. Held
+    /// operations do not wait: their mapping comes before the ceiling rises.
     async fn wait_for_mapping(&self, operations: &[LoggedOperation], deadline: Instant) -> Result<()> {
         let needed = operations.iter().map(|operation| operation.mapping_version).max().unwrap_or(0);
         loop {
@@ -61,7 +62,7 @@ impl Inner {
             news.as_mut().enable();
             self.check()?;
             let present = self.mapping.load().version;
-            if present >= needed {
+            if present >= needed || self.sequencer.lock().ceiling.is_some() {
                 return Ok(());
             }
             let left = deadline.saturating_duration_since(clock::now());
@@ -123,11 +124,20 @@ impl Inner {
                 (progress.local, progress.refreshed, progress.global)
             };
             let held = if planted::is(Bug::GlobalAboveLocal, &self.path) { sequencer.last } else { local };
-            let global = global_checkpoint.min(held);
-            if global > before {
-                self.tracker.lock().learn(global);
+            let told = global_checkpoint.min(held);
+            let mut global = before;
+            if told > before {
+                // This copy's own ceiling applies too: its node may not have the mapping of a release yet.
+                global = {
+                    let mut tracker = self.tracker.lock();
+                    tracker.learn(told);
+                    tracker.global_checkpoint()
+                };
                 self.log.set_global_checkpoint(global);
-                self.progress.send_modify(|progress| progress.global = progress.global.max(global));
+                self.progress.send_modify(|progress| {
+                    progress.global = progress.global.max(global);
+                    progress.confirmed = progress.confirmed.max(told);
+                });
             }
             let early = planted::is(Bug::CopyAcknowledgedBeforeSync, &self.path);
             let local_checkpoint = if early { sequencer.last } else { local };

@@ -11,7 +11,7 @@ use tandem_common::env::clock;
 use tandem_common::{Result, SeqNo, blocking};
 
 /// The batch size for scanning the translog for versions.
-const READ_STEP_BYTES: usize = 4 << 20;
+pub(super) const READ_STEP_BYTES: usize = 4 << 20;
 
 impl IndexShard {
     /// Durably discards all operations above `last`, the last one that this copy shares with the primary. Pending writes of discarded
@@ -48,17 +48,23 @@ impl Inner {
     }
 
     fn truncate(&self, last: SeqNo) -> Result<()> {
+        self.tracker.lock().unconfirm_above(last);
         let mut documents = HashMap::new();
-        self.visit_log(last.next(), self.log.max_seq_no(), |id, _| {
+        // Held operations are not in the version map, so there is nothing to restore for them.
+        let held_from = self.sequencer.lock().held_from;
+        let entered = held_from.map_or_else(|| self.log.max_seq_no(), |from| SeqNo(from.0 - 1));
+        self.visit_log(last.next(), entered, |id, _| {
             documents.insert(id.to_owned(), None);
         })?;
         self.log.truncate_above(last)?;
         let from = self.log.recent_from().min(self.searcher.load().checkpoint.next()).max(self.log.lowest());
-        self.visit_log(from, last, |id, version| {
-            if let Some(before) = documents.get_mut(id) {
-                *before = Some(version);
-            }
-        })?;
+        if !documents.is_empty() {
+            self.visit_log(from, last, |id, version| {
+                if let Some(before) = documents.get_mut(id) {
+                    *before = Some(version);
+                }
+            })?;
+        }
         self.sequencer.lock().undo(last, &documents, clock::now());
         self.tracker.lock().cut(SELF, last);
         let cuts = self.log.cuts();
@@ -66,6 +72,7 @@ impl Inner {
             progress.cuts = cuts;
             progress.written = progress.written.min(last);
             progress.local = progress.local.min(last);
+            progress.confirmed = progress.confirmed.min(last);
         });
         Ok(())
     }

@@ -3,6 +3,8 @@
 //! The global checkpoint is the lowest local checkpoint among the in-sync copies, so everything up to it is durable on all of them. A new
 //! copy is *tracked* first. It counts once it is marked in sync, and the global checkpoint does not advance until it has caught up. Before
 //! the primary is activated, the global checkpoint is only what the copy received.
+//!
+//! A *ceiling* or a *hold* keeps the global checkpoint lower than that. The *confirmed checkpoint* is where it would be without them.
 
 use std::collections::BTreeMap;
 use tandem_common::SeqNo;
@@ -19,19 +21,34 @@ struct CopyState {
 pub struct ReplicationTracker {
     copies: BTreeMap<String, CopyState>,
     global_checkpoint: SeqNo,
+    confirmed: SeqNo,
+    ceiling: Option<SeqNo>,
+    /// The places of the holds in force. Several may be equal.
+    holds: Vec<SeqNo>,
+    /// The local checkpoint at an activation under a ceiling. An earlier primary may have confirmed everything up to here.
+    inherited: SeqNo,
     active: bool,
 }
 
 impl ReplicationTracker {
     /// No copy counts yet; the global checkpoint is what is known from before.
     pub fn new(global_checkpoint: SeqNo) -> Self {
-        Self { copies: BTreeMap::new(), global_checkpoint, active: false }
+        Self {
+            copies: BTreeMap::new(),
+            global_checkpoint,
+            confirmed: global_checkpoint,
+            ceiling: None,
+            holds: Vec::new(),
+            inherited: SeqNo::NONE,
+            active: false,
+        }
     }
 
     /// From here on the global checkpoint follows `own`, the copy that decides, and `others`: all of them count, and what the
     /// others hold is not known yet. Whatever was known of them before, under another primary, means nothing now.
     pub fn activate<'a>(&mut self, own: &str, others: impl IntoIterator<Item = &'a str>) -> SeqNo {
         self.copies.retain(|name, _| name == own);
+        self.inherited = self.copies.get(own).filter(|_| self.ceiling.is_some()).map_or(SeqNo::NONE, |state| state.local_checkpoint);
         self.active = true;
         self.expect(others)
     }
@@ -57,8 +74,36 @@ impl ReplicationTracker {
     /// Takes the global checkpoint from the copy that decides.
     pub fn learn(&mut self, global_checkpoint: SeqNo) {
         if !self.active {
-            self.global_checkpoint = self.global_checkpoint.max(global_checkpoint);
+            self.confirmed = self.confirmed.max(global_checkpoint);
+            self.recompute();
         }
+    }
+
+    /// Sets or lifts the ceiling. A global checkpoint that is above it already stays where it is.
+    pub fn set_ceiling(&mut self, ceiling: Option<SeqNo>) {
+        self.ceiling = ceiling;
+        self.recompute();
+    }
+
+    /// Keeps the global checkpoint from passing the place that it would have now without other holds, and returns that place. Holds that
+    /// overlap therefore do not add up to a longer one.
+    pub fn hold(&mut self) -> SeqNo {
+        let place = self.ceiling.map_or(self.confirmed, |ceiling| ceiling.min(self.confirmed)).max(self.global_checkpoint);
+        self.holds.push(place);
+        place
+    }
+
+    /// Ends one hold at `place`.
+    pub fn release(&mut self, place: SeqNo) {
+        if let Some(position) = self.holds.iter().position(|held| *held == place) {
+            self.holds.swap_remove(position);
+        }
+        self.recompute();
+    }
+
+    /// Forgets what is confirmed above `last`, so that the global checkpoint cannot rise into operations that are being truncated.
+    pub fn unconfirm_above(&mut self, last: SeqNo) {
+        self.confirmed = self.confirmed.min(last).max(self.global_checkpoint);
     }
 
     /// Records that the translog of `copy` was truncated above `last`, which is never below the global checkpoint.
@@ -97,9 +142,9 @@ impl ReplicationTracker {
         self.copies.get(copy).is_some_and(|state| state.in_sync)
     }
 
-    /// Whether `copy` counts and holds everything up to the global checkpoint.
+    /// Whether `copy` counts and has everything that may have been confirmed.
     pub fn has_caught_up(&self, copy: &str) -> bool {
-        let caught_up = |state: &CopyState| state.in_sync && state.local_checkpoint >= self.global_checkpoint;
+        let caught_up = |state: &CopyState| state.in_sync && state.local_checkpoint >= self.confirmed.max(self.inherited);
         self.active && self.copies.get(copy).is_some_and(caught_up)
     }
 
@@ -147,11 +192,18 @@ impl ReplicationTracker {
         self.global_checkpoint
     }
 
+    /// Everything up to here is durable on every copy that counts, whatever the ceiling and the holds are.
+    pub fn confirmed_checkpoint(&self) -> SeqNo {
+        self.confirmed
+    }
+
     fn recompute(&mut self) -> SeqNo {
         let lowest = self.copies.values().filter(|state| state.in_sync).map(|state| state.local_checkpoint).min();
         if let (true, Some(lowest)) = (self.active, lowest) {
-            self.global_checkpoint = self.global_checkpoint.max(lowest);
+            self.confirmed = self.confirmed.max(lowest);
         }
+        let allowed = self.ceiling.iter().chain(&self.holds).fold(self.confirmed, |allowed, limit| allowed.min(*limit));
+        self.global_checkpoint = self.global_checkpoint.max(allowed);
         self.global_checkpoint
     }
 }
@@ -230,6 +282,43 @@ mod tests {
         tracker.mark_in_sync("a");
         tracker.remove("a");
         assert_eq!(tracker.in_sync().collect::<Vec<_>>(), ["a"]);
+    }
+
+    fn alone_at(local_checkpoint: i64, ceiling: Option<i64>) -> ReplicationTracker {
+        let mut tracker = ReplicationTracker::new(SeqNo::NONE);
+        tracker.set_ceiling(ceiling.map(SeqNo));
+        tracker.track("a", SeqNo(local_checkpoint));
+        tracker.mark_in_sync("a");
+        tracker.activate("a", []);
+        tracker
+    }
+
+    #[test]
+    fn under_a_ceiling_a_joining_copy_needs_everything_that_is_confirmed() {
+        let mut tracker = alone_at(9, Some(3));
+        assert_eq!((tracker.global_checkpoint(), tracker.confirmed_checkpoint()), (SeqNo(3), SeqNo(9)));
+        tracker.track("b", SeqNo(5));
+        tracker.mark_in_sync("b");
+        assert!(!tracker.has_caught_up("b"));
+        tracker.update_local_checkpoint("b", SeqNo(9));
+        assert!(tracker.has_caught_up("b"));
+        tracker.set_ceiling(Some(SeqNo(1)));
+        assert_eq!(tracker.global_checkpoint(), SeqNo(3), "it never moves back");
+        tracker.set_ceiling(None);
+        assert_eq!(tracker.global_checkpoint(), SeqNo(9));
+    }
+
+    #[test]
+    fn overlapping_holds_do_not_add_up() {
+        let mut tracker = alone_at(2, None);
+        let first = tracker.hold();
+        assert_eq!(tracker.update_local_checkpoint("a", SeqNo(5)), SeqNo(2));
+        let second = tracker.hold();
+        assert_eq!((first, second, tracker.update_local_checkpoint("a", SeqNo(8))), (SeqNo(2), SeqNo(5), SeqNo(2)));
+        tracker.release(first);
+        assert_eq!(tracker.global_checkpoint(), SeqNo(5));
+        tracker.release(second);
+        assert_eq!(tracker.global_checkpoint(), SeqNo(8));
     }
 
     proptest! {

@@ -170,7 +170,8 @@ impl OpenedStore {
         }
         let forget = planted::is(Bug::TombstoneLost, &open.path);
         let note = |operation: LoggedOperation| {
-            if forget && operation.kind == LoggedKind::Delete {
+            let is_held = open.ceiling.is_some() && operation.seq_no > applied;
+            if is_held || (forget && operation.kind == LoggedKind::Delete) {
                 return;
             }
             operation_ids.put(operation.operation_id, Sequenced::read_back(&operation, versions.get(&operation.id)), now);
@@ -178,6 +179,7 @@ impl OpenedStore {
         };
         let log = Translog::open(&log_folder(&store), applied, note)?;
         let mut sequencer = Sequencer::new(log.max_seq_no(), open.buffer.clone());
+        sequencer.held_from = (open.ceiling.is_some() && log.max_seq_no() > applied).then(|| applied.next());
         sequencer.versions = versions;
         sequencer.operation_ids = operation_ids;
         // Drop the entries that the index covers. Deletes among them become tombstones, whose age counts from now.
@@ -187,19 +189,22 @@ impl OpenedStore {
     }
 
     pub(in crate::shard) fn assemble(self, open: OpenShard) -> Arc<IndexShard> {
-        let OpenedStore { store, log, engine, sequencer, leases, lock } = self;
+        let OpenedStore { store, log, engine, mut sequencer, leases, lock } = self;
+        sequencer.ceiling = open.ceiling;
         let applied = engine.applied();
         let leases = RetentionLeases::restore(leases, log.lowest(), clock::now());
         let end = log.max_seq_no();
         let global = log.global_checkpoint().max(applied);
         log.set_global_checkpoint(global);
         let mut tracker = ReplicationTracker::new(global);
+        tracker.set_ceiling(open.ceiling);
         tracker.track(SELF, end);
         tracker.mark_in_sync(SELF);
         let progress = Progress {
             written: end,
             local: end,
             global,
+            confirmed: global,
             copied: SeqNo::NONE,
             promoted: SeqNo::NONE,
             refreshed: applied,

@@ -6,11 +6,11 @@ use tokio::task::JoinHandle;
 
 const PATIENCE: Duration = Duration::from_millis(30);
 
-fn name(text: &str) -> AllocationId {
+pub(super) fn name(text: &str) -> AllocationId {
     AllocationId(text.into())
 }
 
-fn names(texts: &[&str]) -> BTreeSet<AllocationId> {
+pub(super) fn names(texts: &[&str]) -> BTreeSet<AllocationId> {
     texts.iter().map(|text| name(text)).collect()
 }
 
@@ -20,13 +20,13 @@ fn in_background<T: Send + 'static>(work: impl Future<Output = T> + Send + 'stat
 }
 
 /// Starts a write in the background.
-fn writing(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>) -> JoinHandle<Result<Vec<Result<WriteResult>>>> {
+pub(super) fn writing(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>) -> JoinHandle<Result<Vec<Result<WriteResult>>>> {
     let (shard, parsed) = (shard.clone(), operations.into_iter().map(|operation| shard.parse_any(operation)).collect());
     in_background(async move { shard.write(parsed, soon()).await })
 }
 
 /// Waits until `end` is locally durable, then lets pending tasks run as far as they can without the other copies.
-async fn durable(shard: &IndexShard, end: i64) {
+pub(super) async fn durable(shard: &IndexShard, end: i64) {
     shard.inner.wait(soon(), "the log", |progress| progress.local >= SeqNo(end)).await.unwrap();
     for _ in 0..10 {
         tokio::task::yield_now().await;
@@ -40,7 +40,7 @@ async fn replica(place: &TestStore, primary_term: u64) -> Arc<IndexShard> {
 }
 
 /// Matches the translogs and reports the copy's local checkpoint to the primary.
-async fn connect(primary: &IndexShard, copy: &str, shard: &IndexShard) -> SeqNo {
+pub(super) async fn connect(primary: &IndexShard, copy: &str, shard: &IndexShard) -> SeqNo {
     let primary_term = primary.primary_term().unwrap();
     let history = primary.history();
     shard.activate_replica(primary_term).await.unwrap();
@@ -50,7 +50,7 @@ async fn connect(primary: &IndexShard, copy: &str, shard: &IndexShard) -> SeqNo 
 }
 
 /// Replicates all of the primary's operations to the copy, reports the responses, then sends the resulting global checkpoint.
-async fn pump(primary: &IndexShard, copy: &str, shard: &IndexShard) -> CopyProgress {
+pub(super) async fn pump(primary: &IndexShard, copy: &str, shard: &IndexShard) -> CopyProgress {
     let primary_term = primary.primary_term().unwrap();
     loop {
         let previous = shard.history().max_seq_no;

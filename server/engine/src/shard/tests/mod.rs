@@ -1,6 +1,7 @@
 //! Tests of a whole shard in a temporary folder.
 
 mod bad_sector;
+mod ceiling;
 mod copied_log;
 mod copies;
 mod crash;
@@ -55,6 +56,7 @@ impl TestStore {
             settings: Arc::new(self.settings.clone()),
             tasks: Tasks::new(),
             buffer: IndexBuffer::default(),
+            ceiling: None,
         }
     }
 

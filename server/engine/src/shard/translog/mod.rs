@@ -586,6 +586,14 @@ impl Translog {
         queue.generations.iter().filter(|generation| generation.range.last_seq_no > seq_no).map(|generation| generation.range.length).sum()
     }
 
+    /// Returns the size of the operations above `seq_no`. It may include up to 64 kB of those before.
+    pub(super) fn bytes_after(&self, seq_no: SeqNo) -> u64 {
+        let queue = self.queue.lock();
+        let start = |generation: &Generation| generation.place_before(seq_no.next()).map_or(0, |position| position.offset);
+        let later = queue.generations.iter().filter(|generation| generation.range.last_seq_no > seq_no);
+        later.map(|generation| generation.range.length.saturating_sub(start(generation))).sum()
+    }
+
     /// Returns the number of syncs so far.
     #[cfg(test)]
     pub(super) fn syncs(&self) -> u64 {

@@ -36,14 +36,15 @@ impl Inner {
         if sync {
             self.work.times.lock().synced = now;
         }
-        let global = committed.durable.map(|durable| {
+        let checkpoints = committed.durable.map(|durable| {
             let mut tracker = self.tracker.lock();
             // Check under the tracker lock: a truncation first cuts the translog, then lowers the local checkpoint under this lock.
             let valid = self.log.cuts() == committed.cuts;
             let global = if valid { tracker.update_local_checkpoint(SELF, durable) } else { tracker.global_checkpoint() };
+            let confirmed = tracker.confirmed_checkpoint();
             drop(tracker);
             self.log.set_global_checkpoint(global);
-            global
+            (global, confirmed)
         });
         self.progress.send_modify(|progress| {
             if progress.cuts != committed.cuts {
@@ -51,9 +52,12 @@ impl Inner {
             }
             progress.written = progress.written.max(committed.written);
             progress.local = progress.local.max(committed.durable.unwrap_or(progress.local));
-            progress.global = progress.global.max(global.unwrap_or(progress.global));
+            if let Some((global, confirmed)) = checkpoints {
+                progress.global = progress.global.max(global);
+                progress.confirmed = progress.confirmed.max(confirmed);
+            }
         });
-        if global.is_some() {
+        if checkpoints.is_some() {
             self.wake_index();
             self.work.news.notify_waiters();
         }

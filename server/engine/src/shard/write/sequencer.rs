@@ -45,6 +45,12 @@ pub(in crate::shard) struct Sequencer {
     prepared: VecDeque<Prepared>,
     pub(in crate::shard) backlog: Backlog,
     pub(in crate::shard) last: SeqNo,
+    /// The ceiling of the global checkpoint. The tracker enforces it; here it decides what is kept in memory.
+    pub(in crate::shard) ceiling: Option<SeqNo>,
+    /// The first *held* operation. It and all later ones are only in the translog: not in `versions`, `operation_ids` or `backlog`.
+    pub(in crate::shard) held_from: Option<SeqNo>,
+    /// Whether the translog was truncated for a promotion, after which it takes nothing more from the leader.
+    pub(in crate::shard) cut_back: bool,
 }
 
 impl Sequencer {
@@ -58,7 +64,33 @@ impl Sequencer {
             prepared: VecDeque::new(),
             backlog: Backlog::new(buffer),
             last,
+            ceiling: None,
+            held_from: None,
+            cut_back: false,
         }
+    }
+
+    /// Enters consecutive operations that were sequenced elsewhere in the version map, the retry window and the backlog.
+    pub(in crate::shard) fn enter(&mut self, operations: &[Arc<LoggedOperation>]) {
+        let Some(last) = operations.last() else { return };
+        let now = clock::now();
+        for operation in operations {
+            let sequenced = Sequenced::read_back(operation, self.versions.get(&operation.id));
+            self.operation_ids.put(operation.operation_id, sequenced, now);
+            self.versions.put(&operation.id, Version::of(operation));
+        }
+        self.backlog.add(last.seq_no, operations.iter().map(|operation| operation.bytes()).sum());
+    }
+
+    /// Enters those of `operations` that are held. They are consecutive, and begin at or before the first held one. Returns whether there
+    /// were any.
+    pub(in crate::shard) fn enter_held(&mut self, operations: &[Arc<LoggedOperation>]) -> bool {
+        let Some(from) = self.held_from else { return false };
+        let held = &operations[operations.partition_point(|operation| operation.seq_no < from)..];
+        let Some(last) = held.last() else { return false };
+        self.held_from = (last.seq_no < self.last).then(|| last.seq_no.next());
+        self.enter(held);
+        true
     }
 
     /// Whether the index is certain to have no older version of the document.
@@ -83,6 +115,7 @@ impl Sequencer {
         self.versions.undo(last, documents, now);
         self.operation_ids.undo(last);
         self.last = last;
+        self.held_from = self.held_from.filter(|from| *from <= last);
         while self.prepared.back().is_some_and(|prepared| prepared.seq_no > last) {
             self.prepared.pop_back();
         }

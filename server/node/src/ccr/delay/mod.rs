@@ -1,12 +1,16 @@
-//! Delayed followers.
+//! Delayed followers: they store the leader's operations at once and apply them later, so they can be opened as they were before a mistake.
+//!
+//! A delay is a ceiling on the global checkpoint of each follower shard. `release` raises the ceilings on the cluster manager, by the time
+//! that `heard` counts. `way_back` chooses where a promotion cuts. `docs/internals/delay.md` has the reasons.
 
-pub mod questions;
+mod heard;
+mod release;
+mod status;
+mod successors;
+mod way_back;
 
-use super::CcrServices;
-
-/// What this node keeps in memory about delayed followers.
-#[derive(Default)]
-pub struct DelayMemory {}
-
-/// Starts the background tasks.
-pub fn start(_services: &CcrServices) {}
+pub use heard::{DelayMemory, heard_since};
+pub(super) use release::is_leader_deleted;
+pub use release::start;
+pub use status::{index_status, status};
+pub use way_back::{Plan, Target, plan};

@@ -1,14 +1,13 @@
 //! Pauses a follower that cannot continue, with a reason. If so configured, deletes a follower whose leader index was deleted.
 
 use super::shard_task::{ACTION, CALL_LIMIT, backoff};
-use crate::ccr::{CcrServices, roles};
+use crate::ccr::{CcrServices, delay};
 use tandem_cluster::Command;
 use tandem_cluster::command::{AbandonReplication, PauseReplication};
 use tandem_cluster::state::{ReplicationEntry, ReplicationState};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_common::{Context, Error, Result, Subject};
-use tandem_proto::history as wire;
 
 /// The cause of an automatic pause.
 #[derive(Clone, Copy)]
@@ -58,16 +57,12 @@ async fn goes_with_leader(services: &CcrServices, entry: &ReplicationEntry) -> R
     // Use a linearizable read, to see a setting that was changed before the leader index was deleted.
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let state = services.cluster.read_index(&context).await.unwrap_or_else(|_| services.cluster.state());
-    if !DELETE_WITH_LEADER.get(&state) {
+    // A delayed follower stays until the deletion is released.
+    let is_delayed = state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index));
+    if is_delayed || !DELETE_WITH_LEADER.get(&state) {
         return Ok(false);
     }
-    let remote = services.remotes.get(&state, &entry.leader_alias)?;
-    // Request the current state: the responding node may lag behind the one that reported the deletion.
-    let request =
-        wire::WatchIndicesRequest { current: true, role: roles::leader_role(entry.roles.as_ref()), ..wire::WatchIndicesRequest::default() };
-    let there = remote.watch_indices(request, CALL_LIMIT).await?;
-    let same_cluster = there.cluster_uuid == entry.leader_cluster;
-    Ok(same_cluster && !there.indices.iter().any(|index| index.uuid == entry.leader_uuid.as_str()))
+    delay::is_leader_deleted(services, &state, entry).await
 }
 
 /// Returns OpenSearch's fully qualified Java class name for an error. Errors without an OpenSearch class get no package.

@@ -44,11 +44,17 @@ pub(super) async fn come(task: &ShardTask, entry: &ReplicationEntry, shard: Arc<
     indices.switch_generation(&switching(), delta, shard, prepared).await
 }
 
-/// Schedules a delta resync if the leader's history has forked from the shard's. Returns `false` if it has not, or a resync is pending.
+/// Schedules a delta resync if the leader's history has forked from the shard's. Returns `false` if it has not, a resync is pending, or
+/// the follower is delayed.
 ///
 /// # Errors
 /// The leader does not answer, or was restored from a snapshot; the replication was changed meanwhile.
 pub(super) async fn follow_fork(task: &ShardTask, entry: &ReplicationEntry) -> Result<bool> {
+    // A resync would skip the delay, so a delayed follower pauses and leaves the decision to a person.
+    let state = task.services.cluster.state();
+    if state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index)) {
+        return Ok(false);
+    }
     if resync::waits(entry, task.number) || !resync::compare_here(&task.services, &ShardPair::of(entry, task.number)).await?.forked {
         return Ok(false);
     }

@@ -1,53 +1,26 @@
-//! Syncs the settings and aliases of a follower index from its leader. A pure function computes the changes.
+//! Syncs the settings and aliases of a follower index from its leader, or holds them back for a delayed follower.
 
 use crate::action::Services;
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_cluster::command::delay::{DelayCommand, NoteMetadata};
 use tandem_cluster::command::{SetIndexState, SyncFollower};
 use tandem_cluster::state::{AliasMetadata, IndexState, LeaderVersions, ReplicationState};
 use tandem_cluster::{ClusterState, Command, IndexMetadata};
-use tandem_common::settings::catalogue::{
-    AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE,
-    INDEX_ALLOCATION_ENABLE, INDEX_REBALANCE_ENABLE, LEADER_INDEX, LEASE_PRUNING, NUMBER_OF_REPLICAS, RETENTION_LEASE_PERIOD,
-    WAIT_FOR_ACTIVE_SHARDS, scope_of,
-};
-use tandem_common::settings::{Definition, SettingScope, SettingValue};
+use tandem_common::settings::SettingScope;
+use tandem_common::settings::catalogue::scope_of;
 use tandem_common::{Action, Context, Error, Result, Settings};
 
 const ACTION: Action = Action("indices:admin/plugins/replication/index/update_metadata");
 
-/// Leader settings that are never replicated. Overrides may set some of them.
-const NOT_COPIED: &[&Definition] = &[
-    BLOCKS_READ_ONLY.definition(),
-    BLOCKS_READ.definition(),
-    BLOCKS_WRITE.definition(),
-    BLOCKS_METADATA.definition(),
-    BLOCKS_READ_ONLY_ALLOW_DELETE.definition(),
-    INDEX_REBALANCE_ENABLE.definition(),
-    INDEX_ALLOCATION_ENABLE.definition(),
-    RETENTION_LEASE_PERIOD.definition(),
-    WAIT_FOR_ACTIVE_SHARDS.definition(),
-    LEASE_PRUNING.definition(),
-    LEADER_INDEX.definition(),
-];
-
-/// Whether a setting can change after an index was made.
-fn can_change(key: &str) -> bool {
-    !matches!(scope_of(key), Some(SettingScope::IndexPrivate | SettingScope::IndexFinal))
-}
-
 /// Returns the leader's settings that are replicated.
 pub(in crate::ccr) fn handed_on(leader: &IndexMetadata) -> Settings {
-    let wanted = |key: &str| !NOT_COPIED.iter().any(|setting| setting.key == key) && scope_of(key) != Some(SettingScope::IndexPrivate);
-    leader.settings.iter().filter(|(key, _)| wanted(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
+    leader.replicated_settings()
 }
 
 /// Returns the leader's aliases with `is_write_index` turned off.
 pub(in crate::ccr) fn aliases(leader: &IndexMetadata) -> BTreeMap<String, AliasMetadata> {
-    let mut aliases = leader.aliases.clone();
-    for alias in aliases.values_mut().filter(|alias| alias.is_write_index == Some(true)) {
-        alias.is_write_index = Some(false);
-    }
-    aliases
+    leader.replicated_aliases()
 }
 
 /// The versions of the leader's metadata.
@@ -60,29 +33,9 @@ pub(super) fn is_behind(taken_over: LeaderVersions, leader: LeaderVersions) -> b
     leader.settings > taken_over.settings || leader.aliases > taken_over.aliases
 }
 
-/// Returns the changes that make the follower's settings equal to the leader's plus the overrides. Null removes a setting. Pure.
-fn differences(leader: &IndexMetadata, overrides: &Settings, follower: &Settings) -> Settings {
-    let mut wanted = handed_on(leader);
-    wanted.apply(overrides);
-    let expands = AUTO_EXPAND_REPLICAS.text(&wanted) != "false";
-    // The flood-stage block depends on the follower's own disks, so leave it alone.
-    let own = |key: &str| key == BLOCKS_READ_ONLY_ALLOW_DELETE.key && overrides.get(key).is_none();
-    let compared = |key: &str| can_change(key) && !own(key) && !(expands && key == NUMBER_OF_REPLICAS.key);
-    let mut changes = Settings::new();
-    for (key, value) in wanted.iter().filter(|(key, value)| compared(key) && follower.get(key) != Some(*value)) {
-        if *value != SettingValue::Null || follower.get(key).is_some() {
-            changes.insert(key, value.clone());
-        }
-    }
-    for (key, _) in follower.iter().filter(|(key, _)| compared(key) && *key != LEADER_INDEX.key && wanted.get(key).is_none()) {
-        changes.insert(key, SettingValue::Null);
-    }
-    changes
-}
-
 /// Builds the command that syncs a follower's settings and aliases with its leader's. Pure.
 pub(in crate::ccr) fn sync(follower: &str, epoch: u64, leader: &IndexMetadata, overrides: &Settings, own: &Settings) -> SyncFollower {
-    let changes = differences(leader, overrides, own);
+    let changes = leader.changes_for_follower(overrides, own);
     let reopen = changes.iter().any(|(key, _)| scope_of(key) == Some(SettingScope::IndexStatic));
     SyncFollower { follower_index: follower.to_owned(), epoch, changes, reopen, aliases: aliases(leader), taken_over: versions(leader) }
 }
@@ -100,6 +53,18 @@ pub(super) async fn take_over(services: &Services, context: &Context, follower: 
     let names: Vec<&str> = command.changes.iter().map(|(key, _)| key).collect();
     tracing::info!(index = follower, settings = names.join(","), command.reopen, "the leader's metadata are taken over");
     services.cluster.submit(context, Command::SyncFollower(command)).await.map(|_| ())
+}
+
+/// Puts the leader's metadata into the journal of a delayed follower, where it waits for its release. Returns `false`, and does nothing,
+/// if the follower has no delay.
+///
+/// # Errors
+/// The replication changed concurrently, or the command is not committed.
+pub(super) async fn hold_back(services: &Services, context: &Context, follower: &str, leader: &IndexMetadata) -> Result<bool> {
+    let state = services.cluster.state();
+    let Some(index) = state.indices.get(follower).filter(|index| state.holds_back(index)) else { return Ok(false) };
+    let command = DelayCommand::NoteMetadata(NoteMetadata { follower: index.uuid.clone(), leader: Arc::new(leader.clone()) });
+    services.cluster.submit(context, Command::Delay(Box::new(command))).await.map(|_| true)
 }
 
 /// Reopens follower indices that were closed to apply static settings. Acts only on the cluster manager.
@@ -128,9 +93,9 @@ pub(super) fn reopen(services: &Services, state: &ClusterState) {
 mod tests {
     use super::*;
     use serde_json::json;
-    use std::sync::Arc;
     use tandem_cluster::state::IndexOrigin;
     use tandem_common::IndexUuid;
+    use tandem_common::settings::catalogue::LEADER_INDEX;
 
     fn settings(body: serde_json::Value) -> Settings {
         Settings::from_json(&body).unwrap()
@@ -159,7 +124,7 @@ mod tests {
         let overrides = settings(json!({"index.number_of_replicas": "0"}));
         let own = settings(json!({"index.refresh_interval": "1s", "index.number_of_replicas": "0", "index.priority": "5"}));
         assert_eq!(
-            differences(&leader, &overrides, &own).to_flat_json(),
+            leader.changes_for_follower(&overrides, &own).to_flat_json(),
             json!({"index.refresh_interval": "7s", "index.gc_deletes": "9s", "index.priority": null})
         );
     }
@@ -171,7 +136,7 @@ mod tests {
         }));
         let own =
             settings(json!({"index.uuid": "f", "index.number_of_shards": "1", (LEADER_INDEX.key): "a:l", "index.blocks.write": "true"}));
-        let changes = differences(&leader, &settings(json!({"index.number_of_shards": "3"})), &own);
+        let changes = leader.changes_for_follower(&settings(json!({"index.number_of_shards": "3"})), &own);
         assert_eq!(changes.to_flat_json(), json!({"index.blocks.write": null}));
     }
 
@@ -180,7 +145,7 @@ mod tests {
         let leader = leader(json!({"index.number_of_replicas": "2"}));
         let overrides = settings(json!({"index.auto_expand_replicas": "0-1"}));
         let own = settings(json!({"index.number_of_replicas": "1", "index.auto_expand_replicas": "0-1"}));
-        assert!(differences(&leader, &overrides, &own).is_empty());
+        assert!(leader.changes_for_follower(&overrides, &own).is_empty());
     }
 
     #[test]

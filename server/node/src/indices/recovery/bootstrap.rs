@@ -51,7 +51,7 @@ impl Source<'_> {
 /// Returns the id of a follower shard's retention lease on its leader. The id includes the follower's cluster and index UUIDs, so that
 /// followers with the same names do not share a lease.
 pub fn lease_id(state: &ClusterState, follower: &IndexMetadata, shard: u32) -> String {
-    format!("replication:{}:{}:[{}/{}][{shard}]", state.cluster_name, state.cluster_uuid, follower.name, follower.uuid)
+    format!("replication:{}:{}:[{}/{}][{shard}]", state.cluster_name, state.cluster_uuid, follower.wanted_name(), follower.uuid)
 }
 
 /// Returns the `source` of a follower's retention leases.

@@ -11,6 +11,7 @@ use super::by_delta;
 use super::copy::Copying;
 use super::pace::RecoveryThrottle;
 use super::progress::RecoveryProgress;
+use crate::indices::delay::Limits;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -65,6 +66,8 @@ pub struct Replica<'a> {
     pub pace: &'a RecoveryThrottle,
     /// The file for saving documents that the primary does not have.
     pub saved: PathBuf,
+    /// The file for saving operations that a promotion to an earlier moment gave up.
+    pub cut_file: PathBuf,
 }
 
 /// The store left by an earlier copy on this node.
@@ -143,6 +146,10 @@ async fn attempt(cluster: &ClusterService, replica: &Replica<'_>, own: &mut Opti
         role: String::new(),
     };
     if let Some(left) = own {
+        // Otherwise the operations after the fork would count as acknowledged, and be applied.
+        if let Some(place) = Limits::of(&state, replica.index, replica.shard).pending_cut(&left.shard) {
+            left.shard.cut_back(place, replica.cut_file.clone()).await?;
+        }
         let history = left.shard.history();
         let request = wire::PlanRecoveryRequest {
             index_uuid: replica.index.uuid.to_string(),

@@ -1,0 +1,61 @@
+//! Applies the leader's metadata from a journal to the follower index.
+//!
+//! Nothing here fails, because the operations that are released with the metadata depend on it. An index is not closed for a static
+//! setting: each node reopens its copies when it sees one change.
+
+use super::super::{Facts, UpdateIndexSettings};
+use crate::state::{AliasMetadata, ClusterState, IndexMetadata};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, INDEX_HIDDEN, NUMBER_OF_REPLICAS};
+
+/// Applies the mapping, unless the follower has a newer one.
+pub(super) fn take_mapping(state: &mut ClusterState, name: &str, leader: &IndexMetadata) {
+    if let Some(index) = state.indices.get_mut(name).filter(|index| index.mapping.version < leader.mapping.version) {
+        Arc::make_mut(index).mapping = Arc::clone(&leader.mapping);
+    }
+}
+
+/// Applies the settings, with the follower's overrides. The number of replicas stays without `facts`, or if there is no room for more.
+pub(super) fn take_settings(state: &mut ClusterState, facts: Option<&mut Facts>, name: &str, leader: &IndexMetadata) {
+    let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get_mut(name)) else { return };
+    let mut changes = leader.changes_for_follower(&entry.overrides, &index.settings);
+    if index.is_held() {
+        changes.remove(INDEX_HIDDEN.key);
+    }
+    if entry.taken_over.settings != leader.settings_version {
+        Arc::make_mut(entry).taken_over.settings = leader.settings_version;
+    }
+    let mut update = UpdateIndexSettings { uuids: vec![index.uuid.clone()], changes, preserve_existing: false };
+    if update.changes.is_empty() || facts.is_some_and(|facts| update.apply(state, facts).is_ok()) {
+        return;
+    }
+    update.changes.remove(NUMBER_OF_REPLICAS.key);
+    update.changes.remove(AUTO_EXPAND_REPLICAS.key);
+    if let Some(index) = state.indices.get_mut(name).filter(|_| !update.changes.is_empty()).map(Arc::make_mut) {
+        Arc::make_mut(&mut index.settings).apply(&update.changes);
+        index.settings_version += 1;
+    }
+}
+
+/// Applies the aliases, except those whose name an index or data stream has here.
+pub(super) fn take_aliases(state: &mut ClusterState, name: &str, leader: &IndexMetadata) {
+    let mut aliases = leader.replicated_aliases();
+    aliases.retain(|alias, _| !state.indices.contains_key(alias) && !state.data_streams.contains_key(alias));
+    set_aliases(state, name, aliases, leader.aliases_version);
+}
+
+/// Removes all aliases of an index.
+pub(super) fn drop_aliases(state: &mut ClusterState, name: &str) {
+    set_aliases(state, name, BTreeMap::new(), 0);
+}
+
+fn set_aliases(state: &mut ClusterState, name: &str, aliases: BTreeMap<String, AliasMetadata>, version: u64) {
+    if let Some(index) = state.indices.get_mut(name).filter(|index| index.aliases != aliases).map(Arc::make_mut) {
+        index.aliases = aliases;
+        index.aliases_version += 1;
+    }
+    if let Some(entry) = state.replications.get_mut(name).filter(|entry| entry.taken_over.aliases != version) {
+        Arc::make_mut(entry).taken_over.aliases = version;
+    }
+}

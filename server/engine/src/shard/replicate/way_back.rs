@@ -1,0 +1,65 @@
+//! The way back of a delayed follower: the operations above a chosen place are saved to a file, and then truncated.
+//!
+//! The file is durable before the translog changes. After a crash at any step, the same call does what is left: it writes the same file
+//! again, or finds nothing above the place and leaves the file alone.
+
+use super::truncation::READ_STEP_BYTES;
+use crate::shard::delta::saved::SavedFile;
+use crate::shard::{IndexShard, Inner, Role};
+use std::path::PathBuf;
+use tandem_common::planted::{self, Bug};
+use tandem_common::{Error, Result, SeqNo, blocking};
+
+impl Inner {
+    /// Writes the operations above `last` to `file` and makes it durable. Without any, nothing is written. Blocking.
+    pub(in crate::shard) fn save_above(&self, last: SeqNo, file: PathBuf) -> Result<()> {
+        let end = self.log.max_seq_no();
+        if end <= last {
+            return Ok(());
+        }
+        let mut saved = SavedFile::begin(file)?;
+        let mut next = last.next();
+        while next <= end {
+            let operations = self.log.read(next, end, READ_STEP_BYTES)?;
+            let missing = || Error::internal(format!("{} cannot read the held operation [{next}]", self.shard));
+            next = operations.last().ok_or_else(missing)?.seq_no.next();
+            operations.iter().try_for_each(|operation| saved.add_operation(operation))?;
+        }
+        let Some(path) = saved.finish()? else { return Ok(()) };
+        tracing::warn!(shard = %self.shard, operations = end.0 - last.0, file = %path.display(), "operations that are given up are in a file");
+        Ok(())
+    }
+}
+
+impl IndexShard {
+    /// Saves the operations above `place` to `file`, then truncates them. Committed operations stay, even above `place`.
+    ///
+    /// The copy is inactive afterwards. Until it is opened for writes, it takes no operations from its leader and further calls do nothing.
+    /// Its replicas must not have been matched under the term that it is activated with next, or they would keep the truncated operations.
+    ///
+    /// # Errors
+    /// If the file cannot be written, the translog is unchanged and the call can be repeated. A failed truncation fails the shard.
+    #[tandem_common::boxed]
+    pub async fn cut_back(&self, place: SeqNo, file: PathBuf) -> Result<()> {
+        let inner = &self.inner;
+        let _turn = inner.flush_turn.lock().await;
+        inner.check()?;
+        if inner.sequencer.lock().cut_back {
+            return Ok(());
+        }
+        inner.step_down(Role::Inactive)?;
+        inner.set_ceiling(Some(place));
+        let last = place.max(inner.tracker.lock().global_checkpoint());
+        if last > place {
+            tracing::warn!(shard = %inner.shard, place = place.0, last = last.0, "operations after the chosen place are applied already");
+        }
+        if planted::is(Bug::CutBeforeSaved) {
+            inner.cut_log(last).await?;
+        }
+        let owned = inner.clone();
+        blocking::run(move || owned.save_above(last, file)).await?;
+        inner.cut_log(last).await?;
+        inner.sequencer.lock().cut_back = true;
+        Ok(())
+    }
+}

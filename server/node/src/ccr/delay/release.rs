@@ -1,0 +1,130 @@
+//! The loop on the cluster manager that releases the moments of delayed groups when they are due.
+
+use super::successors;
+use crate::ccr::{CcrServices, roles};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_cluster::command::delay::{DelayCommand, ReleaseMoment};
+use tandem_cluster::state::groups::{Group, Moment};
+use tandem_cluster::state::{ReplicationEntry, ReplicationState};
+use tandem_cluster::{ClusterState, Command};
+use tandem_common::env::clock;
+use tandem_common::{Action, Context, Result, Subject};
+use tandem_proto::history as wire;
+
+const ACTION: Action = Action("cluster:admin/plugins/replication/group/release");
+/// How often to check whether this node is the cluster manager, and the pause after a failure.
+const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// The timeout for a command, and for a request to the leader.
+const CALL_LIMIT: Duration = Duration::from_secs(10);
+
+/// Starts the loop.
+pub fn start(services: &CcrServices) {
+    let owned = services.clone();
+    services.tasks.spawn("release-moments", async move {
+        let mut states = owned.cluster.watch();
+        loop {
+            let state = states.borrow_and_update().clone();
+            if owned.cluster.is_manager() && !Box::pin(reconcile(&owned, &state)).await {
+                clock::sleep(LOOK_INTERVAL).await;
+            }
+            if clock::timeout(LOOK_INTERVAL, states.changed()).await.is_some_and(|changed| changed.is_err()) {
+                return;
+            }
+        }
+    });
+}
+
+/// Does what is due in all groups. Returns whether everything succeeded.
+async fn reconcile(services: &CcrServices, state: &ClusterState) -> bool {
+    let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
+    let groups = state.groups.values().filter(|group| group.is_followed());
+    let mut outcomes = futures::future::join_all(groups.map(|group| tend(services, &context, state, group))).await;
+    for command in single_commands(state) {
+        outcomes.push(services.cluster.submit(&context, Command::Delay(Box::new(command))).await.map(drop));
+    }
+    for error in outcomes.iter().filter_map(|outcome| outcome.as_ref().err()) {
+        tracing::warn!(%error, "the work of a delayed follower is tried again");
+    }
+    outcomes.iter().all(Result::is_ok)
+}
+
+/// Returns the commands that single indices need. Pure.
+fn single_commands(state: &ClusterState) -> Vec<DelayCommand> {
+    let command = |uuid| {
+        let index = state.index_by_uuid(uuid)?;
+        let entry = state.replications.get(&index.name)?;
+        if entry.state == ReplicationState::Running && state.groups.values().all(|group| !group.has_follower(&index.name, entry)) {
+            return Some(DelayCommand::Lift(index.uuid.clone()));
+        }
+        (entry.taken_over.settings == 0).then(|| DelayCommand::TakeOverrides(index.uuid.clone()))
+    };
+    state.delays.journals.keys().filter_map(command).collect()
+}
+
+async fn tend(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<()> {
+    if group.is_delayed() {
+        let released = match group.moments.due(group.options.apply_delay) {
+            Some(due) => release(services, context, state, group, Some(due)).await,
+            None => Ok(()),
+        };
+        return successors::follow(services, context, group).await.and(released);
+    }
+    let has_journal = |(_, entry): &(&String, &Arc<ReplicationEntry>)| state.delays.journals.contains_key(&entry.follower_uuid);
+    if group.moments.released.is_some() || (!state.delays.journals.is_empty() && state.followers_of(group).iter().any(has_journal)) {
+        tracing::info!(group = group.name, "the delay has ended, and all that was held back is applied");
+        return release(services, context, state, group, None).await;
+    }
+    Ok(())
+}
+
+/// Releases a moment, or everything. A follower is deleted only if the leader confirms now that its index is gone: a moment also lacks an
+/// index that has become hidden.
+async fn release(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, due: Option<&Arc<Moment>>) -> Result<()> {
+    let mut deleted = Vec::new();
+    if let Some(moment) = due.or(group.moments.newest()) {
+        for (name, entry) in missing_at(state, group, moment) {
+            match is_leader_deleted(services, state, entry).await {
+                Ok(true) => deleted.push((name, entry.follower_uuid.clone())),
+                Ok(false) => {}
+                // Ending the delay does not need the leader.
+                Err(error) if due.is_none() => {
+                    tracing::warn!(index = name, %error, "whether the leader index is gone is not known; it is kept")
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+    let command = ReleaseMoment {
+        group: group.name.clone(),
+        epoch: group.epoch,
+        moment: due.map(|due| due.id),
+        deleted: deleted.iter().map(|(_, uuid)| uuid.clone()).collect(),
+    };
+    services.cluster.submit(context, Command::Delay(Box::new(DelayCommand::ReleaseMoment(command)))).await?;
+    for (index, _) in deleted {
+        tracing::warn!(group = group.name, index, "the deletion of the leader index is released, and its follower is deleted");
+    }
+    Ok(())
+}
+
+/// Returns the members of a group whose leader index an earlier moment has, and neither `moment` nor a later one. Pure.
+pub(super) fn missing_at<'a>(state: &'a ClusterState, group: &Group, moment: &Moment) -> Vec<(&'a String, &'a Arc<ReplicationEntry>)> {
+    let mut members = state.followers_of(group);
+    members.retain(|(_, entry)| {
+        let last = group.moments.kept.iter().rev().find(|kept| kept.indices.contains_key(&entry.leader_uuid));
+        last.is_some_and(|last| last.id < moment.id)
+    });
+    members
+}
+
+/// Returns whether the cluster that a replication began with confirms that its leader index is gone.
+pub(in crate::ccr) async fn is_leader_deleted(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> Result<bool> {
+    let remote = services.remotes.get(state, &entry.leader_alias)?;
+    // Request the current state: the responding node may lag behind the one that reported the deletion.
+    let request =
+        wire::WatchIndicesRequest { current: true, role: roles::leader_role(entry.roles.as_ref()), ..wire::WatchIndicesRequest::default() };
+    let there = remote.watch_indices(request, CALL_LIMIT).await?;
+    let same_cluster = there.cluster_uuid == entry.leader_cluster;
+    Ok(same_cluster && !there.indices.iter().any(|index| index.uuid == entry.leader_uuid.as_str()))
+}

@@ -1,0 +1,69 @@
+//! Follows a leader index that was made anew under the name of a deleted one, whose follower still has that name here.
+//!
+//! The new follower is called `.held-<uuid>` until the deletion is released.
+
+use crate::ccr::api::{self, StartRequest};
+use crate::ccr::{CcrServices, roles};
+use tandem_cluster::state::ReplicationState;
+use tandem_cluster::state::delay::held_name;
+use tandem_cluster::state::groups::Group;
+use tandem_cluster::{ClusterState, Command};
+use tandem_common::settings::catalogue::BLOCK_START;
+use tandem_common::{Context, IndexUuid, Result};
+
+/// A leader index without a follower.
+struct Successor {
+    uuid: IndexUuid,
+    leader_index: String,
+    /// The name that its follower waits for.
+    follower_index: String,
+}
+
+/// Starts the followers that are missing.
+pub(super) async fn follow(services: &CcrServices, context: &Context, group: &Group) -> Result<()> {
+    for successor in unfollowed(&services.cluster.state(), group) {
+        Box::pin(start(services, context, group, successor)).await?;
+    }
+    Ok(())
+}
+
+/// Returns the indices of the newest moment whose follower name belongs to the follower of a predecessor. Pure.
+fn unfollowed(state: &ClusterState, group: &Group) -> Vec<Successor> {
+    let Some(newest) = group.moments.newest().filter(|_| !group.is_paused() && !BLOCK_START.get(state)) else { return Vec::new() };
+    let mut found = Vec::new();
+    for (uuid, place) in newest.indices.iter().filter(|(_, place)| !place.checkpoints.is_empty()) {
+        let Some(follower_index) = group.rule.follower_of(&place.name) else { continue };
+        let before = state.replications.get(&follower_index).filter(|entry| group.has_follower(&follower_index, entry));
+        let is_taken = before.is_some_and(|before| before.leader_uuid != *uuid && state.indices.contains_key(&follower_index));
+        let is_followed = || state.replications.get(&held_name(uuid)).is_some_and(|entry| entry.state != ReplicationState::Failed);
+        if is_taken && !is_followed() && !group.promoted.contains(uuid) {
+            found.push(Successor { uuid: uuid.clone(), leader_index: place.name.clone(), follower_index });
+        }
+    }
+    found
+}
+
+async fn start(services: &CcrServices, context: &Context, group: &Group, successor: Successor) -> Result<()> {
+    let Successor { uuid, leader_index, follower_index } = successor;
+    let rule = &group.rule;
+    let request = StartRequest {
+        follower_index,
+        settings: rule.settings.clone(),
+        rule: Some(rule.key()),
+        roles: rule.roles.clone(),
+        ..StartRequest::default()
+    };
+    roles::require_start(services, context, request.roles.as_ref(), &request.follower_index)?;
+    let (answer, described) = api::ask_leader(services, context, &request, &rule.leader_alias, &leader_index).await?;
+    if described.uuid != uuid {
+        // It was made anew once more. The next moment will name that one.
+        return Ok(());
+    }
+    // Built for the real name, which thereby becomes its `index.provided_name`.
+    let mut command = api::new_follower(&services.cluster.state(), &request, rule.leader_alias.clone(), leader_index, answer, &described);
+    command.follower_index = held_name(&uuid);
+    command.index.name = held_name(&uuid);
+    services.cluster.submit(context, Command::StartReplication(Box::new(command))).await?;
+    tracing::info!(index = request.follower_index, held = held_name(&uuid), "an index that was made anew is followed under another name");
+    Ok(())
+}
