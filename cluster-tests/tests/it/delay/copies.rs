@@ -1,0 +1,53 @@
+//! The delay and the way back on a follower with replicas, whose nodes fail.
+
+use super::{GROUP, LIMIT, Regions, ask, count, dropped, runs_all_rounds, saved, settled_count, write};
+use serde_json::json;
+use tandem_cluster_tests::process::{assert_same, eventually};
+
+#[test]
+fn new_primaries_and_rebuilt_replicas_hold_back_the_same_and_all_copies_are_cut() {
+    if !runs_all_rounds() {
+        return;
+    }
+    let mut regions = Regions::start("1h", 3, "");
+    write(&regions.east, "shop-orders", 0..200, "good");
+    let (moment, before) = (regions.moment_with(200), regions.east.documents("shop-orders"));
+    write(&regions.east, "shop-orders", 100..300, "wrong");
+
+    // One node comes back with its data, and one without.
+    for is_wiped in [false, true] {
+        let primary = regions.west.primary_of("shop-orders", 0);
+        regions.west.nodes[primary].kill();
+        regions.west.wait_for_nodes(2);
+        assert_eq!(settled_count(regions.west(), "shop-orders"), 0, "released before its time");
+        if is_wiped {
+            regions.west.nodes[primary].wipe();
+        }
+        regions.west.nodes[primary].restart();
+        regions.west.wait_for_nodes(3);
+        regions.west.wait_for_green();
+    }
+    regions.wait_until_held("held_operations", &json!(400));
+
+    // This node misses the promotion, and comes back with the operations that were given up.
+    let away = regions.west.primary_of("shop-orders", 0);
+    regions.west.nodes[away].kill();
+    regions.west.wait_for_nodes(2);
+    let target = json!({"moment": moment["moment"]});
+    eventually(LIMIT, "the primaries are active", || {
+        ask(regions.west(), "POST", &format!("{GROUP}/_promote?dry_run=true"), Some(&target)).is_some()
+    });
+    regions.west().must(200, "POST", &format!("{GROUP}/_promote"), Some(&target));
+    assert_same(&before, &regions.west().documents("shop-orders"));
+    assert_eq!(saved(&regions.west, "shop-orders"), dropped(100..300));
+    write(regions.west(), "shop-orders", 500..510, "good");
+    regions.west.nodes[away].restart();
+    regions.west.wait_for_nodes(3);
+    regions.west.wait_for_green();
+    eventually(LIMIT, "every copy has the same", || {
+        let rows =
+            count(regions.west(), "shop-orders").and_then(|_| ask(regions.west(), "GET", "/_cat/shards/shop-orders?format=json", None));
+        let rows = rows.and_then(|rows| rows.as_array().cloned()).unwrap_or_default();
+        rows.len() == 4 && rows.iter().filter_map(|row| row["docs"].as_str()?.parse::<u64>().ok()).sum::<u64>() == 2 * 210
+    });
+}

@@ -1,0 +1,27 @@
+//! The tests of this folder find the bugs that are planted for them. These run with `TANDEM_ROUNDS=full`.
+
+use super::{release, runs_all_rounds, way_back};
+
+fn finds(test: fn(&str), bug: &'static str, complaint: &str) {
+    if !runs_all_rounds() || !cfg!(debug_assertions) {
+        return;
+    }
+    let panic = std::panic::catch_unwind(move || test(bug)).expect_err("the planted bug was not found");
+    let message = panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref::<&str>().copied());
+    assert!(message.is_some_and(|message| message.contains(complaint)), "the test failed for another reason: {message:?}");
+}
+
+#[test]
+fn a_primary_that_starts_without_its_ceiling_is_found() {
+    finds(way_back::undo_through_crashes, "CeilingForgotten", "released before its time");
+}
+
+#[test]
+fn a_delay_by_the_wall_clock_is_found() {
+    finds(release::outlast_silence, "DelayByWallClock", "released before its time");
+}
+
+#[test]
+fn a_truncation_before_the_saving_is_found() {
+    finds(way_back::undo_through_crashes, "CutBeforeSaved", "given up without being saved");
+}

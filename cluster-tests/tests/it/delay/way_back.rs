@@ -1,0 +1,87 @@
+//! A delayed follower is opened as it was before a mistake.
+
+use super::{GROUP, LIMIT, Regions, ask, count, create, dropped, saved, settled_count, write};
+use serde_json::json;
+use std::time::Duration;
+use tandem_cluster_tests::process::{assert_same, eventually};
+
+/// A mistake is held through a crash, and undone by a promotion that first cannot save and then crashes.
+pub(super) fn undo_through_crashes(bug: &str) {
+    let mut regions = Regions::start("1h", 1, bug);
+    write(&regions.east, "shop-orders", 0..20, "good");
+    regions.east.must(200, "PUT", "/shop-orders/_alias/orders", None);
+    write(&regions.east, "shop-users", 0..5, "good");
+    let (moment, before) = (regions.moment_with(25), regions.east.documents("shop-orders"));
+
+    write(&regions.east, "shop-orders", 10..30, "wrong");
+    regions.east.must(200, "DELETE", "/shop-orders/_doc/0", None);
+    regions.east.must(200, "DELETE", "/shop-orders/_alias/orders", None);
+    regions.wait_until_held("held_operations", &json!(46));
+    regions.east.kill();
+    regions.west.nodes[0].kill();
+    regions.west.nodes[0].restart();
+    regions.wait_until_active(&["shop-orders", "shop-users"]);
+    assert_eq!(settled_count(regions.west(), "shop-orders"), 0, "released before its time");
+
+    let target = json!({"at": moment["at"]});
+    regions.wait_until_held("held_operations", &json!(46));
+    let dry_run = regions.west().must(200, "POST", &format!("{GROUP}/_promote?dry_run=true"), Some(&target));
+    assert_eq!((&dry_run["way_back"]["moment"], &dry_run["way_back"]["dropped_operations"]), (&moment["moment"], &json!(21)));
+
+    let obstacle = regions.west().data().join("dropped");
+    std::fs::write(&obstacle, "a file where the folder belongs").unwrap();
+    let client = regions.west().client().with_silence_limit(Duration::from_secs(60));
+    let promotion = std::thread::spawn(move || drop(client.json("POST", &format!("{GROUP}/_promote"), Some(&target))));
+    eventually(LIMIT, "the promotion has tried to save", || {
+        let log = regions.west().log();
+        log.contains("before its later operations are saved") || log.contains("log cut")
+    });
+    regions.west.nodes[0].kill();
+    promotion.join().unwrap();
+    std::fs::remove_file(&obstacle).unwrap();
+    regions.west.nodes[0].restart();
+    eventually(LIMIT, "the moment is open", || count(regions.west(), "shop-orders") == Some(20));
+    let mut expected = dropped(10..30);
+    expected.push(("dropped_delete".to_owned(), 0));
+    assert_eq!(saved(&regions.west, "shop-orders"), expected, "given up without being saved");
+
+    let west = regions.west();
+    assert_same(&before, &west.documents("shop-orders"));
+    let fields = &west.must(200, "GET", "/orders/_mapping", None)["shop-orders"]["mappings"]["properties"];
+    assert!(fields["good"].is_object() && fields["wrong"].is_null(), "{fields}");
+    assert_eq!(west.must(200, "PUT", "/orders/_doc/10", Some(&json!({"id": "10"})))["_version"], 2);
+}
+
+#[test]
+fn a_mistake_is_held_through_a_crash_and_undone_by_a_promotion_that_crashes_too() {
+    undo_through_crashes("");
+}
+
+#[test]
+fn an_index_that_was_deleted_and_made_anew_is_opened_as_it_was_while_the_rest_goes_on_following() {
+    let regions = Regions::start("1h", 1, "");
+    let (east, west) = (&regions.east, regions.west());
+    write(east, "shop-orders", 0..20, "good");
+    regions.moment_with(20);
+    let before = east.documents("shop-orders");
+    east.must(200, "DELETE", "/shop-orders", None);
+    create(east, "shop-orders", 1);
+    regions.wait_until_held("held_deletions", &json!(["shop-orders"]));
+    eventually(LIMIT, "the new index is followed under a provisional name", || {
+        let found = ask(west, "GET", "/.held-*/_settings?expand_wildcards=all", None).unwrap_or_default();
+        found.as_object().is_some_and(|indices| indices.len() == 1)
+    });
+
+    let promote = format!("{GROUP}/_promote");
+    west.must(404, "POST", &promote, Some(&json!({"before_deletion_of": "shop-orders", "indices": ["shop-other"]})));
+    west.must(400, "POST", &promote, Some(&json!({"at": "2001-01-01T00:00:00Z"})));
+    west.must(400, "POST", &promote, Some(&json!({"indices": ["shop-users"], "seq_no": {"0": 7}})));
+    west.must(200, "POST", &promote, Some(&json!({"before_deletion_of": "shop-orders", "indices": ["shop-orders"]})));
+    assert_same(&before, &west.documents("shop-orders"));
+    write(west, "shop-orders", 20..21, "good");
+
+    write(east, "shop-users", 0..5, "good");
+    regions.wait_until_held("held_operations", &json!(5));
+    west.must(200, "POST", &promote, Some(&json!({"indices": ["shop-users"], "seq_no": {"0": 2}})));
+    assert_eq!((settled_count(west, "shop-users"), saved(&regions.west, "shop-users")), (3, dropped(3..5)));
+}
