@@ -24,6 +24,8 @@ pub struct Delays {
 pub struct Journal {
     /// The ceiling of each shard's global checkpoint.
     pub ceilings: Vec<SeqNo>,
+    /// Whether the ceilings have been raised to what the primaries had applied when the delay began.
+    pub is_levelled: bool,
     /// Versions of the leader's metadata, oldest first. The first is in force. The last is enough for every operation in the translogs.
     pub metadata: Vec<Arc<IndexMetadata>>,
     /// The first moment that applies to the index. Those before a delta resync name places of another history.
@@ -54,7 +56,14 @@ impl Journal {
         let LeaderVersions { settings, aliases } = entry.taken_over;
         // Version 0 stands for overrides that are not applied yet, so no entry has it.
         let own = IndexMetadata { settings_version: settings.max(1), aliases_version: aliases, ..index.clone() };
-        Journal { ceilings: vec![SeqNo::NONE; index.shards.len()], metadata: vec![Arc::new(own)], first_moment: 0 }
+        Journal { ceilings: vec![SeqNo::NONE; index.shards.len()], is_levelled: false, metadata: vec![Arc::new(own)], first_moment: 0 }
+    }
+
+    /// Raises the ceilings. None is lowered.
+    pub(crate) fn raise(&mut self, checkpoints: &[SeqNo]) {
+        for (ceiling, checkpoint) in self.ceilings.iter_mut().zip(checkpoints) {
+            *ceiling = (*ceiling).max(*checkpoint);
+        }
     }
 
     /// Adds a version of the leader's metadata, unless the journal has it or has released a later one.

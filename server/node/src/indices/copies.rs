@@ -415,6 +415,8 @@ impl Stream {
     /// on another copy. Operations up to `shown` are already visible.
     async fn show(&self, shown: SeqNo) -> Result<SeqNo> {
         let committed = self.shard.history().global_checkpoint;
+        // A primary can be above the ceiling if it was there before the delay began. Its replica cannot follow it there.
+        let committed = self.shard.ceiling().map_or(committed, |ceiling| ceiling.min(committed));
         if committed > shown {
             let request =
                 wire::RefreshRequest { index_uuid: self.key.0.to_string(), shard: self.key.1, at_least: committed.0, wait: false };

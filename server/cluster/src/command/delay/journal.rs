@@ -34,6 +34,27 @@ impl NoteMetadata {
     }
 }
 
+/// Raises the ceilings of a new journal to what the primaries had applied before it began. Their replicas may not have applied as much yet,
+/// and would show less until the first release.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct LevelCeilings {
+    /// The follower index.
+    pub follower: IndexUuid,
+    /// The journal's first moment as the submitter saw it, which a delta resync changes.
+    pub first_moment: u64,
+    /// The global checkpoint of each primary.
+    pub checkpoints: Vec<SeqNo>,
+}
+
+impl LevelCeilings {
+    pub(super) fn apply(&self, state: &mut ClusterState) {
+        if let Some(journal) = state.journal_mut(&self.follower).filter(|journal| journal.first_moment == self.first_moment) {
+            journal.raise(&self.checkpoints);
+            journal.is_levelled = true;
+        }
+    }
+}
+
 /// Starts the journal of a follower index, if it is a member of a delayed group and has none.
 pub(in crate::command) fn begin_holding(state: &mut ClusterState, name: &str) {
     let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get(name)) else { return };
@@ -70,6 +91,7 @@ pub(in crate::command) fn note_resync(state: &mut ClusterState, name: &str) {
     let Some(journal) = state.journal_mut(&entry.follower_uuid) else { return };
     journal.first_moment = first_moment;
     journal.ceilings.fill(SeqNo::NONE);
+    journal.is_levelled = false;
     journal.metadata.truncate(1);
     // Versions of another history say nothing about the leader's, so its next metadata counts as newer.
     if let Some(base) = journal.metadata.first_mut().map(Arc::make_mut) {

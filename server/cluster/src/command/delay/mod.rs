@@ -11,7 +11,7 @@ mod release;
 #[cfg(test)]
 mod tests;
 
-pub use journal::NoteMetadata;
+pub use journal::{LevelCeilings, NoteMetadata};
 pub(in crate::command) use journal::{begin_holding, note_moment, note_resync};
 pub use promotion::WayBack;
 pub(in crate::command) use promotion::{begin_promotion, stop_holding};
@@ -27,6 +27,8 @@ use tandem_common::{IndexUuid, Result};
 pub enum DelayCommand {
     /// Adds the leader's metadata to a journal.
     NoteMetadata(NoteMetadata),
+    /// Raises the ceilings of a new journal to what is applied already.
+    LevelCeilings(LevelCeilings),
     /// Applies a group's operations, metadata and deletions up to a moment.
     ReleaseMoment(ReleaseMoment),
     /// Applies the changed overrides of this follower index, which are not delayed.
@@ -40,6 +42,10 @@ impl DelayCommand {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         match self {
             DelayCommand::NoteMetadata(command) => command.apply(state),
+            DelayCommand::LevelCeilings(command) => {
+                command.apply(state);
+                Ok(())
+            }
             DelayCommand::ReleaseMoment(command) => {
                 let mut changed = state.clone();
                 command.apply(&mut changed, facts)?;

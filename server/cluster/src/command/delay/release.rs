@@ -64,9 +64,7 @@ fn release_up_to(state: &mut ClusterState, facts: &mut Facts, name: &str, moment
     let Some(entry) = state.replications.get(name).cloned() else { return };
     let Some(place) = moment.indices.get(&entry.leader_uuid) else { return };
     let Some(journal) = state.journal_mut(&entry.follower_uuid).filter(|journal| journal.first_moment <= moment.id) else { return };
-    for (ceiling, checkpoint) in journal.ceilings.iter_mut().zip(&place.checkpoints) {
-        *ceiling = (*ceiling).max(*checkpoint);
-    }
+    journal.raise(&place.checkpoints);
     let position = journal.position_at(place);
     journal.metadata.drain(..position);
     if let Some(leader) = journal.metadata.first().filter(|_| position > 0).cloned() {

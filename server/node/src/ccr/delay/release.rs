@@ -1,15 +1,16 @@
 //! The loop on the cluster manager that releases the moments of delayed groups when they are due.
 
+use super::status::primaries;
 use super::successors;
 use crate::ccr::{CcrServices, roles};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::command::delay::{DelayCommand, ReleaseMoment};
+use tandem_cluster::command::delay::{DelayCommand, LevelCeilings, ReleaseMoment};
 use tandem_cluster::state::groups::{Group, Moment};
 use tandem_cluster::state::{ReplicationEntry, ReplicationState};
 use tandem_cluster::{ClusterState, Command};
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Result, Subject};
+use tandem_common::{Action, Context, Result, SeqNo, Subject};
 use tandem_proto::history as wire;
 
 const ACTION: Action = Action("cluster:admin/plugins/replication/group/release");
@@ -40,7 +41,9 @@ async fn reconcile(services: &CcrServices, state: &ClusterState) -> bool {
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let groups = state.groups.values().filter(|group| group.is_followed());
     let mut outcomes = futures::future::join_all(groups.map(|group| tend(services, &context, state, group))).await;
-    for command in single_commands(state) {
+    let mut commands = single_commands(state);
+    commands.extend(level_commands(services, &context, state).await);
+    for command in commands {
         outcomes.push(services.cluster.submit(&context, Command::Delay(Box::new(command))).await.map(drop));
     }
     for error in outcomes.iter().filter_map(|outcome| outcome.as_ref().err()) {
@@ -60,6 +63,30 @@ fn single_commands(state: &ClusterState) -> Vec<DelayCommand> {
         (entry.taken_over.settings == 0).then(|| DelayCommand::TakeOverrides(index.uuid.clone()))
     };
     state.delays.journals.keys().filter_map(command).collect()
+}
+
+/// Returns the commands that level the ceilings of new journals, for the indices whose primaries all have a ceiling by now.
+async fn level_commands(services: &CcrServices, context: &Context, state: &ClusterState) -> Vec<DelayCommand> {
+    let mut waiting = Vec::new();
+    for (uuid, journal) in state.delays.journals.iter().filter(|(_, journal)| !journal.is_levelled) {
+        let Some(index) = state.index_by_uuid(uuid).filter(|index| index.was_whole()) else { continue };
+        if (0..index.number_of_shards()).all(|shard| state.ceiling(index, shard).is_some()) {
+            waiting.push((index, journal.first_moment));
+        }
+    }
+    if waiting.is_empty() {
+        return Vec::new();
+    }
+    let uuids = waiting.iter().map(|(index, _)| index.uuid.clone()).collect();
+    let primaries = primaries(services, context, state, uuids).await;
+    let mut commands = Vec::new();
+    for (index, first_moment) in waiting {
+        let stats = (0..index.number_of_shards()).map(|shard| primaries.get(&(index.uuid.clone(), shard)));
+        let checkpoints: Option<Vec<SeqNo>> = stats.map(|stats| stats?.held.and(Some(SeqNo(stats?.global_checkpoint)))).collect();
+        let follower = index.uuid.clone();
+        commands.extend(checkpoints.map(|checkpoints| DelayCommand::LevelCeilings(LevelCeilings { follower, first_moment, checkpoints })));
+    }
+    commands
 }
 
 async fn tend(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<()> {
