@@ -42,6 +42,8 @@ impl Regions {
         );
         let regions = Regions { east, west };
         regions.wait_until_active(&["shop-orders", "shop-users"]);
+        // A deletion is held back only if a moment has had the index.
+        regions.moment_with(0);
         regions
     }
 
