@@ -13,6 +13,9 @@ fn new_primaries_and_rebuilt_replicas_hold_back_the_same_and_all_copies_are_cut(
     write(&regions.east, "shop-orders", 0..200, "good");
     let (moment, before) = (regions.moment_with(200), regions.east.documents("shop-orders"));
     write(&regions.east, "shop-orders", 100..300, "wrong");
+    regions.wait_until_held("held_operations", &json!(400));
+    // Without a leader the moments do not age, so the chosen one is not thinned out however long the rest takes.
+    regions.east.kill();
 
     // One node comes back with its data, and one without.
     for is_wiped in [false, true] {

@@ -33,7 +33,7 @@ impl Regions {
             create(&east, index, shards);
         }
         west.any().must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.east.seeds": [east.seed()]}})));
-        let settings = json!({"index.number_of_replicas": nodes.min(2) - 1});
+        let settings = json!({"index.number_of_replicas": nodes.min(2) - 1, "index.unassigned.node_left.delayed_timeout": "0s"});
         west.any().must(
             200,
             "PUT",
