@@ -3,6 +3,7 @@
 mod copies;
 mod planted;
 mod release;
+mod secured;
 mod way_back;
 
 use crate::NODE;

@@ -15,7 +15,7 @@ pub struct ReleaseMoment {
     pub group: String,
     /// The group's epoch as the submitter saw it.
     pub epoch: u64,
-    /// The moment, which must be due. `None` releases everything and ends the delay, once `apply_delay` is zero.
+    /// The moment, which must be due, of a group that is not paused. `None` releases everything and ends the delay, once `apply_delay` is zero.
     pub moment: Option<u64>,
     /// The follower indices to delete: the moment lacks their leader indices, and the leader cluster has confirmed that they are gone.
     pub deleted: Vec<IndexUuid>,
@@ -28,7 +28,7 @@ impl ReleaseMoment {
         let due = group.moments.due(group.options.apply_delay).map(|due| due.id);
         let moment = self.moment.and_then(|id| group.moments.get(id)).filter(|moment| Some(moment.id) > group.moments.released);
         let is_allowed = match self.moment {
-            Some(id) => moment.is_some() && Some(id) <= due,
+            Some(id) => moment.is_some() && Some(id) <= due && !group.is_paused(),
             None => !group.is_delayed(),
         };
         if group.epoch != self.epoch || !is_allowed {

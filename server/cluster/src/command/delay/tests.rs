@@ -129,6 +129,17 @@ fn a_moment_is_released_with_its_metadata_and_not_before_it_is_due() {
 }
 
 #[test]
+fn a_paused_group_releases_nothing_even_if_it_is_due() {
+    let mut west = West::new();
+    west.note(&[], &[]);
+    west.note(&[], &[]);
+    Arc::make_mut(&mut west.0.group_mut("g").unwrap().rule).paused = true;
+    assert!(west.release(Some(1), &[]).is_err());
+    Arc::make_mut(&mut west.0.group_mut("g").unwrap().rule).paused = false;
+    west.release(Some(1), &[]).unwrap();
+}
+
+#[test]
 fn a_journal_keeps_only_the_versions_of_moments_and_the_newest() {
     let mut west = West::new();
     for version in 2..50 {

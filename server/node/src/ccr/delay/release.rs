@@ -91,7 +91,7 @@ async fn level_commands(services: &CcrServices, context: &Context, state: &Clust
 
 async fn tend(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<()> {
     if group.is_delayed() {
-        let released = match group.moments.due(group.options.apply_delay) {
+        let released = match group.moments.due(group.options.apply_delay).filter(|_| !group.is_paused()) {
             Some(due) => release(services, context, state, group, Some(due)).await,
             None => Ok(()),
         };
