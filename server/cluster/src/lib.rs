@@ -18,5 +18,6 @@ pub mod transport;
 
 pub use command::Command;
 pub use coordination::discovery::is_another_cluster;
+pub use coordination::lead;
 pub use service::{ClusterConfig, ClusterService, DiscoveryConfig};
 pub use state::{ClusterState, IndexMetadata};

@@ -1,6 +1,8 @@
 //! The interface that higher layers use to read the cluster state and submit changes.
 
 mod changes;
+mod guarded;
+mod lead;
 mod limits;
 mod pending;
 
@@ -60,6 +62,7 @@ pub struct ClusterService {
     pub(crate) peers: Peers,
     tls: Option<Arc<Tls>>,
     pub(crate) lease: Arc<Lease>,
+    leads: Arc<lead::LeadLeases>,
     pub(crate) contacts: Arc<Contacts>,
     /// The settings from this node's configuration that apply cluster-wide while it is the cluster manager.
     pub(crate) configured: Arc<Settings>,
@@ -108,6 +111,7 @@ impl ClusterService {
             peers,
             tls,
             lease: Arc::default(),
+            leads: Arc::default(),
             contacts: Arc::new(Contacts::new()),
             configured: Arc::new(configured),
             membership_turn: Arc::default(),
@@ -448,6 +452,9 @@ impl ClusterService {
         if request.target != self.node.id.raft_id() || discovery::is_another_cluster(&request.cluster_uuid, &mine) {
             return Err(Error::IllegalState { reason: "the message is for another node, or from another cluster".into() });
         }
+        if request.feature_level > self.node.feature_level {
+            return Err(Error::IllegalState { reason: format!("this node does not support feature level [{}]", request.feature_level) });
+        }
         let kind = wire::RaftKind::try_from(request.kind).map_err(|_| Error::illegal_argument("an unknown message of Raft"))?;
         let message = self.raft.answer(kind, &request.message, request.data.to_vec()).await?;
         Ok(wire::RaftResponse { message: message.into() })
@@ -459,7 +466,7 @@ impl ClusterService {
     /// This node is not the cluster manager, or the caller is not a member.
     #[tandem_common::boxed]
     pub async fn answer_lease(&self, _context: &Context, request: &wire::LeaseRequest) -> Result<wire::LeaseResponse> {
-        Ok(wire::LeaseResponse { version: lease::grant(self, request).await? })
+        lease::grant(self, request).await
     }
 
     /// The interval of fault detection heartbeats.

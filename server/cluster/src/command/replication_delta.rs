@@ -99,6 +99,7 @@ impl FollowAgain {
             leader_policy: self.leader_policy.clone(),
         };
         changed.replications.insert(self.follower_index.clone(), Arc::new(entry));
+        super::synchronous::forget_index(&mut changed, &self.follower_uuid);
         self.metadata.apply(&mut changed, facts)?;
         *state = changed;
         Ok(())
@@ -159,6 +160,9 @@ pub struct FollowFork {
 
 impl WantedDeltas {
     pub(super) fn note(&self, state: &mut ClusterState, follower: &str) -> Result<()> {
+        if !self.shards.is_empty() {
+            super::delay::note_resync(state, follower);
+        }
         let entry = Arc::make_mut(entry_of(state, follower)?);
         entry.deltas.extend(self.shards.iter().map(|shard| (*shard, ShardDelta::Wanted { id: self.id })));
         if let (Some(mapping), Some(index)) = (&self.mapping, state.indices.get_mut(follower)) {

@@ -392,6 +392,7 @@ impl RerouteCommand {
         if !never {
             metadata.primary_term = term_apart(metadata.primary_term, facts.number());
         }
+        super::lead::pause_after_data_loss(state, name, facts);
         Ok(vec![Decision { decider: self.decider(), verdict: Verdict::Yes, explanation: "ignore deciders".into() }])
     }
 }

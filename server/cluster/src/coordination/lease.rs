@@ -3,6 +3,8 @@
 //! The cluster manager grants leases only to members, and only after a quorum has confirmed its leadership in a round that began after the
 //! request arrived. The lease is timed from when the request was *sent*. It takes effect once this node has applied everything committed
 //! before the response. So any change that fences this node is either known to it or newer than the start of the lease.
+//!
+//! The leads of replication groups travel with it, and are timed in the same way.
 
 use super::discovery::JOIN_LIMIT;
 use super::fault_detection;
@@ -73,7 +75,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
                 }
                 Some(Err(_)) | None => RETRY_INTERVAL,
             };
-            clock::sleep(pause).await;
+            service.until_leads_are_due(pause).await;
         }
     });
 }
@@ -88,22 +90,25 @@ async fn join_again(service: &ClusterService) -> Result<()> {
 /// Requests a lease from the cluster manager, then waits until this node has applied everything committed before the grant.
 pub(crate) async fn renew(service: &ClusterService) -> Result<()> {
     let request = wire::LeaseRequest { node_id: service.node.id.to_string(), session: service.node.session.0 };
-    let version = match service.manager_address()? {
+    let sent = clock::lease_now();
+    let wire::LeaseResponse { version, leads } = match service.manager_address()? {
         None => grant(service, &request).await?,
-        Some(address) => service.peers.lease(&address, request, RENEW_LIMIT).await?.version,
+        Some(address) => service.peers.lease(&address, request, RENEW_LIMIT).await?,
     };
     let context = Context::with_timeout(tandem_common::Subject::Node, Action("internal:cluster/lease"), RENEW_LIMIT);
     let reached = service.wait_for(&context, |state| (state.version >= version).then_some(())).await;
-    reached.ok_or_else(crate::raft::not_discovered)
+    reached.ok_or_else(crate::raft::not_discovered)?;
+    service.note_leads(leads, sent);
+    Ok(())
 }
 
-/// Grants a lease to a member. Returns the cluster state version that the member must apply first.
-pub(crate) async fn grant(service: &ClusterService, request: &wire::LeaseRequest) -> Result<u64> {
+/// Grants a lease to a member. The response names the cluster state version that the member must apply first.
+pub(crate) async fn grant(service: &ClusterService, request: &wire::LeaseRequest) -> Result<wire::LeaseResponse> {
     service.raft.confirm_leadership().await?;
     let state = service.state();
     let member = state.nodes.values().any(|node| node.id.as_str() == request.node_id && node.session.0 == request.session);
     if member {
-        return Ok(state.version);
+        return Ok(wire::LeaseResponse { version: state.version, leads: service.leads_left(&state) });
     }
     // Only a process that can be reached is told to join again. One that is stopping, or is cut off one way, would be removed again.
     let address = service.address_of(NodeId(request.node_id.clone()).raft_id()).ok_or_else(crate::raft::not_discovered)?;

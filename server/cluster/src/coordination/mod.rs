@@ -12,6 +12,7 @@ pub(crate) mod discovery;
 pub(crate) mod duties;
 pub(crate) mod fault_detection;
 pub(crate) mod formation;
+pub mod lead;
 pub(crate) mod lease;
 pub(crate) mod quorum;
 mod rollback_check;

@@ -9,6 +9,20 @@ pub fn now() -> Instant {
     Instant::now()
 }
 
+/// The monotonic time, including the time for which the machine was suspended. Leases between clusters use it, because the other
+/// clusters go on counting. Compare it only with its own kind.
+pub fn lease_now() -> Instant {
+    #[cfg(target_os = "linux")]
+    if !super::simulation::is_active() {
+        use rustix::time::{ClockId, clock_gettime};
+        static ORIGIN: std::sync::OnceLock<(Instant, Duration)> = std::sync::OnceLock::new();
+        let since_boot = Duration::try_from(clock_gettime(ClockId::Boottime)).unwrap_or_default();
+        let (origin, at) = *ORIGIN.get_or_init(|| (now(), since_boot));
+        return origin + since_boot.saturating_sub(at);
+    }
+    now()
+}
+
 /// Epoch milliseconds by the wall clock; never used to decide what is safe.
 pub fn wall_millis() -> i64 {
     if let Some(world) = super::simulation::world() {

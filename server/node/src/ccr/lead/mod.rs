@@ -1,12 +1,89 @@
-//! Automatic failover.
+//! Automatic failover: the tasks and calls around the protocol of [`tandem_cluster::lead`].
+//!
+//! The cluster manager is the voter (`voting`), and runs one task for each group that its cluster may lead (`contend`). Any node can be
+//! called by another cluster (`serve`) or by a client (`configure`, `promote`, `status`).
 
+mod calls;
+mod configure;
+mod contend;
+mod promote;
 pub mod questions;
+mod serve;
+mod situation;
+mod status;
+mod voting;
+
+pub use configure::{check, configure, reconfigure, switch_off};
+pub use promote::promote_through_votes;
+pub use serve::{answer_renew, answer_take};
+pub use status::{LeadStatus, Leader, Report, leader, status};
 
 use super::CcrServices;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_cluster::command::lead::LeadCommand;
+use tandem_cluster::state::lead::Change;
+use tandem_cluster::{ClusterState, Command};
+use tandem_common::env::clock;
+use tandem_common::{Action, Context, Result, Subject};
+
+/// How soon a node that votes notices that it has become the cluster manager.
+const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+const ACTION: Action = Action("internal:replication/lead");
 
 /// What this node keeps in memory about automatic failover.
 #[derive(Default)]
-pub struct LeadMemory {}
+pub struct LeadMemory {
+    voters: voting::Voters,
+    connections: calls::Connections,
+    /// The ids of the records that have a task.
+    running: Mutex<BTreeSet<String>>,
+    /// What those tasks have seen, by id.
+    reports: Mutex<BTreeMap<String, Report>>,
+}
 
-/// Starts the background tasks.
-pub fn start(_services: &CcrServices) {}
+/// Starts the task that takes up the votes and leads whenever this node is the cluster manager.
+pub fn start(services: &CcrServices) {
+    let services = services.clone();
+    services.tasks.clone().spawn("leads", async move {
+        let mut states = services.cluster.watch();
+        loop {
+            let state = Arc::clone(&states.borrow_and_update());
+            if let Some(term) = services.cluster.manager_term().filter(|_| !state.leads.votes.is_empty()) {
+                services.lead.voters.observe(&services, term);
+                start_contenders(&services, &state);
+            }
+            let limit = if state.leads.votes.is_empty() { Duration::from_secs(3600) } else { LOOK_INTERVAL };
+            if let Some(Err(_)) = clock::timeout(limit, states.changed()).await {
+                return;
+            }
+        }
+    });
+}
+
+fn start_contenders(services: &CcrServices, state: &ClusterState) {
+    for (group, lead) in &state.leads.groups {
+        if services.lead.running.lock().insert(lead.id.clone()) {
+            let (services, group, id) = (services.clone(), group.clone(), lead.id.clone());
+            services.tasks.clone().spawn("lead", async move {
+                contend::run(&services, &group, &id).await;
+                services.lead.reports.lock().remove(&id);
+                services.lead.running.lock().remove(&id);
+            });
+        }
+    }
+}
+
+fn background(limit: Duration) -> Context {
+    Context::with_timeout(Subject::Node, ACTION, limit)
+}
+
+async fn commit(services: &CcrServices, context: &Context, id: &str, change: Change) -> Result<Arc<ClusterState>> {
+    submit(services, context, LeadCommand { id: id.to_owned(), change, witness_alias: None }).await
+}
+
+async fn submit(services: &CcrServices, context: &Context, command: LeadCommand) -> Result<Arc<ClusterState>> {
+    services.cluster.submit(context, Command::Lead(Box::new(command))).await
+}

@@ -1,0 +1,36 @@
+//! Which changes of the cluster state need the lead of a replication group.
+
+use crate::command::streams::StreamCommand;
+use crate::command::{AliasChange, Command};
+use crate::state::lead::Phase;
+use crate::state::{ClusterState, IndexState};
+use tandem_common::IndexUuid;
+
+/// Returns the indices or data streams that a command changes or creates and that need a lead.
+pub(super) fn indices(state: &ClusterState, command: &Command) -> Vec<String> {
+    if state.leads.groups.is_empty() {
+        return Vec::new();
+    }
+    let name = |uuid: &IndexUuid| state.index_by_uuid(uuid).map(|index| index.name.clone());
+    let of_alias = |change: &AliasChange| match change {
+        AliasChange::Add { uuid, .. } | AliasChange::Remove { uuid, .. } | AliasChange::RemoveIndex { uuid } => name(uuid),
+    };
+    let (mut names, is_tidying): (Vec<String>, bool) = match command {
+        Command::CreateIndex(command) => (vec![command.name.clone()], false),
+        Command::DeleteIndex(command) => (command.uuids.iter().filter_map(name).collect(), true),
+        Command::PutMapping(command) => (command.uuids.iter().filter_map(name).collect(), false),
+        Command::UpdateIndexSettings(command) => (command.uuids.iter().filter_map(name).collect(), false),
+        Command::SetIndexState(command) => (command.uuids.iter().filter_map(name).collect(), command.state == IndexState::Open),
+        Command::UpdateAliases(command) => (command.changes.iter().filter_map(of_alias).collect(), false),
+        Command::Stream(command) => match &**command {
+            StreamCommand::Create { index, .. } => (vec![index.name.clone()], false),
+            StreamCommand::Delete { names } => (names.clone(), true),
+            StreamCommand::Rollover(command) => (vec![command.index.name.clone()], false),
+            StreamCommand::Resize(command) => (vec![command.index.name.clone()], false),
+        },
+        _ => return Vec::new(),
+    };
+    // Once the other cluster leads, an operator must be able to open or delete an index that could not follow it.
+    names.retain(|name| state.lead_over(name).is_some_and(|seat| !is_tidying || seat.is_holder() || seat.record().phase != Phase::Open));
+    names
+}

@@ -1,0 +1,200 @@
+//! The record that the voters of a group store: who holds the lead, in which epoch, and who may succeed it.
+
+use super::super::UseRoles;
+use super::super::groups::Peer;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use tandem_common::{Error, Result};
+
+/// The shortest lease.
+pub const LEASE_MIN: Duration = Duration::from_secs(1);
+/// The longest lease.
+pub const LEASE_MAX: Duration = Duration::from_secs(300);
+/// The highest epoch or revision that another cluster may name, so that counting on cannot overflow.
+pub const COUNT_MAX: u64 = 1 << 53;
+
+/// Orders records: the epoch, then the revision.
+pub type Version = (u64, u64);
+
+/// One version of the agreement about a group. Only the holder of an epoch writes its revisions.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Record {
+    /// Identifies the agreement. A witness may serve several groups of one name.
+    pub id: String,
+    /// The name of the group.
+    pub group: String,
+    /// The two clusters that have the data.
+    pub contenders: [Peer; 2],
+    /// Increases with each election.
+    pub epoch: u64,
+    /// Increases with each change within the epoch.
+    pub revision: u64,
+    /// The UUID of the cluster that won the epoch.
+    pub holder: String,
+    /// How far the holder has come.
+    pub phase: Phase,
+    /// The UUIDs of the clusters that have every acknowledged write.
+    pub heirs: BTreeSet<String>,
+    /// The configuration.
+    pub terms: Terms,
+    /// The witness that is being replaced. Until it is gone, a quorum needs a majority with each witness.
+    pub old_witness: Option<Peer>,
+}
+
+/// The phase of an epoch. It only moves forward.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Phase {
+    /// The holder has won the election and promotes its indices. The heirs are still those of the epoch before.
+    Taken,
+    /// As `Taken`, but a `_promote` request does the promotion.
+    TakenByHand,
+    /// The holder takes writes while its lease is valid.
+    Open,
+    /// The holder has stopped for good, so nobody has to wait for its lease.
+    Released,
+}
+
+/// The configuration of failover, as all voters know it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Terms {
+    /// Whether the lead is enforced.
+    pub mode: Mode,
+    /// The third voter.
+    pub witness: Peer,
+    /// How long a grant lasts. It never shrinks, because a restarted voter waits for the lease that it has stored.
+    pub lease: Duration,
+    /// How far behind a follower that is no heir may be when it takes over; zero if it may not.
+    pub max_loss: Duration,
+    /// Whether a former leader follows the new one by itself.
+    pub rejoin: bool,
+    /// The roles that a former leader follows under.
+    pub roles: Option<UseRoles>,
+}
+
+/// Whether the lead is enforced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Mode {
+    /// Leases are renewed, but nothing depends on them.
+    Observe,
+    /// Writes need the lead, and the follower takes over.
+    Automatic,
+    /// Failover has been switched off. Voters keep the record, so that a follower that missed it cannot win an election.
+    Off,
+}
+
+impl Mode {
+    /// Returns the name in the REST API.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Mode::Observe => "observe",
+            Mode::Automatic => "automatic",
+            Mode::Off => "off",
+        }
+    }
+}
+
+impl Terms {
+    /// The interval between renewals.
+    pub fn heartbeat(&self) -> Duration {
+        self.lease / 6
+    }
+
+    /// How long a voter is bound by a grant. The margin covers clocks that drift by 1 % each.
+    pub fn binding(&self) -> Duration {
+        self.lease * 17 / 16
+    }
+
+    /// The timeout of a request to a voter.
+    pub fn call_limit(&self) -> Duration {
+        self.lease / 2
+    }
+}
+
+impl Record {
+    /// Returns the first record of a group. It only observes, because the leader's nodes do not enforce the lead yet.
+    pub fn first(id: String, group: String, leader: Peer, follower: Peer, terms: Terms) -> Self {
+        Self {
+            id,
+            group,
+            epoch: 1,
+            revision: 0,
+            holder: leader.uuid.clone(),
+            phase: Phase::Open,
+            heirs: BTreeSet::from([leader.uuid.clone()]),
+            contenders: [leader, follower],
+            terms: Terms { mode: Mode::Observe, ..terms },
+            old_witness: None,
+        }
+    }
+
+    /// Returns the epoch and the revision.
+    pub fn version(&self) -> Version {
+        (self.epoch, self.revision)
+    }
+
+    /// Whether the lead is enforced.
+    pub fn is_automatic(&self) -> bool {
+        self.terms.mode == Mode::Automatic
+    }
+
+    /// Whether the cluster is one of the two that may lead.
+    pub fn is_contender(&self, uuid: &str) -> bool {
+        self.contenders[0].uuid == uuid || self.contenders[1].uuid == uuid
+    }
+
+    /// Returns the contender that `uuid` is not.
+    pub fn other(&self, uuid: &str) -> &Peer {
+        &self.contenders[usize::from(self.contenders[0].uuid == uuid)]
+    }
+
+    /// Returns the contenders and the witnesses.
+    pub fn voters(&self) -> impl Iterator<Item = &Peer> {
+        self.contenders.iter().chain([&self.terms.witness]).chain(&self.old_witness)
+    }
+
+    /// Returns the name of a voter, or its UUID if it is none.
+    pub fn name_of<'a>(&'a self, uuid: &'a str) -> &'a str {
+        self.voters().find(|voter| voter.uuid == uuid).map_or(uuid, |voter| voter.name.as_str())
+    }
+
+    /// Whether the voters for which `agrees` holds are a quorum.
+    pub fn is_quorum(&self, agrees: &dyn Fn(&str) -> bool) -> bool {
+        match (agrees(&self.contenders[0].uuid), agrees(&self.contenders[1].uuid)) {
+            (true, true) => true,
+            (false, false) => false,
+            _ => agrees(&self.terms.witness.uuid) && self.old_witness.as_ref().is_none_or(|old| agrees(&old.uuid)),
+        }
+    }
+
+    /// Whether both are versions of one agreement.
+    pub fn continues(&self, other: &Record) -> bool {
+        self.id == other.id && self.group == other.group && self.contenders == other.contenders
+    }
+
+    /// Returns a copy with the next revision.
+    #[must_use]
+    pub fn revised(&self) -> Self {
+        Self { revision: self.revision + 1, ..self.clone() }
+    }
+
+    /// Checks a record that another cluster has sent.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception`.
+    pub fn check(&self) -> Result<()> {
+        let voters: BTreeSet<&str> = self.voters().map(|voter| voter.uuid.as_str()).collect();
+        let problem = if !(LEASE_MIN..=LEASE_MAX).contains(&self.terms.lease) {
+            "its lease is out of range"
+        } else if self.epoch > COUNT_MAX || self.revision > COUNT_MAX {
+            "its epoch or revision is out of range"
+        } else if voters.len() != self.voters().count() {
+            "its voters are not distinct clusters"
+        } else if !self.is_contender(&self.holder) || !self.heirs.iter().all(|heir| self.is_contender(heir)) {
+            "its leader or an heir is not one of its clusters"
+        } else {
+            return Ok(());
+        };
+        Err(Error::illegal_argument(format!("the failover record of group [{}] is invalid: {problem}", self.group)))
+    }
+}

@@ -1,0 +1,127 @@
+//! What the protocol needs to know about the indices and nodes of this cluster.
+
+use super::background;
+use super::configure::DELAY_MAX;
+use super::questions::{LeadAnswer, LeadQuestion, ask_node};
+use crate::action::ask::ask;
+use crate::action::questions::{NodeAnswer, NodeQuestion};
+use crate::ccr::CcrServices;
+use std::collections::BTreeSet;
+use std::time::Duration;
+use tandem_cluster::state::groups::Group;
+use tandem_cluster::state::{IndexState, ReplicationState};
+use tandem_cluster::transport::REMOTE_SILENCE_MAX;
+use tandem_cluster::{ClusterService, ClusterState, IndexMetadata};
+use tandem_common::NodeId;
+use tandem_common::env::clock;
+
+/// The timeout of a question to another node.
+const ASK_LIMIT: Duration = Duration::from_secs(1);
+/// The pause before nodes are asked again whether they know of a fence.
+const FENCE_PAUSE: Duration = Duration::from_millis(200);
+
+/// Returns why the indices of a group could not take writes, now or after a promotion. Pure.
+pub(super) fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
+    if !group.is_followed() {
+        let mut shards = open_members(state, group).into_iter().flat_map(|index| active_primaries(state, index)).peekable();
+        return (shards.peek().is_some() && !shards.any(|is_active| is_active)).then(|| "no primary shard is active".to_owned());
+    }
+    if group.is_paused() {
+        return Some("the group is paused".into());
+    }
+    if group.options.apply_delay > DELAY_MAX {
+        return Some("the group is delayed by more than a minute".into());
+    }
+    state.followers_of(group).into_iter().find_map(|(name, entry)| {
+        // An index of which no shard has ever started has confirmed nothing, so an heir can do without it.
+        let index = state.index_by_uuid(&entry.follower_uuid).filter(|index| index.shards.iter().any(|shard| !shard.in_sync.is_empty()))?;
+        let problem = if entry.state != ReplicationState::Running {
+            "is paused"
+        } else if entry.deltas.values().any(|delta| delta.wanted().is_some()) {
+            "is being resynced"
+        } else if state.synchronous.noted.get(&index.uuid).is_some_and(|noted| noted.is_given_up) {
+            "is about to be copied anew"
+        } else if active_primaries(state, index).any(|is_active| !is_active) {
+            "has a primary shard that is not active"
+        } else {
+            return None;
+        };
+        Some(format!("index [{name}] {problem}"))
+    })
+}
+
+fn open_members<'a>(state: &'a ClusterState, group: &Group) -> Vec<&'a IndexMetadata> {
+    state.members_of(group).into_iter().filter(|index| index.state == IndexState::Open && index.was_whole()).map(|index| &**index).collect()
+}
+
+fn active_primaries<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -> impl Iterator<Item = bool> + 'a {
+    (0..index.number_of_shards()).map(move |shard| state.primary(&index.uuid, shard).is_some_and(|copy| copy.is_started()))
+}
+
+/// Waits until no node can acknowledge a write to the group without having applied the present cluster state.
+///
+/// That is so when every node lease from before has expired. It is so at once if all members have applied the state and hold all primaries,
+/// because a primary on a node that was removed is fenced by its successor.
+pub(super) async fn fence(services: &CcrServices, group: &str) {
+    let known_to_all = async {
+        while !is_known_to_all(services, group).await {
+            clock::sleep(FENCE_PAUSE).await;
+        }
+    };
+    clock::timeout(ClusterService::STALE_NODE_LIMIT, known_to_all).await;
+}
+
+async fn is_known_to_all(services: &CcrServices, group: &str) -> bool {
+    let (state, context) = (services.cluster.state(), background(ASK_LIMIT));
+    let is_active = |index: &IndexMetadata| active_primaries(&state, index).all(|is_active| is_active);
+    if !state.groups.get(group).is_some_and(|group| open_members(&state, group).into_iter().all(is_active)) {
+        return false;
+    }
+    let mut asked = Vec::new();
+    for node in state.nodes.keys() {
+        asked.push(ask::<NodeQuestion>(services, &context, node, NodeQuestion::Applied(state.version), ASK_LIMIT));
+    }
+    futures::future::join_all(asked).await.iter().all(|answer| matches!(answer, Ok(NodeAnswer::Flag(true))))
+}
+
+/// Returns for how long a followed group may have been behind its leader; `None` if a shard does not know.
+pub(super) async fn lag(services: &CcrServices, name: &str) -> Option<Duration> {
+    let (state, context) = (services.cluster.state(), background(ASK_LIMIT));
+    let mut nodes: BTreeSet<&NodeId> = BTreeSet::new();
+    for (_, entry) in state.followers_of(state.groups.get(name)?) {
+        for shard in 0..state.index_by_uuid(&entry.follower_uuid)?.number_of_shards() {
+            nodes.insert(state.primary(&entry.follower_uuid, shard)?.node.as_ref()?);
+        }
+    }
+    let mut asked = Vec::new();
+    for node in nodes {
+        asked.push(ask_node(services, &context, node, LeadQuestion::Lag(name.to_owned())));
+    }
+    let mut most = None;
+    for answer in futures::future::join_all(asked).await {
+        let Ok(LeadAnswer::Lag(Some(lag))) = answer else { return None };
+        most = most.max(Some(lag));
+    }
+    most
+}
+
+/// As [`lag`], for the primaries on this node.
+pub(super) fn lag_here(services: &CcrServices, name: &str) -> Option<Duration> {
+    let (state, me) = (services.cluster.state(), &services.cluster.local_node().id);
+    let mut most = None;
+    for (_, entry) in state.followers_of(state.groups.get(name)?) {
+        let uuid = &entry.follower_uuid;
+        for shard in 0..state.index_by_uuid(uuid)?.number_of_shards() {
+            if state.primary(uuid, shard)?.node.as_ref() != Some(me) {
+                continue;
+            }
+            let progress = services.follow_progress(&(uuid.clone(), shard))?;
+            // A copy that has not heard the leader since it was opened cannot tell.
+            let known = Some(progress.get()).filter(|known| known.answered_millis.is_some())?;
+            // A connection may have been dead for a while before that shows.
+            let unnoticed = if progress.failure().is_some() { Duration::ZERO } else { REMOTE_SILENCE_MAX };
+            most = most.max(Some(Duration::try_from_secs_f64(known.seconds_behind()).ok()?.max(unnoticed)));
+        }
+    }
+    most
+}

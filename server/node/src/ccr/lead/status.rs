@@ -1,0 +1,100 @@
+//! Who leads a group, as this node knows it, and how its failover stands.
+
+use super::background;
+use super::questions::{LeadAnswer, LeadQuestion, ask_manager};
+use crate::ccr::CcrServices;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_cluster::lead::Standing;
+use tandem_cluster::state::lead::{Blocked, Record};
+use tandem_common::Context;
+
+/// How long the status waits for the cluster manager's report.
+const REPORT_LIMIT: Duration = Duration::from_secs(1);
+
+/// What the task of a group has seen.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Report {
+    /// The outcome of the last request to each voter, by UUID: the error, if it failed.
+    pub voters: BTreeMap<String, Option<String>>,
+    /// Whether this cluster may stand for election.
+    pub standing: Option<Standing>,
+    /// Why its indices are not ready.
+    pub unfit: Option<String>,
+    /// Whether it would take over now, if its failover did not only observe.
+    pub would_take_over: bool,
+    /// Why the last promotion or rejoin failed.
+    pub failure: Option<String>,
+}
+
+/// The failover of a group.
+#[derive(Clone, Debug)]
+pub struct LeadStatus {
+    /// `leading`, `following`, `taking_over`, `handing_over`, `no_quorum` or `deposed`.
+    pub state: &'static str,
+    /// The newest record that this cluster knows.
+    pub record: Arc<Record>,
+    /// The heirs that a quorum is known to have stored, by UUID.
+    pub heirs: Vec<String>,
+    /// For how long this node still holds the lead.
+    pub lease_left: Duration,
+    /// Whether an operator has made this cluster lead without a quorum.
+    pub is_forced: bool,
+    /// What the cluster manager has seen; empty if it did not respond.
+    pub report: Report,
+}
+
+/// Whether this cluster takes the writes of a group.
+#[derive(Clone, Debug, Default)]
+pub struct Leader {
+    /// Why it does not; `None` if it does.
+    pub refusal: Option<String>,
+    /// The name of the cluster that was last known to lead.
+    pub name: Option<String>,
+    /// The epoch, if the group has failover.
+    pub epoch: Option<u64>,
+}
+
+/// Returns the status of a group that has failover.
+#[tandem_common::boxed]
+pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Option<LeadStatus> {
+    let id = services.cluster.state().leads.get(name)?.id.clone();
+    let report = match ask_manager(services, &background(REPORT_LIMIT.min(context.remaining())), LeadQuestion::Report(id)).await {
+        Ok(LeadAnswer::Report(report)) => report.unwrap_or_default(),
+        _ => Report::default(),
+    };
+    let cluster_state = services.cluster.state();
+    let seat = cluster_state.seat(name)?;
+    let left = services.cluster.lead_left(seat);
+    let state = match left {
+        Ok(_) => "leading",
+        Err(Blocked::LedElsewhere) if cluster_state.followed_group(name).is_ok() => "following",
+        Err(Blocked::LedElsewhere) => "deposed",
+        Err(Blocked::Yielding) => "handing_over",
+        Err(Blocked::Opening) if seat.open_epoch().is_err() => "taking_over",
+        Err(Blocked::Opening | Blocked::Expired | Blocked::Heirs) => "no_quorum",
+    };
+    let heirs = seat.lead.settled.as_ref().unwrap_or(&seat.vote.record).heirs.iter().cloned().collect();
+    let record = Arc::clone(&seat.vote.record);
+    Some(LeadStatus { state, record, heirs, lease_left: left.unwrap_or_default(), is_forced: seat.lead.is_forced, report })
+}
+
+/// Returns whether this node may take the writes of a group. It asks no other node, so a load balancer may call it often.
+pub fn leader(services: &CcrServices, name: &str) -> Leader {
+    let state = services.cluster.state();
+    let Some(group) = state.groups.get(name) else {
+        return Leader { refusal: Some(format!("replication group [{name}] is not known in this cluster")), ..Leader::default() };
+    };
+    let seat = state.seat(name);
+    let enforced = seat.filter(|seat| state.enforces_lead(*seat));
+    let blocked = enforced.and_then(|seat| services.cluster.lead_left(seat).err().map(|blocked| seat.explain(blocked)));
+    let is_here = enforced.map_or(!group.is_followed(), |seat| seat.is_holder());
+    let refusal = blocked
+        .or_else(|| group.is_followed().then(|| format!("replication group [{name}] is led by cluster [{}]", group.peer.name)))
+        .or_else(|| services.cluster.check_lease().err().map(|_| "this node has no cluster manager".to_owned()));
+    let leader = if is_here { &state.cluster_name } else { &group.peer.name };
+    Leader { refusal, name: Some(leader.clone()), epoch: seat.map(|seat| seat.record().epoch) }
+}
