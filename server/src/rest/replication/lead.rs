@@ -25,7 +25,7 @@ const UPDATE: Action = Action("cluster:admin/plugins/replication/autofollow/upda
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::new(&[Method::GET, Method::HEAD], "/_plugins/_replication/_group/{name}/_leader", MONITOR, &[], leader),
+        Route::new(&[Method::GET, Method::HEAD], "/_plugins/_replication/_group/{name}/_leader", MONITOR, &[&["index"]], leader),
         Route::new(&[Method::GET], FAILOVER_PATH, MONITOR, &[], get),
         Route::new(&[Method::PUT], FAILOVER_PATH, UPDATE, &[], put),
         Route::new(&[Method::DELETE], FAILOVER_PATH, UPDATE, &[&["accept_two_leaders"]], delete),
@@ -35,7 +35,7 @@ pub(super) fn routes() -> Vec<Route> {
 
 async fn leader(app: App, call: Call) -> Result<Answer> {
     let name = call.value("name");
-    let leader = lead::leader(&app.services, name);
+    let leader = lead::leader(&app.services, &call.context, name, call.params.text("index"));
     let mut body = json!({"group": name, "leads": leader.refusal.is_none(), "leader": leader.name, "epoch": leader.epoch});
     let Some(reason) = leader.refusal else { return Answer::ok(&body) };
     body["reason"] = reason.into();
@@ -142,6 +142,9 @@ pub(super) fn render_lead(status: &LeadStatus) -> Value {
     body["voters"] = record.voters().map(voter).collect();
     if let Some(takeover) = takeover_json(report) {
         body["takeover"] = takeover;
+    }
+    if !status.not_following.is_empty() {
+        body["not_following"] = json!(status.not_following);
     }
     if status.is_forced {
         body["forced"] = true.into();

@@ -143,7 +143,7 @@ impl<'a> Task<'a> {
             }),
             Step::Promote if self.begins(Job::Promote, now) => Box::pin(async move {
                 let promoted = groups::open(services, &background(WORK_LIMIT), group, &GroupPromotion::default()).await;
-                Done::Job(Job::Promote, promoted.map(drop))
+                Done::Job(Job::Promote, promoted)
             }),
             Step::Rejoin if self.begins(Job::Rejoin, now) => {
                 let record = Arc::clone(&seat.vote.record);

@@ -2,6 +2,7 @@
 
 use super::background;
 use super::questions::{LeadAnswer, LeadQuestion, ask_manager};
+use crate::action::access;
 use crate::ccr::CcrServices;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -43,6 +44,8 @@ pub struct LeadStatus {
     pub lease_left: Duration,
     /// Whether an operator has made this cluster lead without a quorum.
     pub is_forced: bool,
+    /// In a follower, the regular indices that the group's pattern matches. They take no writes, and keep their names from followers.
+    pub not_following: Vec<String>,
     /// What the cluster manager has seen; empty if it did not respond.
     pub report: Report,
 }
@@ -79,14 +82,27 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Op
     };
     let heirs = seat.lead.settled.as_ref().unwrap_or(&seat.vote.record).heirs.iter().cloned().collect();
     let record = Arc::clone(&seat.vote.record);
-    Some(LeadStatus { state, record, heirs, lease_left: left.unwrap_or_default(), is_forced: seat.lead.is_forced, report })
+    let is_stray = |index: &&String| {
+        state == "following"
+            && cluster_state.lead_over(index).is_some_and(|over| over.lead.id == record.id)
+            && access::sees(services, context, index)
+    };
+    let not_following = cluster_state.indices.keys().filter(is_stray).cloned().collect();
+    Some(LeadStatus { state, record, heirs, lease_left: left.unwrap_or_default(), is_forced: seat.lead.is_forced, not_following, report })
 }
 
 /// Returns whether this node may take the writes of a group. It asks no other node, so a load balancer may call it often.
-pub fn leader(services: &CcrServices, name: &str) -> Leader {
+///
+/// The first leader of a group that is neither synchronous nor has failover does not know the group. There, `index` stands in for it.
+pub fn leader(services: &CcrServices, context: &Context, name: &str, index: Option<&str>) -> Leader {
     let state = services.cluster.state();
+    let without_manager = || services.cluster.check_lease().err().map(|_| "this node has no cluster manager".to_owned());
     let Some(group) = state.groups.get(name) else {
-        return Leader { refusal: Some(format!("replication group [{name}] is not known in this cluster")), ..Leader::default() };
+        let is_led = |index: &str| state.indices.contains_key(index) && !state.replications.contains_key(index);
+        return match index.is_some_and(|index| is_led(index) && access::sees(services, context, index)) {
+            true => Leader { refusal: without_manager(), name: Some(state.cluster_name.clone()), epoch: None },
+            false => Leader { refusal: Some(format!("replication group [{name}] is not known in this cluster")), ..Leader::default() },
+        };
     };
     let seat = state.seat(name);
     let enforced = seat.filter(|seat| state.enforces_lead(*seat));
@@ -94,7 +110,7 @@ pub fn leader(services: &CcrServices, name: &str) -> Leader {
     let is_here = enforced.map_or(!group.is_followed(), |seat| seat.is_holder());
     let refusal = blocked
         .or_else(|| group.is_followed().then(|| format!("replication group [{name}] is led by cluster [{}]", group.peer.name)))
-        .or_else(|| services.cluster.check_lease().err().map(|_| "this node has no cluster manager".to_owned()));
+        .or_else(without_manager);
     let leader = if is_here { &state.cluster_name } else { &group.peer.name };
     Leader { refusal, name: Some(leader.clone()), epoch: seat.map(|seat| seat.record().epoch) }
 }
