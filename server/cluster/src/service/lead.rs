@@ -196,9 +196,9 @@ impl ClusterService {
         let state = Arc::clone(&states.borrow_and_update());
         let seats = state.leads.groups.keys().filter_map(|group| state.seat(group)).filter(|seat| seat.open_epoch().is_ok());
         let interval = |seat: Seat<'_>| {
-            let heartbeat = seat.record().terms.heartbeat();
+            let terms = &seat.record().terms;
             // Less is left than usual while the voters are slow, or right after an election of the cluster manager.
-            (self.lead_left(seat).unwrap_or_default() / 4).clamp(heartbeat / 4, heartbeat)
+            (self.lead_left(seat).unwrap_or_default() / 4).clamp(terms.retry_pause(), terms.heartbeat())
         };
         let pause = seats.map(interval).fold(pause, Duration::min);
         let changed = async {

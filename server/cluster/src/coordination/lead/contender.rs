@@ -201,7 +201,7 @@ impl Contender {
                 _ => {}
             }
         }
-        let interval = if is_needed { record.terms.heartbeat() / 4 } else { record.terms.lease };
+        let interval = if is_needed { record.terms.retry_pause() } else { record.terms.lease };
         steps.extend(self.election.due(record, interval, now).into_iter().map(Step::Send));
     }
 }

@@ -10,6 +10,8 @@ mod messages;
 mod renewal;
 #[cfg(test)]
 mod simulation;
+#[cfg(test)]
+mod tests;
 mod voter;
 
 pub use contender::{Contender, Situation, Step};

@@ -40,7 +40,10 @@ impl Renewals {
     pub(super) fn hear(&mut self, request: &Request, reply: Option<&Reply>, sent: Instant, now: Instant) {
         let Some(link) = self.0.get_mut(&request.to) else { return };
         link.is_waiting = false;
-        let Some(reply) = reply else { return };
+        let Some(reply) = reply else {
+            link.next = link.next.map(|(version, at)| (version, at.min(now + request.record.terms.retry_pause())));
+            return;
+        };
         if reply.is_granted {
             let from = if is_planted(Bug::LeadCountedFromAnswer) { now } else { sent };
             link.grant = Some((request.record.version(), from + request.record.terms.lease));

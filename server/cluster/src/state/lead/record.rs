@@ -100,6 +100,11 @@ impl Terms {
         self.lease / 6
     }
 
+    /// The pause before a request that failed or was refused is sent again.
+    pub fn retry_pause(&self) -> Duration {
+        (self.heartbeat() / 4).min(Duration::from_millis(250))
+    }
+
     /// How long a voter is bound by a grant. The margin covers clocks that drift by 1 % each.
     pub fn binding(&self) -> Duration {
         self.lease * 17 / 16

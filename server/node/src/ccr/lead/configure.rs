@@ -18,7 +18,7 @@ pub(super) const CHANGE_LIMIT: Duration = Duration::from_secs(25);
 /// The timeout of a call that waits for that.
 const CALL_LIMIT: Duration = Duration::from_secs(30);
 /// The timeout of a call that only checks.
-const CHECK_LIMIT: Duration = Duration::from_secs(5);
+const CHECK_LIMIT: Duration = Duration::from_secs(10);
 /// The longest delay with which a follower still opens soon enough to take over.
 pub(super) const DELAY_MAX: Duration = Duration::from_secs(60);
 /// The permission that failover needs on the pattern of the group: it promotes the indices.
@@ -47,7 +47,7 @@ pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> 
     roles::require_each(services, context, PROMOTE, &[group.local_pattern()])?;
     let Some(wish) = &group.options.failover else { return Ok(()) };
     let terms = terms_of(services, context, &state, group, wish).await?;
-    ask_peer(services, context, group, terms, CHECK_LIMIT * 3, Asking::DryRun).await.map(drop)
+    ask_peer(services, context, group, terms, CALL_LIMIT, Asking::DryRun).await.map(drop)
 }
 
 /// Gives a stored group the failover `wish`, after [`check`]. `None` switches it off.
