@@ -101,7 +101,12 @@ impl ClusterService {
 
     fn check(&self, index: &str, check: Check) -> std::result::Result<Option<u64>, (Blocked, Error)> {
         let state = self.state();
-        let Some(seat) = state.lead_over(index) else { return Ok(None) };
+        if state.leads.groups.is_empty() {
+            return Ok(None);
+        }
+        // The index may have become a follower while the request waited.
+        let followed = || state.seat(&state.group_of_follower(index)?.name).filter(|seat| state.enforces_lead(*seat));
+        let Some(seat) = state.lead_over(index).or_else(followed) else { return Ok(None) };
         check(self, &state, seat, index).map(Some).map_err(|blocked| (blocked, seat.block(index, blocked)))
     }
 
