@@ -89,13 +89,20 @@ pub async fn configure(services: &CcrServices, context: &Context, name: &str, wi
     }
 }
 
-/// Sets the failover of a group on either side, for a client.
+/// Changes the failover of a group on either side, for a client.
 ///
 /// # Errors
 /// As [`configure`].
 #[tandem_common::boxed]
 pub async fn reconfigure(services: &CcrServices, context: &Context, name: &str, wish: Failover) -> Result<()> {
-    roles::require_each(services, context, PROMOTE, &[services.cluster.state().group(name)?.local_pattern()])?;
+    let state = services.cluster.state();
+    roles::require_each(services, context, PROMOTE, &[state.group(name)?.local_pattern()])?;
+    if state.seat(name).is_none() {
+        // The leader may not know the group yet. Putting it tells the leader, and checks the permissions there.
+        return Err(Error::illegal_argument(format!(
+            "replication group [{name}] has no failover to change; put the group on its follower with [failover]"
+        )));
+    }
     configure(services, context, name, Some(wish)).await
 }
 

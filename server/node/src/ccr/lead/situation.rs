@@ -2,17 +2,14 @@
 
 use super::background;
 use super::configure::DELAY_MAX;
-use super::questions::{LeadAnswer, LeadQuestion, ask_node};
 use crate::action::ask::ask;
 use crate::action::questions::{NodeAnswer, NodeQuestion};
-use crate::ccr::CcrServices;
-use std::collections::BTreeSet;
+use crate::ccr::groups::questions::{GroupAnswer, GroupQuestion};
+use crate::ccr::{CcrServices, groups};
 use std::time::Duration;
 use tandem_cluster::state::groups::Group;
 use tandem_cluster::state::{IndexState, ReplicationState};
-use tandem_cluster::transport::REMOTE_SILENCE_MAX;
 use tandem_cluster::{ClusterService, ClusterState, IndexMetadata};
-use tandem_common::NodeId;
 use tandem_common::env::clock;
 
 /// The timeout of a question to another node.
@@ -84,44 +81,11 @@ async fn is_known_to_all(services: &CcrServices, group: &str) -> bool {
     futures::future::join_all(asked).await.iter().all(|answer| matches!(answer, Ok(NodeAnswer::Flag(true))))
 }
 
-/// Returns for how long a followed group may have been behind its leader; `None` if a shard does not know.
+/// Returns, on the cluster manager, for how long a followed group may have been behind its leader: the age of its common checkpoint on
+/// the monotonic clock. `None` if this manager has not heard the leader.
 pub(super) async fn lag(services: &CcrServices, name: &str) -> Option<Duration> {
-    let (state, context) = (services.cluster.state(), background(ASK_LIMIT));
-    let mut nodes: BTreeSet<&NodeId> = BTreeSet::new();
-    for (_, entry) in state.followers_of(state.groups.get(name)?) {
-        for shard in 0..state.index_by_uuid(&entry.follower_uuid)?.number_of_shards() {
-            nodes.insert(state.primary(&entry.follower_uuid, shard)?.node.as_ref()?);
-        }
+    match groups::questions::answer(services, &GroupQuestion::Progress).await {
+        Ok(GroupAnswer::Progress(all)) => all.get(name)?.age,
+        _ => None,
     }
-    let mut asked = Vec::new();
-    for node in nodes {
-        asked.push(ask_node(services, &context, node, LeadQuestion::Lag(name.to_owned())));
-    }
-    let mut most = None;
-    for answer in futures::future::join_all(asked).await {
-        let Ok(LeadAnswer::Lag(Some(lag))) = answer else { return None };
-        most = most.max(Some(lag));
-    }
-    most
-}
-
-/// As [`lag`], for the primaries on this node.
-pub(super) fn lag_here(services: &CcrServices, name: &str) -> Option<Duration> {
-    let (state, me) = (services.cluster.state(), &services.cluster.local_node().id);
-    let mut most = None;
-    for (_, entry) in state.followers_of(state.groups.get(name)?) {
-        let uuid = &entry.follower_uuid;
-        for shard in 0..state.index_by_uuid(uuid)?.number_of_shards() {
-            if state.primary(uuid, shard)?.node.as_ref() != Some(me) {
-                continue;
-            }
-            let progress = services.follow_progress(&(uuid.clone(), shard))?;
-            // A copy that has not heard the leader since it was opened cannot tell.
-            let known = Some(progress.get()).filter(|known| known.answered_millis.is_some())?;
-            // A connection may have been dead for a while before that shows.
-            let unnoticed = if progress.failure().is_some() { Duration::ZERO } else { REMOTE_SILENCE_MAX };
-            most = most.max(Some(Duration::try_from_secs_f64(known.seconds_behind()).ok()?.max(unnoticed)));
-        }
-    }
-    most
 }
