@@ -194,10 +194,11 @@ fn takeover_json(report: &Report) -> Option<Value> {
 
 /// Renders the metrics of the groups with failover, in the Prometheus text format.
 pub(super) fn metrics(services: &CcrServices) -> String {
-    const SERIES: [(&str, &str); 3] = [
+    const SERIES: [(&str, &str); 4] = [
         ("lead", "Whether this node holds the lead of a group with failover."),
         ("lead_epoch", "The epoch of the lead; it increases with each election."),
         ("lead_heirs", "The clusters that have every acknowledged write of the group."),
+        ("lead_ready", "Whether the indices of the group in this cluster could take writes, now or after a promotion."),
     ];
     let state = services.cluster.state();
     let seats: Vec<_> = state.leads.groups.keys().filter_map(|group| state.seat(group)).collect();
@@ -207,7 +208,9 @@ pub(super) fn metrics(services: &CcrServices) -> String {
         let _ = write!(text, "# HELP tandem_replication_{name} {help}\n# TYPE tandem_replication_{name} gauge\n");
         for seat in &seats {
             let record = seat.record();
-            let values = [u64::from(services.cluster.lead_left(*seat).is_ok()), record.epoch, record.heirs.len() as u64];
+            let is_ready = state.groups.get(&record.group).is_some_and(|group| lead::unfitness(&state, group).is_none());
+            let is_held = services.cluster.lead_left(*seat).is_ok();
+            let values = [u64::from(is_held), record.epoch, record.heirs.len() as u64, u64::from(is_ready)];
             let group = record.group.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
             let _ = writeln!(text, "tandem_replication_{name}{{group=\"{group}\"}} {}", values[position]);
         }

@@ -16,6 +16,7 @@ mod voting;
 pub use configure::{check, configure, reconfigure, switch_off};
 pub use promote::promote_through_votes;
 pub use serve::{answer_renew, answer_take};
+pub use situation::unfitness;
 pub use status::{LeadStatus, Leader, Report, leader, status};
 
 use super::CcrServices;

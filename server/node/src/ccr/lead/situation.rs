@@ -18,7 +18,7 @@ const ASK_LIMIT: Duration = Duration::from_secs(1);
 const FENCE_PAUSE: Duration = Duration::from_millis(200);
 
 /// Returns why the indices of a group could not take writes, now or after a promotion. Pure.
-pub(super) fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
+pub fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
     if !group.is_followed() {
         let mut shards = open_members(state, group).into_iter().flat_map(|index| active_primaries(state, index)).peekable();
         return (shards.peek().is_some() && !shards.any(|is_active| is_active)).then(|| "no primary shard is active".to_owned());
