@@ -14,7 +14,7 @@ scenarios:
     steps:
       - {do: PUT /_plugins/_replication/_group/vot, on: follower, body: {leader_alias: upstream, pattern: vot-*}, status: 200}
       - {do: GET /_plugins/_replication/vot-a/_status, on: follower, within_seconds: 60, status: 200, match: {status: SYNCING}}
-      - {do: GET /_plugins/_replication/_group/vot/_leader, status: 503, match: {group: vot, leads: false}}
+      - {do: GET /_plugins/_replication/_group/vot/_leader, status: 404, match: {group: vot, leads: false}}
       - {do: 'GET /_plugins/_replication/_group/vot/_leader?index=vot-a', within_seconds: 60, status: 200, match: {leads: true}}
       - {do: 'GET /_plugins/_replication/_group/vot/_leader?index=vot-a', on: follower, status: 503, match: {leads: false}, regex: {reason: is led by cluster}}
       - {do: GET /_plugins/_replication/_group/vot/_failover, on: follower, status: 200, match: {'': {mode: 'off'}}}

@@ -39,7 +39,7 @@ async fn leader(app: App, call: Call) -> Result<Answer> {
     let mut body = json!({"group": name, "leads": leader.refusal.is_none(), "leader": leader.name, "epoch": leader.epoch});
     let Some(reason) = leader.refusal else { return Answer::ok(&body) };
     body["reason"] = reason.into();
-    Answer::json(503, &body)
+    Answer::json(if leader.name.is_some() { 503 } else { 404 }, &body)
 }
 
 async fn get(app: App, call: Call) -> Result<Answer> {

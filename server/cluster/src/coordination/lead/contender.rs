@@ -131,7 +131,8 @@ impl Contender {
         if is_stored && (!seat.is_settled() || lead.is_forced) {
             return Some(Step::Commit(Change::Settle(record.version())));
         }
-        if !is_stored && !lead.is_forced {
+        // After a vote in a higher epoch every revision would be refused, and would keep the election's own commit from its turn.
+        if seat.vote.epoch > record.epoch || !(is_stored || lead.is_forced) {
             return None;
         }
         match record.phase {

@@ -1,6 +1,6 @@
 //! Single schedules of the protocol, and the decisions that the simulation does not reach.
 
-use super::{Ask, Decision, Reply, Request, Situation, Standing, Voter};
+use super::{Ask, Contender, Decision, Reply, Request, Situation, Standing, Step, Voter};
 use crate::state::groups::Peer;
 use crate::state::lead::{Change, Leads, Mode, Phase, Record, Terms, VOTES_MAX};
 use std::sync::Arc;
@@ -113,6 +113,25 @@ fn a_follower_that_is_no_heir_stands_only_within_max_loss_or_by_hand() {
     assert_eq!(standing(30, Some(31), Change::Claim(false)), Standing::NoHeir);
     assert_eq!(standing(30, None, Change::Claim(false)), Standing::NoHeir);
     assert_eq!(standing(0, None, Change::Claim(true)), Standing::ByHand);
+}
+
+#[test]
+fn a_holder_that_has_voted_in_a_higher_epoch_proposes_no_revision() {
+    let (mut leads, mut contender, now) = (Leads::default(), Contender::default(), clock::now());
+    leads.apply("east", "id", &Change::Join(Arc::new(record()))).unwrap();
+    // The follower is complete, so the holder has a revision to propose once its record is granted.
+    let situation = Situation { is_fit: true, is_complete: true, ..Situation::default() };
+    for step in contender.poll(leads.seat("east", "shop").unwrap(), &situation, now) {
+        if let Step::Send(request) = step {
+            contender.hear(&request, Some(&Reply { is_granted: true, ticket: 1, epoch: 1, newer: None }), now, now);
+        }
+    }
+    let mut commits = |leads: &Leads| {
+        contender.poll(leads.seat("east", "shop").unwrap(), &situation, now).iter().any(|step| matches!(step, Step::Commit(_)))
+    };
+    assert!(commits(&leads));
+    leads.apply("east", "id", &Change::Promise(2, "east".into())).unwrap();
+    assert!(!commits(&leads));
 }
 
 #[test]

@@ -281,14 +281,15 @@ mod tests {
     #[test]
     fn a_wish_needs_one_witness_a_lease_in_range_and_a_short_delay() {
         let lease = Duration::from_secs(6);
-        let wish = Failover { mode: FailoverMode::Automatic, witnesses: vec!["w".into()], lease, max_loss: Duration::ZERO, rejoin: true };
+        let wish =
+            || Failover { mode: FailoverMode::Automatic, witnesses: vec!["w".into()], lease, max_loss: Duration::ZERO, rejoin: true };
         let mut group = Group::default();
-        assert_eq!(check_wish(&group, &wish).unwrap(), "w");
-        assert!(check_wish(&group, &Failover { witnesses: Vec::new(), ..wish.clone() }).is_err());
-        assert!(check_wish(&group, &Failover { witnesses: vec!["a".into(), "b".into()], ..wish.clone() }).is_err());
-        assert!(check_wish(&group, &Failover { lease: Duration::from_millis(999), ..wish.clone() }).is_err());
+        assert_eq!(check_wish(&group, &wish()).unwrap(), "w");
+        assert!(check_wish(&group, &Failover { witnesses: Vec::new(), ..wish() }).is_err());
+        assert!(check_wish(&group, &Failover { witnesses: vec!["a".into(), "b".into()], ..wish() }).is_err());
+        assert!(check_wish(&group, &Failover { lease: Duration::from_millis(999), ..wish() }).is_err());
         group.options.apply_delay = DELAY_MAX * 2;
-        assert!(check_wish(&group, &wish).is_err());
-        assert!(check_wish(&group, &Failover { mode: FailoverMode::Observe, ..wish }).is_ok());
+        assert!(check_wish(&group, &wish()).is_err());
+        assert!(check_wish(&group, &Failover { mode: FailoverMode::Observe, ..wish() }).is_ok());
     }
 }

@@ -55,7 +55,7 @@ pub struct LeadStatus {
 pub struct Leader {
     /// Why it does not; `None` if it does.
     pub refusal: Option<String>,
-    /// The name of the cluster that was last known to lead.
+    /// The name of the cluster that was last known to lead; `None` if the group is not known here.
     pub name: Option<String>,
     /// The epoch, if the group has failover.
     pub epoch: Option<u64>,
