@@ -11,6 +11,7 @@ mod cluster;
 mod enrolment;
 mod gate;
 mod history;
+mod region;
 mod remote_search;
 mod shard;
 mod sockets;
@@ -25,6 +26,7 @@ use tandem_node::ccr::CcrServices;
 use tandem_proto::cluster::cluster_server::ClusterServer;
 use tandem_proto::cluster::enrolment_server::EnrolmentServer;
 use tandem_proto::history::history_server::HistoryServer;
+use tandem_proto::region::region_server::RegionServer;
 use tandem_proto::shard::remote_search_server::RemoteSearchServer;
 use tandem_proto::shard::shard_server::ShardServer;
 use tonic::codec::CompressionEncoding;
@@ -64,6 +66,9 @@ pub async fn serve(listener: TcpListener, services: CcrServices, stopping: Cance
         .send_compressed(CompressionEncoding::Gzip)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
+    let region = RegionServer::new(region::RegionHandlers { services: services.clone() })
+        .max_decoding_message_size(MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let cluster = ClusterServer::new(cluster::ClusterHandlers { services, stopping: stopping.clone() })
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -75,6 +80,7 @@ pub async fn serve(listener: TcpListener, services: CcrServices, stopping: Cance
         .max_concurrent_streams(STREAMS_MAX)
         .add_service(InterceptedService::new(history, gate(OpenTo::NodesAndRemotes)))
         .add_service(InterceptedService::new(search, gate(OpenTo::NodesAndRemotes)))
+        .add_service(InterceptedService::new(region, gate(OpenTo::NodesAndRemotes)))
         .add_service(InterceptedService::new(cluster, gate(OpenTo::Coordination)))
         .add_service(InterceptedService::new(shard, gate(OpenTo::Nodes)))
         .add_service(InterceptedService::new(enrolment, gate(OpenTo::Strangers)))

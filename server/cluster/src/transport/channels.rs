@@ -55,6 +55,7 @@ macro_rules! client {
 client!(tandem_proto::history::history_client::HistoryClient<Channel>);
 client!(tandem_proto::cluster::cluster_client::ClusterClient<Channel>);
 client!(tandem_proto::cluster::enrolment_client::EnrolmentClient<Channel>);
+client!(tandem_proto::region::region_client::RegionClient<Channel>);
 client!(tandem_proto::shard::shard_client::ShardClient<Channel>);
 client!(tandem_proto::shard::remote_search_client::RemoteSearchClient<Channel>);
 

@@ -11,6 +11,7 @@ mod channels;
 pub mod enrolment;
 mod history_calls;
 mod peers;
+mod region_calls;
 mod remote_cluster;
 mod remote_probe;
 mod remote_settings;
@@ -19,6 +20,7 @@ pub mod status;
 pub use channels::{Identity, REMOTE_SILENCE_MAX, with_port};
 pub use history_calls::HistoryCalls;
 pub use peers::{Peers, ShardCalls};
+pub use region_calls::REGION_UNSUPPORTED;
 pub use remote_cluster::{Contact, RemoteCluster, RemoteClusters};
 pub use remote_settings::{RemoteMode, RemoteSettings, check_remotes};
 

@@ -1,0 +1,70 @@
+//! The client of a remote cluster's `Region` service: moments, votes and forwarded writes.
+//!
+//! No call is repeated here. A lease is counted from the sending of its request, and a write may have been applied, so only the caller
+//! knows whether to send again.
+
+use super::channels::unary;
+use super::remote_cluster::RemoteCluster;
+use super::status;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Error, Result};
+use tandem_proto::region as wire;
+use tandem_proto::region::region_client::RegionClient;
+use tonic::transport::Channel;
+
+/// The error type of a call to a cluster whose release has no `Region` service. Its status is 400.
+pub const REGION_UNSUPPORTED: &str = "unsupported_operation_exception";
+
+type Client = RegionClient<Channel>;
+
+impl RemoteCluster {
+    /// Asks the leader of a group for a moment.
+    #[tandem_common::boxed]
+    pub async fn take_moment(&self, request: wire::TakeMomentRequest, limit: Duration) -> Result<wire::TakeMomentResponse> {
+        self.call_region(limit, request, async |mut client: Client, request| client.take_moment(request).await).await
+    }
+
+    /// Asks a voter to renew the lead.
+    #[tandem_common::boxed]
+    pub async fn renew(&self, request: wire::RenewRequest, limit: Duration) -> Result<wire::RenewResponse> {
+        self.call_region(limit, request, async |mut client: Client, request| client.renew(request).await).await
+    }
+
+    /// Asks a voter for its vote in a new epoch.
+    #[tandem_common::boxed]
+    pub async fn take(&self, request: wire::TakeRequest, limit: Duration) -> Result<wire::TakeResponse> {
+        self.call_region(limit, request, async |mut client: Client, request| client.take(request).await).await
+    }
+
+    /// Sends the writes for one shard to the leader of its index.
+    #[tandem_common::boxed]
+    pub async fn forward(&self, request: wire::ForwardRequest, limit: Duration) -> Result<wire::ForwardResponse> {
+        self.call_region(limit, request, async |mut client: Client, request| client.forward(request).await).await
+    }
+
+    /// Makes one call. `limit` includes the time to connect.
+    async fn call_region<Q, A>(
+        &self,
+        limit: Duration,
+        message: Q,
+        rpc: impl AsyncFnOnce(Client, tonic::Request<Q>) -> std::result::Result<tonic::Response<A>, tonic::Status>,
+    ) -> Result<A> {
+        let alias = self.alias();
+        let deadline = clock::now() + limit;
+        let connected = clock::timeout(limit, self.calls()).await;
+        let calls = connected.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] cannot be reached in time"))))?;
+        let rpc = async |client: Client, request| {
+            rpc(client, request).await.map_err(|failure| match failure.code() {
+                tonic::Code::Unimplemented => {
+                    let reason = format!("remote cluster [{alias}] runs a release without replication groups; upgrade it");
+                    status::from_error(&Error::named(REGION_UNSUPPORTED, 400, reason))
+                }
+                _ => failure,
+            })
+        };
+        let left = deadline.saturating_duration_since(clock::now());
+        let outcome = unary(calls.channel.clone(), calls.address(), &calls.identity, left, message, rpc).await;
+        self.noted(&calls, outcome).await
+    }
+}

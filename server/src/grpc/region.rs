@@ -1,0 +1,38 @@
+//! The `Region` service: moments, votes and forwarded writes, for the other clusters of a replication group.
+
+use super::{answer, context_of};
+use tandem_common::Action;
+use tandem_node::ccr::{CcrServices, forwarding, groups, lead};
+use tandem_proto::region as wire;
+use tandem_proto::region::region_server::Region;
+use tonic::{Request, Response, Status};
+
+/// Serves the other clusters of replication groups. Any node can be called.
+pub(super) struct RegionHandlers {
+    pub(super) services: CcrServices,
+}
+
+type RpcResult<T> = Result<Response<T>, Status>;
+
+#[tonic::async_trait]
+impl Region for RegionHandlers {
+    async fn take_moment(&self, request: Request<wire::TakeMomentRequest>) -> RpcResult<wire::TakeMomentResponse> {
+        let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
+        answer(groups::answer_take_moment(&self.services, &context, request.into_inner()).await)
+    }
+
+    async fn renew(&self, request: Request<wire::RenewRequest>) -> RpcResult<wire::RenewResponse> {
+        let context = context_of(&request, Action("cluster:admin/plugins/replication/lead/vote"))?;
+        answer(lead::answer_renew(&self.services, &context, request.into_inner()).await)
+    }
+
+    async fn take(&self, request: Request<wire::TakeRequest>) -> RpcResult<wire::TakeResponse> {
+        let context = context_of(&request, Action("cluster:admin/plugins/replication/lead/vote"))?;
+        answer(lead::answer_take(&self.services, &context, request.into_inner()).await)
+    }
+
+    async fn forward(&self, request: Request<wire::ForwardRequest>) -> RpcResult<wire::ForwardResponse> {
+        let context = context_of(&request, Action("indices:data/write/bulk"))?;
+        answer(forwarding::answer(&self.services, &context, request.into_inner()).await)
+    }
+}
