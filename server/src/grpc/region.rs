@@ -2,7 +2,8 @@
 
 use super::{answer, context_of};
 use tandem_common::Action;
-use tandem_node::ccr::{CcrServices, forwarding, groups, lead};
+use tandem_node::action::write::forward;
+use tandem_node::ccr::{CcrServices, groups, lead};
 use tandem_proto::region as wire;
 use tandem_proto::region::region_server::Region;
 use tonic::{Request, Response, Status};
@@ -33,6 +34,6 @@ impl Region for RegionHandlers {
 
     async fn forward(&self, request: Request<wire::ForwardRequest>) -> RpcResult<wire::ForwardResponse> {
         let context = context_of(&request, Action("indices:data/write/bulk"))?;
-        answer(forwarding::answer(&self.services, &context, request.into_inner()).await)
+        answer(forward::answer(&self.services, &context, request.into_inner()).await)
     }
 }

@@ -1,3 +1,11 @@
 //! Settings of forwarded writes.
 
-pub(super) const LISTS: &[&[crate::settings::Definition]] = &[];
+use crate::settings::SettingKind::List;
+
+settings! {
+    FORWARDING in ClusterDynamic;
+    /// The follower clusters that may forward writes to this one, by name, UUID or pattern; empty allows none.
+    ALLOWED_FORWARDERS: Vec<String> = "plugins.replication.leader.allowed_forwarders", "", List;
+}
+
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[FORWARDING];

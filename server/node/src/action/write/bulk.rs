@@ -4,15 +4,15 @@
 //! groups run concurrently. Results, including item failures, are returned in request order.
 
 use super::permissions::Permissions;
-use super::shard_bulk::{ShardBulk, ShardItem};
+use super::shard_bulk::{Outcome, ShardBulk, ShardItem};
 use super::validation::validate;
 use super::versioning::VersionType;
-use super::{DocumentAction, DocumentWrite, WriteResponse, pipelines, route};
+use super::{DocumentAction, DocumentWrite, WriteResponse, forward, pipelines, route};
 use crate::action::{RefreshPolicy, Services, access, resolve, streams};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::state::IndexState;
+use tandem_cluster::state::{IndexState, REPLICATION_BLOCK};
 use tandem_cluster::{ClusterState, IndexMetadata, index_names};
 use tandem_common::context::ACKNOWLEDGE_TIMEOUT;
 use tandem_common::env::clock;
@@ -90,6 +90,9 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
     let mut batch = Batch { writes: request.items, conditions, settled: BTreeMap::new() };
     let mut permissions = Permissions::new(services, context);
     permissions.check(&mut batch);
+    if !services.cluster.state().groups.is_empty() {
+        forward::prepare(services, context, &mut batch).await;
+    }
     let ingested = pipelines::run(services, context, &mut batch, origin).await;
     let ingest_took = ingested.as_ref().map(|ingested| ingested.took);
     if ingested.is_some() {
@@ -115,6 +118,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
                 items.push(BulkItemResponse { action, index: index.name.clone(), id: Some(item.id.clone()), outcome: Err(unanswered()) });
                 let group = groups.entry((index.name.clone(), shard)).or_insert_with(|| ShardBulk {
                     pipes_updates: origin == Origin::Single,
+                    first_operation_id: ids::operation_id(),
                     ..ShardBulk::new(index, shard, request.refresh)
                 });
                 group.fixed_mapping |= !permissions.may_add_fields(&asked.0);
@@ -124,7 +128,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
         }
     }
     let wanted = request.wait_for_active_shards.as_deref();
-    let running = groups.into_values().map(|group| route::execute(services, context, group, wanted));
+    let running = groups.into_values().map(|group| write_shard(services, context, &state, group, wanted));
     for (position, outcome) in futures::future::join_all(running).await.into_iter().flatten() {
         if let Some(item) = items.get_mut(position) {
             item.outcome = outcome.map_err(|error| permissions.explain(&item.index, error));
@@ -133,6 +137,19 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
     services.requests.count_writes(&items);
     let took = clock::now().saturating_duration_since(began).saturating_sub(ingest_took.unwrap_or_default());
     Ok(BulkResponse { took, ingest_took, items })
+}
+
+async fn write_shard(
+    services: &Services,
+    context: &Context,
+    state: &ClusterState,
+    bulk: ShardBulk,
+    wait_for: Option<&str>,
+) -> Vec<Outcome> {
+    match forward::applies(state, &bulk.index) {
+        true => forward::execute(services, context, bulk, wait_for).await,
+        false => route::execute(services, context, bulk, wait_for).await,
+    }
 }
 
 fn unanswered() -> Error {
@@ -159,12 +176,27 @@ async fn create_missing(services: &Services, context: &Context, batch: &Batch) -
     missing
 }
 
-async fn auto_create(services: &Services, context: &Context, name: &str) -> Result<()> {
+/// Creates the missing index or data stream of a write: here, or in the leader cluster if its group forwards writes.
+pub(super) async fn auto_create(services: &Services, context: &Context, name: &str) -> Result<()> {
+    require_auto_create(services, context, name)?;
+    let state = services.cluster.state();
+    match forward::group_for_new(&state, name) {
+        Some(group) => forward::create_on_leader(services, context, group, name, &[]).await,
+        None => create_here(services, context, name).await,
+    }
+}
+
+/// Requires that the settings and the caller's permissions let a write create an index of this name.
+pub(super) fn require_auto_create(services: &Services, context: &Context, name: &str) -> Result<()> {
     index_names::validate(name)?;
     if !auto_create_allowed(AUTO_CREATE_INDEX.text(&services.cluster_settings()), name) {
         return Err(Error::IndexNotFoundForWrite { index: name.to_owned() });
     }
-    access::require_index(services, context, &["indices:admin/create"], name)?;
+    access::require_index(services, context, &["indices:admin/create"], name)
+}
+
+/// Auto-creates an index or data stream in this cluster.
+pub(super) async fn create_here(services: &Services, context: &Context, name: &str) -> Result<()> {
     // The timeout of the write bounds only the wait for a cluster manager.
     let granted = if services.cluster.check_lease().is_ok() { ACKNOWLEDGE_TIMEOUT } else { Duration::ZERO };
     let context = Context { deadline: context.deadline.max(clock::now() + granted), ..context.clone() };
@@ -212,7 +244,9 @@ fn route_item(
     if index.state == IndexState::Close {
         return Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
     }
-    resolve::refuse_blocked(&index.name, state.write_blocks(index))?;
+    let mut blocks = state.write_blocks(index);
+    blocks.retain(|block| block.id != REPLICATION_BLOCK || !forward::applies(state, index));
+    resolve::refuse_blocked(&index.name, blocks)?;
     if write.id.as_deref() == Some("") {
         return Err(Error::illegal_argument("if _id is specified it must not be empty"));
     }

@@ -4,7 +4,7 @@ use crate::action::{RefreshPolicy, Services};
 use std::sync::Arc;
 use tandem_cluster::IndexMetadata;
 use tandem_cluster::state::ShardRouting;
-use tandem_common::{Context, Result, SeqNo};
+use tandem_common::{Context, Error, Result, SeqNo};
 use tandem_engine::shard::IndexShard;
 use tandem_proto::shard as wire;
 
@@ -46,6 +46,37 @@ pub(super) async fn everywhere(
         outcome?;
     }
     Ok(())
+}
+
+/// Makes operations up to `at_least` searchable on every started copy of a follower shard, once they have arrived from its leader.
+pub(super) async fn on_follower(
+    services: &Services,
+    context: &Context,
+    index: &IndexMetadata,
+    number: u32,
+    at_least: SeqNo,
+    policy: RefreshPolicy,
+) -> Result<()> {
+    let (state, wait) = (services.cluster.state(), policy == RefreshPolicy::WaitFor);
+    let mut asked = Vec::new();
+    for copy in state.copies(&index.uuid, number).iter().filter(|copy| copy.is_started()) {
+        let Some(node) = copy.node.as_ref().and_then(|node| state.nodes.get(node)) else { continue };
+        let (is_local, address) = (node.id == services.cluster.local_node().id, node.transport_address.clone());
+        let key = (index.uuid.clone(), number);
+        asked.push(async move {
+            if is_local {
+                let shard = services.indices.serving(context, &key).await?;
+                return one(&shard, context, at_least, wait).await;
+            }
+            let request = wire::RefreshRequest { index_uuid: key.0.to_string(), shard: number, at_least: at_least.0, wait };
+            let calls = services.cluster.peers().shards(&address);
+            services.cluster.while_member(&address, calls.refresh(request, context.remaining())).await.map(drop)
+        });
+    }
+    if asked.is_empty() {
+        return Err(Error::NoShardAvailable { reason: format!("[{}][{number}] has no started copy", index.name) });
+    }
+    futures::future::join_all(asked).await.into_iter().collect()
 }
 
 /// Makes operations up to `at_least` searchable on one copy. With `wait`, waits for a refresh instead of forcing one.

@@ -4,13 +4,12 @@
 //! therefore always with another write.
 
 use super::shard_bulk::{self, Outcome, ShardBulk, ShardItem};
-use super::wire;
+use super::{followers, wire};
 use crate::action::Services;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::ClusterState;
 use tandem_common::env::{clock, rng};
-use tandem_common::ids::operation_id;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_proto::shard as message;
 
@@ -39,15 +38,15 @@ fn may_pass(error: &Error) -> bool {
     matches!(error, Error::ShardNotReady { .. } | Error::NoShardAvailable { .. } | Error::ConnectTransport { .. } | Error::Timeout { .. })
 }
 
-/// Writes them; one outcome for each, in any order.
-pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
-    let mut bulk = ShardBulk { first_operation_id: operation_id(), ..bulk };
+/// Writes the items under the operation ids of `bulk`. Returns one outcome for each, in any order.
+pub(super) async fn execute(services: &Services, context: &Context, mut bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
     // A single node sends nothing to others, so nothing needs to be kept for that.
     if services.cluster.state().nodes.len() <= 1 {
         return shard_bulk::execute(services, context, bulk, wait_for).await;
     }
     let mut waiting: BTreeMap<usize, ShardItem> = std::mem::take(&mut bulk.items).into_iter().collect();
     let mut done = Vec::with_capacity(waiting.len());
+    let mut is_retry = false;
     loop {
         let state = services.cluster.state();
         if state.index_by_uuid(&bulk.index.uuid).is_none() {
@@ -56,7 +55,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
             return done;
         }
         let items = waiting.iter().map(|(position, item)| (*position, item.clone())).collect();
-        let attempt = ShardBulk { items, index: bulk.index.clone(), ..bulk };
+        let attempt = ShardBulk { items, ..bulk.clone() };
         let outcomes = match primary_of(services, &state, &bulk.index.uuid, bulk.shard) {
             Primary::Here => shard_bulk::execute(services, context, attempt, wait_for).await,
             Primary::At(address) => {
@@ -77,18 +76,21 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
                 continue;
             }
             waiting.remove(&position);
+            let outcome = if is_retry { outcome.map_err(followers::after_retry) } else { outcome };
             done.push((position, outcome.map_err(|error| in_the_end(services, &bulk, context, error))));
         }
         if waiting.is_empty() {
             return done;
         }
+        is_retry = true;
         let newer = services.cluster.watch();
         let pause = (PAUSE + Duration::from_millis(rng::below(10))).min(left);
         clock::timeout(pause, newer_than(newer, state.version)).await;
     }
 }
 
-async fn newer_than(mut states: tokio::sync::watch::Receiver<std::sync::Arc<ClusterState>>, version: u64) {
+/// Waits for a cluster state above `version`.
+pub(super) async fn newer_than(mut states: tokio::sync::watch::Receiver<std::sync::Arc<ClusterState>>, version: u64) {
     if states.wait_for(|state| state.version > version).await.is_err() {
         std::future::pending().await
     }
@@ -122,19 +124,14 @@ async fn while_there<T>(services: &Services, bulk: &ShardBulk, address: &str, ca
 }
 
 async fn send(services: &Services, context: &Context, bulk: &ShardBulk, address: &str, wait_for: Option<&str>) -> Result<Vec<Outcome>> {
-    let request = message::WriteRequest {
-        index_uuid: bulk.index.uuid.to_string(),
-        shard: bulk.shard,
-        items: bulk.items.iter().map(|(position, item)| wire::item_to_wire(*position, item)).collect::<Result<_>>()?,
-        refresh: wire::refresh_to_wire(bulk.refresh),
-        wait_for_active_shards: wait_for.map(str::to_owned),
-        first_operation_id: bulk.first_operation_id,
-        fixed_mapping: bulk.fixed_mapping,
-        pipes_updates: bulk.pipes_updates,
-    };
+    let request = wire::bulk_to_wire(context, bulk, wait_for)?;
     let answer = services.cluster.peers().shards(address).write(request, context.remaining()).await?;
-    let outcomes: Vec<Outcome> =
-        answer.outcomes.into_iter().map(|outcome| wire::outcome_from_wire(&bulk.index.name, outcome)).collect::<Result<_>>()?;
+    outcomes_of(context, bulk, answer)
+}
+
+/// Reads the response to `bulk`.
+pub(super) fn outcomes_of(context: &Context, bulk: &ShardBulk, answer: message::WriteResponse) -> Result<Vec<Outcome>> {
+    let outcomes = wire::response_from_wire(context, &bulk.index.name, answer)?;
     if outcomes.len() == bulk.items.len() { Ok(outcomes) } else { Err(Error::internal("the primary did not answer for each document")) }
 }
 
@@ -145,22 +142,14 @@ async fn send(services: &Services, context: &Context, bulk: &ShardBulk, address:
 #[tandem_common::boxed]
 pub async fn answer(services: &Services, context: &Context, request: message::WriteRequest) -> Result<message::WriteResponse> {
     let state = services.cluster.state();
-    let uuid = IndexUuid(request.index_uuid);
+    let uuid = IndexUuid(request.index_uuid.clone());
     // The sender may have a newer cluster state. This node will then catch up soon, and the sender retries.
     let index = state.index_by_uuid(&uuid).cloned();
     let index = index.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{uuid}] is not known here") })?;
     if !matches!(primary_of(services, &state, &uuid, request.shard), Primary::Here) {
         return Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard is not on this node", index.name, request.shard) });
     }
-    let bulk = ShardBulk {
-        index,
-        shard: request.shard,
-        refresh: wire::refresh_from_wire(request.refresh)?,
-        first_operation_id: request.first_operation_id,
-        fixed_mapping: request.fixed_mapping,
-        pipes_updates: request.pipes_updates,
-        items: request.items.into_iter().map(wire::item_from_wire).collect::<Result<_>>()?,
-    };
-    let outcomes = shard_bulk::execute(services, context, bulk, request.wait_for_active_shards.as_deref()).await;
-    Ok(message::WriteResponse { outcomes: outcomes.into_iter().map(wire::outcome_to_wire).collect::<Result<_>>()? })
+    let (context, bulk, wait_for) = wire::bulk_from_wire(context, index, request)?;
+    let outcomes = shard_bulk::execute(services, &context, bulk, wait_for.as_deref()).await;
+    wire::response_to_wire(&context, outcomes)
 }

@@ -1,0 +1,66 @@
+//! Chooses the error of a write that failed several times, so that it never says "not applied" when an earlier attempt may have been.
+
+use tandem_common::Error;
+
+/// What the earlier attempts of one write have left open.
+#[derive(Debug, Default)]
+pub(super) struct Doubt(Option<Error>);
+
+impl Doubt {
+    /// Records the error of an attempt that may have reached a primary. An error that only repeats stays as the leader gave it.
+    pub(super) fn note(&mut self, error: Error) {
+        self.0 = Some(match self.0.take() {
+            Some(earlier) if earlier != error => unknown(error),
+            _ => error,
+        });
+    }
+
+    /// The error to answer with if no further attempt is made; `None` if nothing was sent.
+    pub(super) fn error(&self) -> Option<Error> {
+        self.0.clone()
+    }
+
+    /// Returns the error for the client, given that of the last attempt.
+    pub(super) fn settle(self, last: Error, was_sent: bool) -> Error {
+        // The primary looks for a replay before it finds a conflict, and an invalid document or a deleted index holds nothing.
+        let is_conclusive = matches!(last.status(), 400 | 404 | 409);
+        match self.0 {
+            Some(earlier) if !is_conclusive && !was_sent => earlier,
+            Some(earlier) if !is_conclusive && earlier != last => unknown(last),
+            _ => last,
+        }
+    }
+}
+
+/// The error of a write whose outcome is unknown.
+fn unknown(cause: Error) -> Error {
+    match cause {
+        Error::Timeout { .. } => cause,
+        _ => Error::Timeout { reason: format!("an earlier attempt of the write may have been applied; the last one failed: {cause}") },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_is_passed_on_only_if_no_earlier_attempt_may_have_written() {
+        let of = |status: u16| if status == 504 { Error::Timeout { reason: "lost".into() } } else { Error::named("refusal", status, "no") };
+        let table: [(&[u16], u16, bool, u16); 8] = [
+            (&[], 403, true, 403),
+            (&[], 503, false, 503),
+            (&[503, 503], 503, true, 503),
+            (&[504, 503], 503, true, 504),
+            (&[504], 503, false, 504),
+            (&[504], 429, true, 504),
+            (&[504], 409, true, 409),
+            (&[504], 404, false, 404),
+        ];
+        for (earlier, last, was_sent, expected) in table {
+            let mut doubt = Doubt::default();
+            earlier.iter().for_each(|status| doubt.note(of(*status)));
+            assert_eq!(doubt.settle(of(last), was_sent).status(), expected, "{earlier:?}, then {last}");
+        }
+    }
+}
