@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Faults on a cluster under load, ten in each of four tests, then a mistake planted in every node for each promise, one after another; then
-# the same for two clusters, one of which follows the other. Takes half an hour, and wants the machine for itself.
+# the same for two clusters, one of which follows the other, and for two regions and a witness. Takes 45 minutes, and wants the
+# machine for itself.
 #
 #   scripts/chaos.sh [--rounds | --share] [--cluster | --replication] [filter]
 #
@@ -23,7 +24,7 @@ while [[ ${1:-} == --* ]]; do
     --share) share=yes ;;
     --cluster) targets=(chaos) ;;
     --replication) targets=(replication) ;;
-    *) sed -n '2,15p' "$0" >&2; exit 2 ;;
+    *) sed -n '2,14p' "$0" >&2; exit 2 ;;
   esac
   shift
 done
@@ -63,6 +64,11 @@ for target in "${targets[@]}"; do
     part=$(scripts/share.sh "$target $kind" "$of")
     mapfile -t -O "${#chosen[@]}" chosen < <(grep "^$kind::" <<< "$names" | awk -v part="$part" -v of="$of" 'part == "all" || NR % of == part')
   done
+  if [[ $target == replication ]]; then
+    regions='^regions::a_lost_region'
+    [[ ${TANDEM_ROUNDS:-} != full ]] || regions='^regions::'
+    mapfile -t -O "${#chosen[@]}" chosen < <(grep "$regions" <<< "$names")
+  fi
   printf 'chaos runs %s\n' "${chosen[@]}"
   run --test "$target" -- --exact "${chosen[@]}"
 done

@@ -1,5 +1,35 @@
-//! The server, so that tests can start and kill real processes.
+//! The server, so that tests can start and kill real processes. A test may set its wall clock off.
+
+use nix::libc::{CLOCK_REALTIME, SYS_clock_gettime, c_int, clockid_t, syscall, timespec};
+use std::sync::atomic::{AtomicI64, Ordering};
+use tandem_cluster_tests::chaos::regions::processes::WALL_OFFSET_VARIABLE;
+
+const NANOS_PER_SECOND: i64 = 1_000_000_000;
+
+static WALL_OFFSET_MILLIS: AtomicI64 = AtomicI64::new(0);
 
 fn main() -> std::process::ExitCode {
+    let offset = std::env::var(WALL_OFFSET_VARIABLE).ok().and_then(|text| text.parse().ok());
+    WALL_OFFSET_MILLIS.store(offset.unwrap_or(0), Ordering::Relaxed);
     tandem_search::main()
+}
+
+#[allow(unsafe_code, reason = "the kernel has one wall clock for all processes, so only the C library's can be set off")]
+/// Takes the place of the C library's function of this name in this program.
+///
+/// # Safety
+/// As the C library has it: `time` points to a time that may be written.
+// SAFETY: the name is that of the C library, and so are the parameters and the meaning.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_int {
+    // SAFETY: the arguments are passed on as they came, to the call that they are for.
+    let outcome = unsafe { syscall(SYS_clock_gettime, clock, time) };
+    if outcome == 0 && clock == CLOCK_REALTIME {
+        // SAFETY: the call has just written a time there.
+        let time = unsafe { &mut *time };
+        let nanos = time.tv_nsec + WALL_OFFSET_MILLIS.load(Ordering::Relaxed) * 1_000_000;
+        time.tv_sec += nanos.div_euclid(NANOS_PER_SECOND);
+        time.tv_nsec = nanos.rem_euclid(NANOS_PER_SECOND);
+    }
+    c_int::try_from(outcome).unwrap_or(-1)
 }

@@ -8,6 +8,7 @@
 //! - *How it is tested*: planted bugs, each of which a run must find.
 
 pub mod nemesis;
+pub mod regions;
 pub mod replication;
 mod report;
 pub mod survey;

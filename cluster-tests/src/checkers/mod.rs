@@ -11,6 +11,7 @@ pub mod leases;
 pub mod loss;
 pub mod metadata;
 pub mod prefix;
+pub mod regions;
 pub mod register;
 pub mod sessions;
 pub mod set;
@@ -54,6 +55,8 @@ pub enum Kind {
     LossMisreported,
     /// An index that follows another took a write, or refused it in another way than it should.
     NotReadOnly,
+    /// Two clusters led one replication group at the same time.
+    TwoLeaders,
     /// What goes on by itself once nothing is in the way did not.
     Stuck,
 }

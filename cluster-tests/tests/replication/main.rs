@@ -5,6 +5,7 @@
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with the real clock and real files")]
 
 mod planted;
+mod regions;
 mod rounds;
 
 /// The program under test.

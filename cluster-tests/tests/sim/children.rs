@@ -3,8 +3,10 @@
 use crate::run::Outcome;
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Condvar, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
+use tandem_cluster_tests::chaos::regions::Counts;
 
 /// Names the seed of [`crate::one_seed`].
 pub(crate) const SEED_VARIABLE: &str = "TANDEM_SIM_SEED";
@@ -20,6 +22,7 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 const SHOWN: usize = 40;
 
 const ACKNOWLEDGED: &str = "acknowledged: ";
+const COUNTS: &str = "counts: ";
 const FAULT: &str = "fault: ";
 const WRONG: &str = "wrong: ";
 
@@ -33,6 +36,8 @@ pub(crate) struct Child {
     pub(crate) wrong: Vec<String>,
     pub(crate) acknowledged: u64,
     pub(crate) faults: Vec<String>,
+    /// What a run of regions did.
+    pub(crate) counts: Counts,
     said: String,
 }
 
@@ -42,11 +47,19 @@ pub(crate) fn text_of(outcome: &Outcome) -> String {
     for fault in &outcome.faults {
         text.push_str(&format!("{FAULT}{fault:?}\n"));
     }
-    for wrong in &outcome.wrong {
+    finished(text, &outcome.wrong, &outcome.trace)
+}
+
+/// The same for a run of regions.
+pub(crate) fn text_with_counts(counts: &Counts, wrong: &[String], trace: &str) -> String {
+    finished(format!("{ACKNOWLEDGED}{}\n{COUNTS}{}\n", counts.acknowledged, serde_json::json!(counts)), wrong, trace)
+}
+
+fn finished(mut text: String, wrong: &[String], trace: &str) -> String {
+    for wrong in wrong {
         text.push_str(&format!("{WRONG}{}\n", wrong.replace('\n', " ")));
     }
-    text.push_str(&outcome.trace);
-    text
+    text + trace
 }
 
 impl Child {
@@ -58,7 +71,8 @@ impl Child {
             wrong.push("the process did not come to its end".to_owned());
         }
         let trace = text.lines().filter(|line| line.starts_with(' ')).flat_map(|line| [line, "\n"]).collect();
-        Self { seed, trace, wrong, acknowledged: acknowledged.unwrap_or(0), faults: after(FAULT).collect(), said }
+        let counts = after(COUNTS).next().and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default();
+        Self { seed, trace, wrong, acknowledged: acknowledged.unwrap_or(0), faults: after(FAULT).collect(), counts, said }
     }
 
     /// Everything that helps to see what went wrong.
@@ -90,25 +104,30 @@ pub(crate) fn run_again(seed: u64) -> Child {
     run_with(seed, &[])
 }
 
-/// A run of a seed with more in its environment, when there is a processor for it.
+/// A run of a seed with more in its environment.
 pub(crate) fn run_with(seed: u64, variables: &[(&str, &str)]) -> Child {
+    run_test("one_seed", seed, variables)
+}
+
+/// Runs the test that plays one seed, when there is a processor for it.
+pub(crate) fn run_test(test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
     let (count, changed) = &RUNNING;
     let mut running = changed
         .wait_while(count.lock().unwrap_or_else(PoisonError::into_inner), |running| *running >= AT_ONCE)
         .unwrap_or_else(PoisonError::into_inner);
     *running += 1;
     drop(running);
-    let child = run_now(seed, variables);
+    let child = run_now(test, seed, variables);
     *count.lock().unwrap_or_else(PoisonError::into_inner) -= 1;
     changed.notify_one();
     child
 }
 
-fn run_now(seed: u64, variables: &[(&str, &str)]) -> Child {
+fn run_now(test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
     let folder = tempfile::tempdir().unwrap();
     let (outcome, said) = (folder.path().join("outcome"), folder.path().join("said"));
     let mut process = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "one_seed", "--nocapture"])
+        .args(["--exact", test, "--nocapture"])
         .env(SEED_VARIABLE, seed.to_string())
         .env(OUTCOME_VARIABLE, &outcome)
         .envs(variables.iter().copied())
@@ -126,6 +145,13 @@ fn run_now(seed: u64, variables: &[(&str, &str)]) -> Child {
     }
     let text = std::fs::read_to_string(&outcome).unwrap_or_default();
     Child::read(seed, &text, std::fs::read_to_string(&said).unwrap_or_default())
+}
+
+/// Does something for each of many seeds, with one thread for each processor. The results are in any order.
+pub(crate) fn in_turn<T: Send>(seeds: &[u64], work: impl Fn(u64) -> T + Sync) -> Vec<T> {
+    let next = AtomicUsize::new(0);
+    let take_turns = |_| std::iter::from_fn(|| seeds.get(next.fetch_add(1, Ordering::Relaxed))).map(|seed| work(*seed)).collect::<Vec<T>>();
+    side_by_side(0..AT_ONCE as u64, take_turns).into_iter().flatten().collect()
 }
 
 /// Does something for each seed, all at the same time, as far as there are processors.

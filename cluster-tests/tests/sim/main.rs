@@ -2,8 +2,8 @@
 //! a clock, disks and entropy that follow from a seed.
 //!
 //! A seed determines everything, so it is for a process of its own: each is run by this program again, and can be run alone:
-//! `TANDEM_SIM_SEED=17 cargo test -p tandem-cluster-tests --test sim one_seed -- --nocapture`, with `TANDEM_LOG=debug` for what
-//! the nodes say, under the time of the simulation.
+//! `TANDEM_SIM_SEED=17 cargo test -p tandem-cluster-tests --test sim -- --exact one_seed --nocapture`, with `TANDEM_LOG=debug`
+//! for what the nodes say, under the time of the simulation.
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with real processes, files and threads")]
 
 mod calendar;
@@ -11,6 +11,7 @@ mod children;
 mod entropy;
 mod faults;
 mod nodes;
+mod regions;
 mod run;
 mod share;
 mod threads;

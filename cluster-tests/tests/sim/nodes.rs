@@ -1,12 +1,15 @@
 //! The nodes of a simulation: whole ones, each on a host of its own, with a disk that loses what was not synced.
 
-use std::cell::Cell;
+use crate::world;
+use std::cell::{Cell, RefCell};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::time::Duration;
 use tandem_cluster_tests::random::Random;
 use tandem_common::Config;
 use tandem_common::env::disk::{TestDisk, Variant};
 use tandem_search::Server;
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use turmoil::Sim;
 
 const HTTP_PORT: u16 = 9200;
@@ -19,14 +22,23 @@ pub(crate) struct SimNode {
     life: Rc<Cell<usize>>,
     disk: Option<TestDisk>,
     down: bool,
+    /// Takes the jumps of its monotonic clock in this life.
+    jumps: Rc<RefCell<Option<UnboundedSender<Duration>>>>,
 }
 
 impl SimNode {
     /// Starts a node among others, of which the first begins the cluster.
     pub(crate) fn start(sim: &mut Sim<'_>, root: &Path, name: &str, all: &[String]) -> Self {
+        Self::start_in(sim, root, None, name, all)
+    }
+
+    /// The same in a cluster with a name, which [`world::set_conditions`] takes.
+    pub(crate) fn start_in(sim: &mut Sim<'_>, root: &Path, cluster: Option<&'static str>, name: &str, all: &[String]) -> Self {
         let root = root.join(name);
         let life = Rc::new(Cell::new(0));
-        let mut node = Self { name: name.to_owned(), root: root.clone(), life: life.clone(), disk: None, down: false };
+        let mut node =
+            Self { name: name.to_owned(), root: root.clone(), life: life.clone(), disk: None, down: false, jumps: Rc::default() };
+        let jumps = node.jumps.clone();
         node.install();
         let settings = [
             ("node.name", name.to_owned()),
@@ -39,8 +51,19 @@ impl SimNode {
         ];
         sim.host(name, move || {
             let data = folder(&root, life.get()).to_string_lossy().into_owned();
-            let settings: Vec<(&str, String)> = settings.iter().cloned().chain([("path.data", data)]).collect();
+            let named = cluster.map(|cluster| ("cluster.name", cluster.to_owned()));
+            let settings: Vec<(&str, String)> = settings.iter().cloned().chain([("path.data", data)]).chain(named).collect();
+            let (sender, mut wanted) = unbounded_channel();
+            *jumps.borrow_mut() = Some(sender);
             async move {
+                if let Some(cluster) = cluster {
+                    world::belong_to(cluster);
+                    tokio::task::spawn_local(async move {
+                        while let Some(time) = wanted.recv().await {
+                            tokio::time::advance(time).await;
+                        }
+                    });
+                }
                 let mut config = Config::of(settings)?;
                 config.insecure = true;
                 let server = Server::start(config).await?;
@@ -66,6 +89,18 @@ impl SimNode {
     /// Where its REST door is.
     pub(crate) fn url(&self) -> String {
         format!("http://{}:{HTTP_PORT}", self.name)
+    }
+
+    /// Its transport address.
+    pub(crate) fn seed(&self) -> String {
+        format!("{}:{TRANSPORT_PORT}", self.name)
+    }
+
+    /// Lets its monotonic clock jump ahead in its next step, if it runs.
+    pub(crate) fn advance_clock(&self, time: Duration) {
+        if let Some(jumps) = &*self.jumps.borrow() {
+            let _ = jumps.send(time);
+        }
     }
 
     /// Whether it was cut off from power.

@@ -61,6 +61,11 @@ struct Run {
 
 /// Runs a seed. Once in a process: the seed also determines what the process draws.
 pub(crate) fn run(seed: u64) -> Outcome {
+    seeded(seed, move |folder| run_here(seed, folder))
+}
+
+/// Installs the world of a seed, and runs a simulation in it with a folder for its disks.
+pub(crate) fn seeded<T: Send + 'static>(seed: u64, simulate: impl FnOnce(&Path) -> T + Send + 'static) -> T {
     // Its name is not of this seed.
     let folder = tempfile::tempdir().expect("a temporary folder");
     entropy::seed(seed);
@@ -68,14 +73,16 @@ pub(crate) fn run(seed: u64) -> Outcome {
     // A thread of its own, so that nothing in it was begun before the seed was known.
     std::thread::Builder::new()
         .name("simulation".to_owned())
-        .spawn(move || run_here(seed, folder.path()))
+        .spawn(move || {
+            calendar::set(Duration::ZERO);
+            simulate(folder.path())
+        })
         .expect("a thread")
         .join()
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
 fn run_here(seed: u64, folder: &Path) -> Outcome {
-    calendar::set(Duration::ZERO);
     let trace = Trace::default();
     let sim = turmoil::Builder::new()
         .rng_seed(seed)

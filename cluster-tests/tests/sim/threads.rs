@@ -76,11 +76,16 @@ impl Threads {
     /// What runs on the host of the clients.
     pub(crate) async fn serve(self) {
         loop {
-            let fresh = std::mem::take(&mut *self.fresh.borrow_mut());
-            for outside in fresh {
-                tokio::task::spawn_local(self.clone().serve_one(outside));
-            }
+            self.serve_fresh();
             tokio::time::sleep(LOOK_INTERVAL).await;
+        }
+    }
+
+    /// Begins to serve the threads that have got their ways since the last call.
+    pub(crate) fn serve_fresh(&self) {
+        let fresh = std::mem::take(&mut *self.fresh.borrow_mut());
+        for outside in fresh {
+            tokio::task::spawn_local(self.clone().serve_one(outside));
         }
     }
 

@@ -1,6 +1,8 @@
 //! The world that simulated nodes live in: turmoil's network, one generator of random numbers, and a calendar of its own.
 
 use crate::calendar::BEGINNING;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Mutex, PoisonError};
@@ -8,6 +10,7 @@ use std::time::Duration;
 use tandem_cluster_tests::random::Random;
 use tandem_common::env::fs::DiskSpace;
 use tandem_common::env::simulation::{self, Later, Listener, Stream};
+use tokio::runtime::{Handle, Id};
 
 /// Of a hundred pieces of blocking work so many take a moment, and so many are slow.
 const MOMENT_PERCENT: usize = 30;
@@ -16,6 +19,38 @@ const SLOW_PERCENT: usize = 2;
 const SLOW_MAX: usize = 25;
 /// Disks are large and almost empty.
 const DISK: DiskSpace = DiskSpace { total: 1 << 40, available: 1 << 39 };
+
+/// What is different on the machines of one cluster.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Conditions {
+    /// How far their wall clocks are ahead.
+    pub(crate) wall_offset_millis: i64,
+    /// How much longer each piece of blocking work takes.
+    pub(crate) work_delay: Duration,
+}
+
+thread_local! {
+    /// The cluster of each runtime. Every life of a node has a runtime of its own.
+    static CLUSTERS: RefCell<Vec<(Id, &'static str)>> = const { RefCell::new(Vec::new()) };
+    static CONDITIONS: RefCell<BTreeMap<&'static str, Conditions>> = const { RefCell::new(BTreeMap::new()) };
+}
+
+/// Says which cluster the calling node belongs to.
+pub(crate) fn belong_to(cluster: &'static str) {
+    CLUSTERS.with_borrow_mut(|clusters| clusters.push((Handle::current().id(), cluster)));
+}
+
+/// Sets the conditions of a cluster from now on.
+pub(crate) fn set_conditions(cluster: &'static str, conditions: Conditions) {
+    CONDITIONS.with_borrow_mut(|all| all.insert(cluster, conditions));
+}
+
+/// The conditions of the node that runs now.
+fn conditions() -> Conditions {
+    let Ok(runtime) = Handle::try_current().map(|handle| handle.id()) else { return Conditions::default() };
+    let cluster = CLUSTERS.with_borrow(|clusters| clusters.iter().rev().find(|(id, _)| *id == runtime).map(|(_, cluster)| *cluster));
+    cluster.and_then(|cluster| CONDITIONS.with_borrow(|all| all.get(cluster).copied())).unwrap_or_default()
+}
 
 /// What [`simulation::World`] asks for.
 pub(crate) struct TurmoilWorld {
@@ -63,7 +98,7 @@ impl simulation::World for TurmoilWorld {
 
     fn wall_millis(&self) -> i64 {
         let now = BEGINNING + turmoil::sim_elapsed().unwrap_or_default();
-        i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
+        i64::try_from(now.as_millis()).unwrap_or(i64::MAX).saturating_add(conditions().wall_offset_millis)
     }
 
     fn fill(&self, bytes: &mut [u8]) {
@@ -81,7 +116,7 @@ impl simulation::World for TurmoilWorld {
             drawn if drawn < SLOW_PERCENT + MOMENT_PERCENT => 1,
             _ => 0,
         });
-        Duration::from_millis(millis as u64)
+        Duration::from_millis(millis as u64) + conditions().work_delay
     }
 
     fn disk_space(&self) -> DiskSpace {

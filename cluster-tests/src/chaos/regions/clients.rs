@@ -1,0 +1,155 @@
+//! The load: writers that stay with one region whether or not it leads, and a thread for each region that asks whether it does.
+
+use super::operator::{self, INDEX};
+use super::plan::{self, Mode, Plan};
+use super::{Addresses, Region};
+use crate::checkers::regions::{Attempt, Claim, Documents};
+use crate::client::{Client, Request};
+use crate::history::{Micros, Outcome, RunClock, Span, Written};
+use crate::random::Random;
+use serde_json::Value;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+/// Each region has a patient writer and an impatient one.
+pub(super) const WRITERS: usize = 4;
+/// The `timeout` of the patient writers, in leases: their requests outlast a takeover.
+const PATIENCE_LEASES: u32 = 4;
+/// The `timeout` of the impatient writers. They repeat a `create` whose outcome is unknown.
+const IMPATIENCE: Duration = Duration::from_millis(250);
+const CREATE_ATTEMPTS_MAX: usize = 3;
+/// How much longer than its `timeout` a request is waited for.
+const GRACE: Duration = Duration::from_millis(500);
+/// The pause between two questions who leads.
+const PROBE_PAUSE: Duration = Duration::from_millis(80);
+/// The pause of a thread that has nothing to do.
+const IDLE_PAUSE: Duration = Duration::from_millis(100);
+/// A writer pauses so many times longer between faults, and after a refusal.
+const SLOWER: u32 = 3;
+
+/// How much the clients do.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Pace {
+    #[default]
+    Idle,
+    Light,
+    Full,
+    Finished,
+}
+
+/// What the threads of a run share.
+pub(super) struct Shared {
+    pub(super) clock: RunClock,
+    history: Mutex<History>,
+}
+
+/// What the clients have seen, and what they are to do.
+#[derive(Default)]
+pub(super) struct History {
+    pub(super) pace: Pace,
+    pub(super) documents: Documents,
+    pub(super) claims: Vec<Claim>,
+    /// For each contender, when the newest request that it has acknowledged was sent.
+    pub(super) acknowledged_at: [Micros; 2],
+    /// How many threads have ended.
+    pub(super) ended: usize,
+}
+
+impl Shared {
+    pub(super) fn new(clock: RunClock) -> Self {
+        Self { clock, history: Mutex::default() }
+    }
+
+    pub(super) fn history(&self) -> MutexGuard<'_, History> {
+        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Asks a node whether its cluster leads, and records it if so. Returns the epoch, which is 0 without failover.
+    pub(super) fn probe(&self, region: Region, client: &Client) -> Option<u64> {
+        let sent = self.clock.now();
+        let epoch = operator::led_epoch(client)?;
+        if epoch > 0 {
+            self.history().claims.push(Claim { cluster: region.name(), epoch, span: Span::new(sent, self.clock.now()) });
+        }
+        Some(epoch)
+    }
+}
+
+/// Runs the client with this number until the pace is [`Pace::Finished`].
+pub(super) fn run(shared: &Shared, plan: &Plan, number: usize, addresses: &Addresses) {
+    let region = Region::CONTENDERS[number % 2];
+    let nodes = &addresses[region as usize];
+    let mut random = plan::generator(plan.seed ^ ((number as u64 + 1) << 32));
+    let mut pause = Duration::ZERO;
+    for count in 0_u64.. {
+        nodes[0].client.pause(pause);
+        let (pace, client) = (shared.history().pace, &random.pick(nodes).client);
+        pause = match pace {
+            Pace::Finished => break,
+            Pace::Full if number >= WRITERS && plan.mode != Mode::ByHand => {
+                shared.probe(region, client);
+                PROBE_PAUSE
+            }
+            Pace::Light | Pace::Full if number < WRITERS => {
+                let writer = Writer { shared, region, client, id: format!("{number}-{count}") };
+                let outcome = if number < 2 { writer.index(plan.lease() * PATIENCE_LEASES) } else { writer.create() };
+                spread(plan, &mut random) * if pace == Pace::Light || outcome == Outcome::Refused { SLOWER } else { 1 }
+            }
+            _ => IDLE_PAUSE,
+        };
+    }
+    shared.history().ended += 1;
+}
+
+fn spread(plan: &Plan, random: &mut Random) -> Duration {
+    Duration::from_millis(random.draw() % (2 * plan.pause_millis + 1))
+}
+
+/// The writer of one document.
+struct Writer<'a> {
+    shared: &'a Shared,
+    region: Region,
+    client: &'a Client,
+    id: String,
+}
+
+impl Writer<'_> {
+    /// Writes without a condition, so that a second application shows as a second version.
+    fn index(&self, timeout: Duration) -> Outcome {
+        self.attempt("_doc", timeout)
+    }
+
+    /// Creates the document, again while the outcome is unknown. A conflict then vouches for an earlier attempt.
+    fn create(&self) -> Outcome {
+        let mut outcomes = (0..CREATE_ATTEMPTS_MAX).map(|_| self.attempt("_create", IMPATIENCE));
+        outcomes.find(|outcome| *outcome != Outcome::Unknown).unwrap_or(Outcome::Unknown)
+    }
+
+    fn attempt(&self, endpoint: &str, timeout: Duration) -> Outcome {
+        let request = Request {
+            method: "PUT".into(),
+            target: format!("/{INDEX}/{endpoint}/{}?timeout={}ms", self.id, timeout.as_millis()),
+            headers: vec![("Content-Type".into(), "application/json".into())],
+            body: Some(br#"{"n":1}"#.to_vec()),
+            chunked: false,
+        };
+        let sent = self.shared.clock.now();
+        let response = self.client.clone().with_silence_limit(timeout + GRACE).send(&request).ok();
+        let span = Span::new(sent, self.shared.clock.now());
+        let outcome = response.as_ref().map_or(Outcome::Unknown, |response| {
+            let answer: Value = serde_json::from_slice(&response.body).unwrap_or_default();
+            // A 503 is documented as unknown unless it says this.
+            let is_refused = answer["error"]["reason"].as_str().is_some_and(|reason| reason.contains("nothing was written"));
+            if is_refused && response.status == 503 { Outcome::Refused } else { Outcome::of(response.status.into(), Written::of(&answer)) }
+        });
+        let is_alone =
+            response.is_some_and(|response| response.header("warning").is_some_and(|text| text.contains("acknowledged without")));
+        let mut history = self.shared.history();
+        history.documents.entry(self.id.clone()).or_default().push(Attempt { cluster: self.region.name(), span, outcome, is_alone });
+        if outcome.written().is_some() {
+            let newest = &mut history.acknowledged_at[self.region as usize];
+            *newest = sent.max(*newest);
+        }
+        outcome
+    }
+}

@@ -1,0 +1,219 @@
+//! The course of a run: setting up, one round after another, and the judgement.
+
+use super::clients::{Pace, Shared};
+use super::operator::{Answer, Operator};
+use super::plan::{self, Fault, Mode, Plan};
+use super::{Act, Addresses, Counts, Region, Report, Stage, THREADS};
+use crate::checkers::regions::{self, Promise};
+use crate::checkers::{Kind, Violation};
+use crate::history::{Micros, Outcome};
+use crate::random::Random;
+use std::time::Duration;
+
+/// How long anything may take that has to come about by itself.
+const LIMIT: Duration = Duration::from_secs(60);
+/// The first and the longest pause between two looks.
+const LOOK_PAUSE_MIN: Duration = Duration::from_millis(50);
+const LOOK_PAUSE_MAX: Duration = Duration::from_millis(400);
+
+/// Plays a plan on a stage.
+pub(super) struct Director<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) operator: Operator<'a>,
+    pub(super) shared: &'a Shared,
+    pub(super) random: Random,
+    /// The cluster that was last seen to lead.
+    pub(super) leader: Region,
+    /// Whether the group has failover by now.
+    pub(super) has_failover: bool,
+    stage: &'a mut dyn Stage,
+    report: Report,
+}
+
+impl<'a> Director<'a> {
+    pub(super) fn new(plan: &'a Plan, stage: &'a mut dyn Stage, addresses: &'a Addresses, shared: &'a Shared) -> Self {
+        Self {
+            plan,
+            operator: Operator { plan, addresses },
+            shared,
+            random: plan::generator(!plan.seed),
+            leader: Region::East,
+            has_failover: plan.mode != Mode::ByHand && !plan.arms_late(),
+            stage,
+            report: Report { counts: Counts { runs: 1, ..Counts::default() }, ..Report::default() },
+        }
+    }
+
+    pub(super) fn play(mut self) -> Report {
+        self.pass(Duration::ZERO);
+        self.note(&format!("{:?}", self.plan));
+        let played = self.set_up().and_then(|()| self.rounds());
+        self.shared.history().pace = Pace::Finished;
+        while self.shared.history().ended < THREADS - 1 {
+            self.pass(LOOK_PAUSE_MIN);
+        }
+        self.judge_leaders();
+        if let Err(problem) = played.and_then(|is_healed| self.judge_documents(is_healed)) {
+            let [east, west] = Region::CONTENDERS.map(|region| self.operator.describe(region));
+            self.report.violations.push(Violation::new(Kind::Stuck, format!("{problem}; east: {east}; west: {west}")));
+        }
+        self.note("judged");
+        self.report
+    }
+
+    fn set_up(&mut self) -> Answer<()> {
+        let operator = self.operator;
+        for region in Region::ALL {
+            self.insist("forming the clusters", || operator.is_whole(region))?;
+        }
+        for region in Region::CONTENDERS {
+            self.insist("connecting", || operator.connect(region))?;
+        }
+        operator.create_index()?;
+        let definition =
+            if self.has_failover { operator.definition_with_failover(Region::West) } else { operator.definition(Region::West) };
+        self.insist("defining the group", || operator.define(Region::West, &definition))?;
+        self.settle()
+    }
+
+    /// Returns whether the last fault was healed.
+    fn rounds(&mut self) -> Answer<bool> {
+        let plan = self.plan;
+        for (number, fault) in plan.faults.iter().enumerate() {
+            self.shared.history().pace = Pace::Full;
+            // Each fault meets a group that has just acknowledged a write.
+            self.await_acknowledgement(self.leader)?;
+            self.pass_up_to(Duration::from_millis(300));
+            let before = self.leader;
+            self.note(&format!("{fault:?} while {} leads", before.name()));
+            self.report.counts.faults += 1;
+            self.inject(*fault)?;
+            if number + 1 == plan.faults.len() && !plan.heals_last && self.leader != before {
+                return Ok(false);
+            }
+            self.act(Act::Heal);
+            // What was held up arrives now, and the old leader may not know yet.
+            self.pass(plan.lease() / 3);
+            self.shared.history().pace = Pace::Light;
+            if !self.has_failover && self.leader != before {
+                let (operator, definition) = (self.operator, self.operator.definition(before));
+                self.insist("following the new leader", || operator.define(before, &definition))?;
+            }
+            self.settle()?;
+        }
+        Ok(true)
+    }
+
+    /// Waits until one cluster leads and the other could take its place.
+    pub(super) fn settle(&mut self) -> Answer<()> {
+        let (operator, shared, known, has_failover) = (self.operator, self.shared, self.leader, self.has_failover);
+        let leader = self.insist("settling", || {
+            let leads = |region: &Region| !has_failover || shared.probe(*region, operator.client(*region)).is_some();
+            let leader = [known, known.other()].into_iter().find(leads).ok_or("nobody leads")?;
+            if has_failover {
+                operator.is_armed(leader)?;
+            }
+            operator.follows(leader.other())?;
+            Region::ALL.into_iter().try_for_each(|region| operator.is_whole(region)).map(|()| leader)
+        })?;
+        self.saw_lead(leader);
+        if self.plan.mode == Mode::Alone {
+            self.insist("allowing the leader to go on alone", || operator.allow_alone(leader))?;
+        }
+        self.note("settled");
+        Ok(())
+    }
+
+    /// Counts a promotion if the leader is another than before.
+    pub(super) fn saw_lead(&mut self, leader: Region) {
+        if std::mem::replace(&mut self.leader, leader) != leader {
+            self.note(&format!("{} leads", leader.name()));
+            self.report.counts.promotions += 1;
+            self.report.counts.synchronous_promotions += usize::from(self.plan.mode != Mode::Lossy);
+        }
+    }
+
+    /// Waits until a client of `region` has a write acknowledged that it sends from now on.
+    pub(super) fn await_acknowledgement(&self, region: Region) -> Answer<()> {
+        let since = self.shared.clock.now();
+        // On a busy machine the lead may move by itself, and then a group that does not forward is written elsewhere.
+        let may_move = self.plan.travel_max_millis.is_none();
+        self.insist("writing", || {
+            let newest = self.shared.history().acknowledged_at;
+            let is_written = newest[region as usize] > since || (may_move && newest[region.other() as usize] > since);
+            if is_written { Ok(()) } else { Err(format!("{} acknowledges nothing", region.name())) }
+        })
+    }
+
+    fn judge_leaders(&mut self) {
+        let history = self.shared.history();
+        let attempts = || history.documents.values().flatten();
+        let counts = &mut self.report.counts;
+        counts.acknowledged = attempts().filter(|attempt| attempt.outcome.written().is_some()).count();
+        counts.alone = attempts().filter(|attempt| attempt.is_alone && attempt.outcome.written().is_some()).count();
+        counts.unknown = attempts().filter(|attempt| attempt.outcome == Outcome::Unknown).count();
+        // Leases promise nothing under such clocks. A synchronous group still loses nothing.
+        if self.plan.faults.contains(&Fault::ClocksWild) {
+            return;
+        }
+        self.report.violations.extend(regions::check_claims(&history.claims));
+        if !self.plan.forwards {
+            let travel_max = self.plan.travel_max_millis.map_or(Micros::MAX, |millis| millis * 1_000);
+            self.report.violations.extend(regions::check_acknowledgements(&history.documents, &history.claims, travel_max));
+        }
+    }
+
+    fn judge_documents(&mut self, is_healed: bool) -> Answer<()> {
+        let documents = self.shared.history().documents.clone();
+        let (operator, leader, ids) = (self.operator, self.leader, Vec::from_iter(documents.keys()));
+        let found = self.insist("reading the documents", || {
+            let found = operator.read(leader, &ids)?;
+            if is_healed && operator.read(leader.other(), &ids)? != found {
+                return Err("the follower has other documents than the leader".to_owned());
+            }
+            Ok(found)
+        })?;
+        let promise = if self.plan.mode == Mode::Lossy { Promise::MayLose } else { Promise::NothingLost };
+        if promise == Promise::NothingLost {
+            self.report.counts.synchronous_acknowledged = self.report.counts.acknowledged;
+        }
+        self.report.violations.extend(regions::check_documents(&documents, &found, promise));
+        Ok(())
+    }
+
+    /// Repeats `attempt` until it succeeds, for a minute at most.
+    pub(super) fn insist<T>(&self, what: &str, attempt: impl FnMut() -> Answer<T>) -> Answer<T> {
+        self.insist_for(LIMIT, attempt).map_err(|problem| format!("{what} takes more than {LIMIT:?}: {problem}"))
+    }
+
+    /// Repeats `attempt` until it succeeds or the time is over.
+    pub(super) fn insist_for<T>(&self, limit: Duration, mut attempt: impl FnMut() -> Answer<T>) -> Answer<T> {
+        let began = self.shared.clock.elapsed();
+        loop {
+            let (outcome, spent) = (attempt(), self.shared.clock.elapsed().saturating_sub(began));
+            if outcome.is_ok() || spent >= limit {
+                return outcome;
+            }
+            self.pass((spent / 5).clamp(LOOK_PAUSE_MIN, LOOK_PAUSE_MAX));
+        }
+    }
+
+    pub(super) fn act(&mut self, act: Act) {
+        self.note(&format!("{act:?}"));
+        self.stage.act(act);
+    }
+
+    pub(super) fn pass(&self, time: Duration) {
+        self.operator.client(Region::East).pause(time);
+    }
+
+    /// Lets a random time pass.
+    pub(super) fn pass_up_to(&mut self, longest: Duration) {
+        let thousandths = self.random.below(1_000) as u32;
+        self.pass(longest * thousandths / 1_000);
+    }
+
+    pub(super) fn note(&mut self, what: &str) {
+        self.report.events.push(format!("{:>10} {what}", self.shared.clock.now()));
+    }
+}

@@ -1,0 +1,165 @@
+//! The requests of whoever runs the clusters: connecting them, defining the group, and looking at it.
+
+use super::plan::{Mode, Plan};
+use super::{Addresses, Region};
+use crate::client::Client;
+use crate::history::Written;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The index that is written to.
+pub(super) const INDEX: &str = "shop-orders";
+const GROUP: &str = "/_plugins/_replication/_group/shop";
+/// How long a node may take to say whether it leads. It knows that without asking anybody.
+const PROBE_LIMIT: Duration = Duration::from_millis(400);
+/// How long any other request may take.
+const REQUEST_LIMIT: Duration = Duration::from_secs(40);
+/// The documents of one `_mget`.
+const READ_AT_ONCE: usize = 1_000;
+
+/// The answer with the status 200, or what came in its place.
+pub(super) type Answer<T = Value> = Result<T, String>;
+
+/// Sends requests to the last node of a region.
+#[derive(Clone, Copy)]
+pub(super) struct Operator<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) addresses: &'a Addresses,
+}
+
+/// Returns the epoch in which the cluster of a node leads the group; 0 if it leads without failover.
+pub(super) fn led_epoch(client: &Client) -> Option<u64> {
+    let answer = client.clone().with_silence_limit(PROBE_LIMIT).json("GET", &format!("{GROUP}/_leader"), None);
+    answer.ok().filter(|(status, _)| *status == 200).map(|(_, answer)| answer["epoch"].as_u64().unwrap_or(0))
+}
+
+impl<'a> Operator<'a> {
+    pub(super) fn client(self, region: Region) -> &'a Client {
+        &self.addresses[region as usize].last().expect("a region has nodes").client
+    }
+
+    fn send(self, region: Region, method: &str, target: &str, body: Option<&Value>) -> Answer {
+        match self.client(region).clone().with_silence_limit(REQUEST_LIMIT).json(method, target, body) {
+            Ok((200, answer)) => Ok(answer),
+            Ok((status, answer)) => Err(format!("{} {method} {target}: {status} {answer}", region.name())),
+            Err(error) => Err(format!("{} {method} {target}: {error}", region.name())),
+        }
+    }
+
+    /// Succeeds if the cluster has all its nodes, and all copies that it has room for.
+    pub(super) fn is_whole(self, region: Region) -> Answer<()> {
+        let nodes = self.addresses[region as usize].len();
+        let status = if nodes > 1 { "green" } else { "yellow" };
+        self.send(region, "GET", &format!("/_cluster/health?wait_for_nodes={nodes}&wait_for_status={status}&timeout=1s"), None).map(drop)
+    }
+
+    /// Connects a contender to the other two, and lets the other contender hold and forward writes.
+    pub(super) fn connect(self, region: Region) -> Answer<()> {
+        let other = region.other();
+        let mut settings = json!({
+            "plugins.replication.leader.may_hold_writes": [other.name()],
+            "plugins.replication.leader.allowed_forwarders": [other.name()],
+        });
+        for remote in [other, Region::Witness] {
+            let seeds: Vec<&str> = self.addresses[remote as usize].iter().map(|node| node.seed.as_str()).collect();
+            settings[format!("cluster.remote.{}.seeds", remote.name())] = json!(seeds);
+        }
+        self.send(region, "PUT", "/_cluster/settings", Some(&json!({"persistent": settings}))).map(drop)
+    }
+
+    /// Creates the index in east.
+    pub(super) fn create_index(self) -> Answer<()> {
+        // Only a primary without replicas can acknowledge while its node is cut off.
+        let has_replica = self.plan.nodes[0] > 1 && !(self.plan.arms_late() && self.plan.mode == Mode::Lossy);
+        let settings =
+            json!({"number_of_shards": self.plan.shards, "number_of_replicas": u32::from(has_replica), "refresh_interval": "-1"});
+        let body = json!({"settings": settings, "mappings": {"dynamic": false}});
+        self.send(Region::East, "PUT", &format!("/{INDEX}"), Some(&body)).map(drop)
+    }
+
+    /// Lets the leader go on alone after a third of the lease. A follower does not take this setting over.
+    pub(super) fn allow_alone(self, leader: Region) -> Answer<()> {
+        let after = format!("{}ms", self.plan.lease_millis / 3);
+        let body = json!({"index.plugins.replication.leader.alone_after": after, "accept_data_loss": true});
+        self.send(leader, "PUT", &format!("/{INDEX}/_settings"), Some(&body)).map(drop)
+    }
+
+    /// The definition of the group in `follower`, without failover.
+    pub(super) fn definition(self, follower: Region) -> Value {
+        let replicas = u32::from(self.plan.nodes[follower as usize] > 1);
+        json!({
+            "leader_alias": follower.other().name(),
+            "pattern": "shop-*",
+            "settings": {"index.number_of_replicas": replicas},
+            "synchronous": self.plan.mode != Mode::Lossy,
+            "forward_writes": self.plan.forwards,
+        })
+    }
+
+    /// The same with failover.
+    pub(super) fn definition_with_failover(self, follower: Region) -> Value {
+        let mut definition = self.definition(follower);
+        definition["failover"] = json!({
+            "mode": "automatic",
+            "witnesses": [Region::Witness.name()],
+            "lease": format!("{}ms", self.plan.lease_millis),
+            "max_loss": if self.plan.mode == Mode::Lossy { "1h" } else { "0s" },
+        });
+        definition
+    }
+
+    /// Defines the group in `follower`. A cluster that has led it follows from then on.
+    pub(super) fn define(self, follower: Region, definition: &Value) -> Answer<()> {
+        self.send(follower, "PUT", GROUP, Some(definition)).map(drop)
+    }
+
+    pub(super) fn promote(self, follower: Region) -> Answer<()> {
+        self.send(follower, "POST", &format!("{GROUP}/_promote"), Some(&json!({"drain_timeout": "1s"}))).map(drop)
+    }
+
+    /// Succeeds if `follower` receives operations, and is waited for if the group is synchronous.
+    pub(super) fn follows(self, follower: Region) -> Answer<()> {
+        let status = self.send(follower, "GET", &format!("/_plugins/_replication/{INDEX}/_status"), None)?;
+        let is_complete = self.plan.mode == Mode::Lossy || status["tandem"]["synchronous"]["state"] == "complete";
+        if status["status"] == "SYNCING" && is_complete { Ok(()) } else { Err(format!("{} does not follow: {status}", follower.name())) }
+    }
+
+    /// Succeeds if `leader` holds the lead, and the other contender may take it over.
+    pub(super) fn is_armed(self, leader: Region) -> Answer<()> {
+        let failover = self.send(leader, "GET", &format!("{GROUP}/_failover"), None)?;
+        let has_heir = self.plan.mode == Mode::Lossy || failover["heirs"].as_array().is_some_and(|heirs| heirs.len() == 2);
+        let is_armed = failover["state"] == "leading" && failover["mode"] == "automatic" && has_heir;
+        if is_armed { Ok(()) } else { Err(format!("{} is not armed: {failover}", leader.name())) }
+    }
+
+    /// Describes the failover state of a region, for a report.
+    pub(super) fn describe(self, region: Region) -> String {
+        self.send(region, "GET", &format!("{GROUP}/_failover"), None).map_or_else(|error| error, |answer| answer.to_string())
+    }
+
+    /// Returns the position of the node that has the first primary.
+    pub(super) fn primary(self, region: Region) -> Answer<usize> {
+        let rows = self.send(region, "GET", &format!("/_cat/shards/{INDEX}?format=json&h=shard,prirep,node"), None)?;
+        let row = rows.as_array().into_iter().flatten().find(|row| row["shard"] == "0" && row["prirep"] == "p");
+        let position = row.and_then(|row| self.addresses[region as usize].iter().position(|node| row["node"] == node.name.as_str()));
+        position.ok_or_else(|| format!("{} has no primary: {rows}", region.name()))
+    }
+
+    /// Returns those of the documents that a region has.
+    pub(super) fn read(self, region: Region, ids: &[&String]) -> Answer<BTreeMap<String, Written>> {
+        let mut found = BTreeMap::new();
+        for ids in ids.chunks(READ_AT_ONCE) {
+            let answer = self.send(region, "POST", &format!("/{INDEX}/_mget?_source=false"), Some(&json!({"ids": ids})))?;
+            for (position, id) in ids.iter().enumerate() {
+                let document = &answer["docs"][position];
+                match (document["found"].as_bool(), Written::of(document)) {
+                    (Some(true), Some(written)) => found.insert((*id).clone(), written),
+                    (Some(false), _) => None,
+                    _ => return Err(format!("{} cannot read [{id}]: {document}", region.name())),
+                };
+            }
+        }
+        Ok(found)
+    }
+}

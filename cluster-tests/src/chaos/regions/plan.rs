@@ -1,0 +1,196 @@
+//! What a seed plays: the shape of the clusters, the options of the group, the load and the faults.
+
+use crate::random::Random;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+
+/// How the group is replicated and promoted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Mode {
+    /// Synchronous, with automatic failover.
+    Strict,
+    /// The same, but the leader goes on alone after a part of the lease.
+    Alone,
+    /// Asynchronous, with automatic failover and a large `max_loss`.
+    Lossy,
+    /// Synchronous, without failover. The director promotes, whether or not the leader lives.
+    ByHand,
+}
+
+/// What happens in one round. Leader and follower are those of its beginning.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Fault {
+    /// The leader loses power.
+    LeaderLost,
+    /// The leader is cut off from the follower and the witness.
+    LeaderCutOff,
+    /// The same, while its disks are so slow that writes wait for longer than the lease.
+    LeaderCutOffWhileWritesWait,
+    /// The same, after its links have become slow.
+    LeaderSlowThenCutOff,
+    /// The leader hears nobody, and is heard.
+    LeaderDeaf,
+    /// The leader is heard by nobody, and hears.
+    LeaderMute,
+    /// The leader's processes stand still, and go on after the takeover.
+    LeaderFrozen,
+    /// Leader and follower are cut off from each other, one way or both. Both reach the witness.
+    LinkCut,
+    /// The link is cut, and then the leader is lost. In [`Mode::Alone`] that is about when it goes on alone.
+    LinkCutThenLeaderLost,
+    /// The link is cut, the node of the leader's primary is lost, and then the whole leader.
+    LinkCutThenPrimaryLost,
+    /// The link is cut, and the witness restarts, to find the leader cut off.
+    LinkCutThenWitnessRestarts,
+    /// The witness is lost, and perhaps then the link.
+    WitnessLost,
+    /// The follower loses power, or one of its nodes does.
+    FollowerLost,
+    /// Both lose power, the follower with slow disks, and only the follower comes back.
+    BothLost,
+    /// The wall clocks are set apart and the monotonic clocks drift by a hundredth; then the leader is cut off.
+    ClocksApart,
+    /// The monotonic clocks of follower and witness gain several leases at once, while the leader lives.
+    ClocksWild,
+    /// The follower is promoted by request while the leader lives.
+    Switch,
+    /// Failover is switched on while the node of the leader's primary is cut off; then the leader is. Only as the first round.
+    SwitchedOnWhileCutOff,
+}
+
+impl Fault {
+    /// The faults of any group with failover, on either stage.
+    pub const COMMON: [Fault; 11] = [
+        Fault::LeaderLost,
+        Fault::LeaderCutOff,
+        Fault::LeaderDeaf,
+        Fault::LeaderMute,
+        Fault::LinkCut,
+        Fault::LinkCutThenLeaderLost,
+        Fault::LinkCutThenWitnessRestarts,
+        Fault::WitnessLost,
+        Fault::FollowerLost,
+        Fault::BothLost,
+        Fault::Switch,
+    ];
+    const SIMULATED: [Fault; 3] = [Fault::LeaderCutOffWhileWritesWait, Fault::LeaderSlowThenCutOff, Fault::ClocksApart];
+    const BY_HAND: [Fault; 5] = [Fault::LeaderLost, Fault::LeaderCutOff, Fault::LinkCutThenLeaderLost, Fault::BothLost, Fault::Switch];
+}
+
+/// One run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Plan {
+    pub seed: u64,
+    /// The nodes of east and of west: one or three. The witness has one.
+    pub nodes: [usize; 2],
+    pub shards: u32,
+    pub mode: Mode,
+    pub forwards: bool,
+    pub lease_millis: u64,
+    /// The average pause of a writer during a fault.
+    pub pause_millis: u64,
+    /// How long a message takes between two regions. Only simulated.
+    pub distance_millis: u64,
+    /// The longest that an answer travels from a primary to a client, if that is known.
+    pub travel_max_millis: Option<u64>,
+    pub faults: Vec<Fault>,
+    /// Whether the last fault is healed, too. If not, the cluster that was promoted is judged by itself.
+    pub heals_last: bool,
+}
+
+impl Plan {
+    /// A plan for the simulation, where processor time is scarce: mostly single nodes, one or two rounds and a light load.
+    pub fn simulated(seed: u64) -> Self {
+        let mut random = generator(seed);
+        let nodes = match random.below(40) {
+            0 => [3, 1],
+            1 => [1, 3],
+            2 if random.percent(50) => [3, 3],
+            _ => [1, 1],
+        };
+        let mode = mode(&mut random);
+        let mut choices = if mode == Mode::ByHand { Fault::BY_HAND.to_vec() } else { [&Fault::COMMON[..], &Fault::SIMULATED].concat() };
+        if mode == Mode::Strict {
+            choices.push(Fault::ClocksWild);
+        }
+        if mode == Mode::Alone {
+            choices.extend([Fault::LinkCutThenLeaderLost; 4]);
+        }
+        let rounds = *random.pick(&[1, 1, 1, 1, 1, 1, 2, 2, 2, 4]);
+        let mut faults: Vec<Fault> = (0..rounds).map(|_| *random.pick(&choices)).collect();
+        if nodes[0] > 1 && mode != Mode::ByHand {
+            faults[0] = *random.pick(&[Fault::SwitchedOnWhileCutOff, Fault::LinkCutThenPrimaryLost, faults[0]]);
+        }
+        Self {
+            seed,
+            nodes,
+            shards: if random.percent(10) { 2 } else { 1 },
+            mode,
+            forwards: random.percent(50),
+            lease_millis: *random.pick(&[1_000, 1_000, 1_000, 2_000]),
+            pause_millis: 200,
+            distance_millis: *random.pick(&[0, 10, 30]),
+            travel_max_millis: (nodes == [1, 1]).then_some(60),
+            faults,
+            heals_last: random.percent(30),
+        }
+    }
+
+    /// A plan for real processes, which mostly wait: the faults in a random order, each once before any comes again.
+    pub fn with_processes(seed: u64, mode: Mode, nodes: [usize; 2], rounds: usize) -> Self {
+        let mut random = generator(seed);
+        let mut choices =
+            if mode == Mode::ByHand { Fault::BY_HAND.to_vec() } else { [&Fault::COMMON[..], &[Fault::LeaderFrozen]].concat() };
+        random.shuffle(&mut choices);
+        Self {
+            seed,
+            nodes,
+            shards: 2,
+            mode,
+            forwards: seed.is_multiple_of(2),
+            lease_millis: 2_000,
+            pause_millis: 60,
+            distance_millis: 0,
+            travel_max_millis: None,
+            faults: choices.into_iter().cycle().take(rounds).collect(),
+            heals_last: true,
+        }
+    }
+
+    /// The lease of the group.
+    pub fn lease(&self) -> Duration {
+        Duration::from_millis(self.lease_millis)
+    }
+
+    /// Whether failover is switched on only in the first round.
+    pub(super) fn arms_late(&self) -> bool {
+        self.faults.first() == Some(&Fault::SwitchedOnWhileCutOff)
+    }
+}
+
+/// The generator of [`Random`] gives similar first numbers for neighbouring seeds.
+pub(super) fn generator(seed: u64) -> Random {
+    Random::new(Random::new(seed.wrapping_mul(2).wrapping_add(1)).draw())
+}
+
+fn mode(random: &mut Random) -> Mode {
+    match random.below(10) {
+        0..=4 => Mode::Strict,
+        5 | 6 => Mode::Alone,
+        7 | 8 => Mode::Lossy,
+        _ => Mode::ByHand,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn two_thousand_seeds_play_every_simulated_fault() {
+        let played: BTreeSet<Fault> = (1..=2_000).flat_map(|seed| Plan::simulated(seed).faults).collect();
+        let rare = [Fault::ClocksWild, Fault::LinkCutThenPrimaryLost, Fault::SwitchedOnWhileCutOff];
+        assert_eq!(played, BTreeSet::from_iter([&Fault::COMMON[..], &Fault::SIMULATED, &rare].concat()));
+    }
+}

@@ -1,0 +1,63 @@
+//! Two clusters and a witness as real processes: nothing that a synchronous group has acknowledged is missing after a promotion, two
+//! clusters never lead at once, and a forwarded write is applied at most once. `tests/sim` plays the same script and plants the bugs.
+//!
+//! `REGIONS_SEED` chooses other orders of the faults. Each test prints its counts, so that runs can be summed.
+
+use crate::NODE;
+use tandem_cluster_tests::chaos::regions::{Fault, Mode, Plan, processes};
+
+/// Each fault comes once in so many rounds.
+const ROUNDS: usize = 12;
+
+fn seed(offset: u64) -> u64 {
+    std::env::var("REGIONS_SEED").ok().and_then(|text| text.parse().ok()).unwrap_or(0) + offset
+}
+
+fn keeps_its_promises(plan: &Plan) {
+    let report = processes::run(NODE, plan, &[]);
+    assert!(report.violations.is_empty(), "{report}");
+    eprintln!("{}", report.counts);
+    assert!(report.counts.promotions > 0, "the run proves nothing: {report}");
+}
+
+/// The one that every check runs.
+#[test]
+fn a_lost_region_takes_nothing_along() {
+    keeps_its_promises(&Plan {
+        faults: vec![Fault::LeaderLost],
+        heals_last: false,
+        ..Plan::with_processes(seed(0), Mode::Strict, [1, 1], 1)
+    });
+}
+
+#[test]
+fn a_strict_group_that_forwards_loses_nothing() {
+    keeps_its_promises(&Plan { forwards: true, ..Plan::with_processes(seed(1), Mode::Strict, [1, 1], 2 * ROUNDS) });
+}
+
+#[test]
+fn a_strict_group_never_has_two_leaders() {
+    keeps_its_promises(&Plan { forwards: false, ..Plan::with_processes(seed(2), Mode::Strict, [1, 1], 2 * ROUNDS) });
+}
+
+#[test]
+fn a_group_that_may_go_on_alone_loses_nothing() {
+    keeps_its_promises(&Plan::with_processes(seed(3), Mode::Alone, [1, 1], ROUNDS));
+}
+
+#[test]
+fn an_asynchronous_group_never_has_two_leaders() {
+    keeps_its_promises(&Plan { forwards: false, ..Plan::with_processes(seed(4), Mode::Lossy, [1, 1], ROUNDS) });
+}
+
+#[test]
+fn a_promotion_by_hand_fences_the_old_leader() {
+    keeps_its_promises(&Plan::with_processes(seed(5), Mode::ByHand, [1, 1], ROUNDS));
+}
+
+#[test]
+fn clusters_of_three_lose_nothing_though_failover_is_switched_on_while_a_node_is_cut_off() {
+    let mut plan = Plan::with_processes(seed(6), Mode::Strict, [3, 3], ROUNDS / 2);
+    plan.faults.splice(0..0, [Fault::SwitchedOnWhileCutOff, Fault::LinkCutThenPrimaryLost]);
+    keeps_its_promises(&Plan { lease_millis: 4_000, pause_millis: 150, ..plan });
+}

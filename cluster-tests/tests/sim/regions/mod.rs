@@ -1,0 +1,172 @@
+//! Two clusters and a witness in the simulation, which plays the script of `chaos::regions`.
+//!
+//! To repeat a seed: `TANDEM_SIM_SEED=17 cargo test --workspace --test sim regions::a_single_seed -- --nocapture`. `TANDEM_SIM_SEEDS=1-500`
+//! chooses the seeds of the main test, which prints counts that can be summed. `TANDEM_SIM_PLAN` replaces fields of every plan, as JSON.
+//!
+//! | planted bug | what finds it |
+//! |---|---|
+//! | `ConfirmedOnReceipt` | both regions lose power while the follower's disks are slow: `Lost` |
+//! | `ReplayAnsweredAlone` | the link is cut, the primary fails over, and the leader is lost: `Lost` |
+//! | `ConflictNotConfirmed` | the link is cut, a repeated `create` gets a 409, and the leader is lost: `Lost` |
+//! | `AloneBeforeHeirs` | a leader that may go on alone is cut off: `Lost` |
+//! | `LeadCountedFromAnswer` | the leader's links are slow before they are cut: `TwoLeaders` |
+//! | `VoterForgetsItsWait` | the witness restarts while the follower asks for its vote: `TwoLeaders` |
+//! | `LeadCheckedBeforeWait` | the leader is cut off while writes wait for its disks: `TwoLeaders` |
+//! | `ConfirmedAfterPromotion` | the follower is promoted while the leader lives: `Lost` |
+//! | `ForwardedUnderNewId` | the leader is lost before it answers a write that it has shipped: `AppliedTwice` |
+
+mod stage;
+
+use crate::children::{self, Child, OUTCOME_VARIABLE, SEED_VARIABLE};
+use crate::share;
+use serde_json::{Value, json};
+use std::ops::RangeInclusive;
+use tandem_cluster_tests::chaos::regions::{Counts, Plan};
+
+const SEEDS_VARIABLE: &str = "TANDEM_SIM_SEEDS";
+const PLAN_VARIABLE: &str = "TANDEM_SIM_PLAN";
+/// The test that a child process runs.
+const ONE_SEED: &str = "regions::a_single_seed";
+/// The seeds of `TANDEM_ROUNDS=full`.
+const SEEDS: RangeInclusive<u64> = 1..=2_000;
+/// A check runs one of so many parts of the first seeds.
+const SHARED_SEEDS: RangeInclusive<u64> = 1..=120;
+const PARTS: u64 = 40;
+/// One of these seeds has to show a planted bug.
+const HUNTED: RangeInclusive<u64> = 1..=40;
+/// A check plants one of the bugs.
+const BUGS: u64 = 9;
+
+fn seeds() -> Vec<u64> {
+    if let Ok(range) = std::env::var(SEEDS_VARIABLE) {
+        let (first, last) = range.split_once('-').expect("the seeds are given as first-last");
+        return (first.parse().unwrap()..=last.parse().unwrap()).collect();
+    }
+    share::part("regions", PARTS).map_or_else(|| SEEDS.collect(), |part| SHARED_SEEDS.filter(|seed| seed % PARTS == part).collect())
+}
+
+fn plan_of(seed: u64) -> Plan {
+    let mut plan = json!(Plan::simulated(seed));
+    let changes: Value = std::env::var(PLAN_VARIABLE).map_or(Value::Null, |text| serde_json::from_str(&text).unwrap());
+    for (field, value) in changes.as_object().into_iter().flatten() {
+        plan[field] = value.clone();
+    }
+    serde_json::from_value(plan).unwrap()
+}
+
+/// The seed that the environment names. Without one it does nothing: a process can run only one simulation.
+#[test]
+fn a_single_seed() {
+    let Some(seed) = std::env::var(SEED_VARIABLE).ok().and_then(|text| text.parse().ok()) else { return };
+    let outcome = std::env::var(OUTCOME_VARIABLE).ok();
+    // Logging costs a tenth of the time, and a seed can be run again.
+    if outcome.is_none() {
+        tandem_search::logging::start();
+    }
+    let (report, trace) = stage::run(plan_of(seed));
+    let wrong: Vec<String> = report.violations.iter().map(ToString::to_string).collect();
+    match outcome {
+        Some(path) => {
+            std::fs::write(path, children::text_with_counts(&report.counts, &wrong, &(trace + &report.events.join("\n")))).unwrap()
+        }
+        None => {
+            eprintln!("{trace}{report}");
+            assert!(wrong.is_empty(), "promises were broken");
+        }
+    }
+}
+
+#[test]
+fn regions_keep_their_promises_whatever_the_seed() {
+    let outcomes = children::in_turn(&seeds(), |seed| {
+        let child = children::run_test(ONE_SEED, seed, &[]);
+        if let Some(first) = child.wrong.first() {
+            eprintln!("seed {seed}: {first}");
+        }
+        (child.counts, (!child.wrong.is_empty()).then(|| child.told()))
+    });
+    let mut sum = Counts::default();
+    outcomes.iter().for_each(|(counts, _)| sum += *counts);
+    let failed: Vec<&String> = outcomes.iter().filter_map(|(_, told)| told.as_ref()).collect();
+    eprintln!("{sum}; {} runs failed", failed.len());
+    assert!(failed.is_empty(), "{}", failed[0]);
+}
+
+#[test]
+fn two_runs_of_a_seed_do_the_same() {
+    let seed = seeds()[0];
+    let [first, second]: [Child; 2] = [seed; 2].map(|seed| children::run_test(ONE_SEED, seed, &[]));
+    let differs = first.trace.lines().zip(second.trace.lines()).find(|(one, other)| one != other);
+    assert!(!first.trace.is_empty() && first.trace == second.trace, "seed {seed}: {differs:?}");
+}
+
+/// Plants the bug with this number in every node, and runs plans with `changes` until one shows `expected`.
+fn is_found(number: u64, bug: &str, changes: &Value, expected: &str) {
+    if share::part("regions planted", BUGS).is_some_and(|part| part != number) {
+        eprintln!("[{bug}] is planted by another check");
+        return;
+    }
+    let mut plan = json!({"nodes": [1, 1], "shards": 1, "forwards": false, "travel_max_millis": 60, "heals_last": false});
+    changes.as_object().into_iter().flatten().for_each(|(field, value)| plan[field] = value.clone());
+    let plan = plan.to_string();
+    let mut told = String::new();
+    for seed in HUNTED {
+        let child = children::run_test(ONE_SEED, seed, &[(tandem_common::planted::VARIABLE, bug), (PLAN_VARIABLE, &plan)]);
+        if let Some(found) = child.wrong.iter().find(|wrong| wrong.starts_with(expected)) {
+            eprintln!("[{bug}] found by seed {seed}: {found}");
+            return;
+        }
+        told.push_str(&format!("seed {seed}: {:?}\n", child.wrong.first()));
+    }
+    panic!("[{bug}] does not show as {expected}:\n{told}");
+}
+
+#[test]
+fn confirming_before_the_disk_has_it_is_found() {
+    is_found(0, "ConfirmedOnReceipt", &json!({"mode": "Strict", "faults": ["BothLost"], "pause_millis": 50}), "Lost");
+}
+
+#[test]
+fn answering_a_replay_without_the_follower_is_found() {
+    let plan =
+        json!({"mode": "Strict", "faults": ["LinkCutThenPrimaryLost"], "nodes": [3, 1], "travel_max_millis": null, "lease_millis": 3_000});
+    is_found(1, "ReplayAnsweredAlone", &plan, "Lost");
+}
+
+#[test]
+fn answering_a_conflict_without_the_follower_is_found() {
+    is_found(2, "ConflictNotConfirmed", &json!({"mode": "Strict", "faults": ["LinkCutThenLeaderLost"]}), "Lost");
+}
+
+#[test]
+fn going_on_alone_before_the_voters_know_is_found() {
+    is_found(3, "AloneBeforeHeirs", &json!({"mode": "Alone", "faults": ["LeaderCutOff"], "lease_millis": 3_000}), "Lost");
+}
+
+#[test]
+fn counting_the_lead_from_the_answer_is_found() {
+    let plan = json!({"mode": "Lossy", "faults": ["LeaderSlowThenCutOff"], "lease_millis": 4_000, "distance_millis": 0});
+    is_found(4, "LeadCountedFromAnswer", &plan, "TwoLeaders");
+}
+
+#[test]
+fn voting_while_a_granted_lead_runs_is_found() {
+    let plan = json!({"mode": "Lossy", "faults": ["LinkCutThenWitnessRestarts"], "lease_millis": 3_000});
+    is_found(5, "VoterForgetsItsWait", &plan, "TwoLeaders");
+}
+
+#[test]
+fn checking_the_lead_only_before_a_wait_is_found() {
+    is_found(6, "LeadCheckedBeforeWait", &json!({"mode": "Lossy", "faults": ["LeaderCutOffWhileWritesWait"]}), "TwoLeaders");
+}
+
+#[test]
+fn confirming_after_a_promotion_is_found() {
+    is_found(7, "ConfirmedAfterPromotion", &json!({"mode": "ByHand", "faults": ["Switch"], "pause_millis": 50}), "Lost");
+}
+
+#[test]
+fn forwarding_again_under_new_ids_is_found() {
+    let plan = json!({"mode": "Strict", "faults": ["LeaderLost"], "forwards": true, "distance_millis": 30, "pause_millis": 50});
+    is_found(8, "ForwardedUnderNewId", &plan, "AppliedTwice");
+}

@@ -1,0 +1,167 @@
+//! The simulated stage. The director is one more client thread; its acts are carried out between two steps of the simulation.
+
+use crate::nodes::SimNode;
+use crate::threads::Threads;
+use crate::trace::Trace;
+use crate::world::{self, Conditions};
+use crate::{calendar, run};
+use std::path::Path;
+use std::sync::mpsc::{Sender, channel};
+use std::time::Duration;
+use tandem_cluster_tests::chaos::regions::{self, Act, Address, Addresses, Plan, Region, Report, Stage, THREADS};
+use tandem_cluster_tests::client::Client;
+use tandem_cluster_tests::history::RunClock;
+use tandem_cluster_tests::random::Random;
+use turmoil::Sim;
+
+/// How long one node runs before the next does. Idle steps are much of the cost. Within a cluster a moment needs quick messages.
+const TICK_OF_SINGLE_NODES: Duration = Duration::from_millis(10);
+const TICK_OF_CLUSTERS: Duration = Duration::from_millis(3);
+/// How long a message takes within a region, at most.
+const LATENCY_MAX: Duration = Duration::from_millis(2);
+/// No simulation lasts longer.
+const LONGEST: Duration = Duration::from_secs(900);
+
+/// The director's end.
+struct Acts(Sender<Act>);
+
+impl Stage for Acts {
+    fn act(&mut self, act: Act) {
+        self.0.send(act).expect("the simulation outlives the director");
+    }
+}
+
+struct Simulation {
+    sim: Sim<'static>,
+    /// In the order of [`Region::ALL`].
+    nodes: [Vec<SimNode>; 3],
+    conditions: [Conditions; 3],
+    distance: Duration,
+    tick: Duration,
+    random: Random,
+}
+
+/// Plays a plan, once in a process. Also returns the trace of the clients.
+pub(super) fn run(plan: Plan) -> (Report, String) {
+    run::seeded(plan.seed, move |folder| run_here(plan, folder))
+}
+
+fn run_here(plan: Plan, folder: &Path) -> (Report, String) {
+    let trace = Trace::default();
+    let threads = Threads::new(trace.clone());
+    let mut simulation = Simulation::start(&plan, folder);
+    let addresses: Vec<Addresses> = (0..THREADS).map(|number| simulation.addresses(&threads, number)).collect();
+    let (clock, served) = (RunClock::through(threads.clock()), threads.clone());
+    simulation.sim.client("clients", async move {
+        served.serve_fresh();
+        std::future::pending().await
+    });
+    let (acts, wanted) = channel();
+    let director = std::thread::spawn(move || regions::play(&plan, &mut Acts(acts), addresses, clock));
+    while threads.running() > 0 {
+        calendar::set(simulation.sim.elapsed());
+        simulation.sim.step().expect("the simulation goes on");
+        wanted.try_iter().for_each(|act| simulation.carry_out(act));
+        for node in simulation.nodes.iter_mut().flatten() {
+            // Whoever starts processes starts one again that ends.
+            if !node.is_down() && !simulation.sim.is_host_running(node.name()) {
+                trace.note(simulation.sim.elapsed().as_micros(), &format!("{} ended", node.name()));
+                node.cut_power(&mut simulation.sim, &mut simulation.random);
+                node.start_again(&mut simulation.sim);
+            }
+        }
+    }
+    (director.join().expect("the director does not panic"), trace.text())
+}
+
+impl Simulation {
+    fn start(plan: &Plan, folder: &Path) -> Self {
+        let tick = if plan.nodes == [1, 1] { TICK_OF_SINGLE_NODES } else { TICK_OF_CLUSTERS };
+        let mut sim = turmoil::Builder::new()
+            .rng_seed(plan.seed)
+            .tick_duration(tick)
+            .simulation_duration(LONGEST)
+            .max_message_latency(LATENCY_MAX)
+            .tcp_capacity(4_096)
+            .enable_random_order()
+            .build();
+        let nodes = Region::ALL.map(|region| {
+            let count = plan.nodes.get(region as usize).copied().unwrap_or(1);
+            let names: Vec<String> = (1..=count).map(|number| format!("{}-{number}", region.name())).collect();
+            names.iter().map(|name| SimNode::start_in(&mut sim, folder, Some(region.name()), name, &names)).collect::<Vec<_>>()
+        });
+        let (distance, random) = (Duration::from_millis(plan.distance_millis), Random::new(plan.seed ^ 0x5eed));
+        let mut simulation = Self { sim, nodes, conditions: Default::default(), distance, tick, random };
+        simulation.heal();
+        simulation
+    }
+
+    fn addresses(&self, threads: &Threads, number: usize) -> Addresses {
+        let way = threads.way(format!("client-{number}"));
+        let address = |node: &SimNode| Address {
+            name: node.name().to_owned(),
+            client: Client::new(&node.url()).expect("a URL of our own").through(way.clone()),
+            seed: node.seed(),
+        };
+        Region::ALL.map(|region| self.nodes[region as usize].iter().map(address).collect())
+    }
+
+    /// Calls `change` for each link from a node of `from` to another node of `to`.
+    fn links(&self, from: Region, to: Region, change: impl Fn(&Sim<'static>, &str, &str)) {
+        for one in &self.nodes[from as usize] {
+            for other in self.nodes[to as usize].iter().filter(|other| other.name() != one.name()) {
+                change(&self.sim, one.name(), other.name());
+            }
+        }
+    }
+
+    fn carry_out(&mut self, act: Act) {
+        match act {
+            Act::Kill(region) => self.nodes[region as usize].iter_mut().for_each(|node| node.cut_power(&mut self.sim, &mut self.random)),
+            Act::KillNode(region, node) => self.nodes[region as usize][node].cut_power(&mut self.sim, &mut self.random),
+            Act::Start(region) => self.nodes[region as usize].iter_mut().for_each(|node| node.start_again(&mut self.sim)),
+            // Mostly what was sent arrives after the healing, as TCP would have it.
+            Act::Cut(one, other) => match self.random.percent(85) {
+                true => self.links(one, other, |sim, one, other| sim.hold(one, other)),
+                false => self.links(one, other, |sim, one, other| sim.partition(one, other)),
+            },
+            Act::Mute { from, to } => self.links(from, to, |sim, from, to| sim.partition_oneway(from, to)),
+            Act::Isolate(region, node) => {
+                let isolated = self.nodes[region as usize][node].name();
+                self.nodes
+                    .iter()
+                    .flatten()
+                    .filter(|other| other.name() != isolated)
+                    .for_each(|other| self.sim.hold(isolated, other.name()));
+            }
+            Act::Delay(one, other, time) => self.links(one, other, |sim, one, other| sim.set_link_latency(one, other, time)),
+            Act::SlowDisks(region, time) => self.change(region, |conditions| conditions.work_delay = time),
+            Act::SetWallClock(region, millis) => self.change(region, |conditions| conditions.wall_offset_millis = millis),
+            // The step in which a clock jumps ends at once, so the time of that step is no gain.
+            Act::GainTime(region, time) => self.nodes[region as usize].iter().for_each(|node| node.advance_clock(time + self.tick)),
+            Act::Freeze(_) => {}
+            Act::Heal => self.heal(),
+        }
+    }
+
+    fn change(&mut self, region: Region, change: impl FnOnce(&mut Conditions)) {
+        let conditions = &mut self.conditions[region as usize];
+        change(conditions);
+        world::set_conditions(region.name(), *conditions);
+    }
+
+    fn heal(&mut self) {
+        let distance = self.distance;
+        for one in Region::ALL {
+            for other in Region::ALL.into_iter().filter(|other| *other >= one) {
+                // Also repairs a link.
+                self.links(one, other, |sim, one, other| sim.release(one, other));
+                if one != other {
+                    self.links(one, other, |sim, one, other| sim.set_link_latency(one, other, distance));
+                }
+            }
+            self.change(one, |conditions| conditions.work_delay = Duration::ZERO);
+            self.carry_out(Act::Start(one));
+        }
+    }
+}
