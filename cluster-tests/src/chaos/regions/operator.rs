@@ -81,7 +81,7 @@ impl<'a> Operator<'a> {
     /// Lets the leader go on alone after a third of the lease. A follower does not take this setting over.
     pub(super) fn allow_alone(self, leader: Region) -> Answer<()> {
         let after = format!("{}ms", self.plan.lease_millis / 3);
-        let body = json!({"index.plugins.replication.leader.alone_after": after, "accept_data_loss": true});
+        let body = json!({"index.plugins.replication.leader.alone_after": after});
         self.send(leader, "PUT", &format!("/{INDEX}/_settings"), Some(&body)).map(drop)
     }
 
@@ -115,7 +115,7 @@ impl<'a> Operator<'a> {
     }
 
     pub(super) fn promote(self, follower: Region) -> Answer<()> {
-        self.send(follower, "POST", &format!("{GROUP}/_promote"), Some(&json!({"drain_timeout": "1s"}))).map(drop)
+        self.send(follower, "POST", &format!("{GROUP}/_promote?drain_timeout=1s"), None).map(drop)
     }
 
     /// Succeeds if `follower` receives operations, and is waited for if the group is synchronous.
