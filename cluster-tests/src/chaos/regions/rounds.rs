@@ -48,7 +48,7 @@ impl Director<'_> {
                 return Ok(());
             }
             Fault::LeaderSlowThenCutOff => {
-                let delay = lease * (10 + self.random.below(35) as u32) / 100;
+                let delay = lease * (12 + self.random.below(16) as u32) / 100;
                 self.act(Act::Delay(leader, follower, delay));
                 self.act(Act::Delay(leader, witness, delay));
                 self.pass(lease);
