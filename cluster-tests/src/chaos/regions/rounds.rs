@@ -8,6 +8,8 @@ use std::time::Duration;
 
 /// How slow the follower's disks are in some rounds, so that the fault meets writes that it has received and not confirmed.
 const SLOW_DISKS: Duration = Duration::from_millis(120);
+/// How long a translog stalls.
+const STALL: Duration = Duration::from_secs(5);
 /// The most that a wall clock is set off, in milliseconds: by half a second, or by a day.
 const WALL_OFFSETS: [i64; 2] = [500, 86_400_000];
 /// How long a takeover that need not come is waited for, in leases.
@@ -116,13 +118,19 @@ impl Director<'_> {
             }
             Fault::BothLost => {
                 self.slow_down(follower);
-                self.act(Act::Kill(follower));
-                self.pass_up_to(Duration::from_millis(60));
-                self.act(Act::Kill(leader));
+                self.lose_both(usually)
+            }
+            Fault::PrimaryRestartsThenBothLost => {
+                let primary = self.operator.primary(leader)?;
+                // Only the work that begins meanwhile is slow. It holds up the rest of its log.
+                self.act(Act::SlowDisks(follower, STALL));
+                self.pass(Duration::from_millis(200));
                 self.act(Act::SlowDisks(follower, Duration::ZERO));
-                self.act(Act::Start(follower));
-                // After its restart an asynchronous follower may not know how far behind it is.
-                if self.plan.mode == Mode::Lossy { Takeover::Possible } else { usually }
+                self.pass(Duration::from_millis(200));
+                self.act(Act::KillNode(leader, primary));
+                self.act(Act::Start(leader));
+                self.pass(STALL / 2);
+                self.lose_both(Takeover::Possible)
             }
             Fault::ClocksApart => {
                 self.set_clocks_apart();
@@ -150,6 +158,18 @@ impl Director<'_> {
         self.act(Act::SlowDisks(region, SLOW_DISKS));
         self.pass(SLOW_DISKS * 2);
         self.pass_up_to(SLOW_DISKS * 2);
+    }
+
+    /// Both contenders lose power, and the follower comes back.
+    fn lose_both(&mut self, takeover: Takeover) -> Takeover {
+        let (leader, follower) = (self.leader, self.leader.other());
+        self.act(Act::Kill(follower));
+        self.pass_up_to(Duration::from_millis(60));
+        self.act(Act::Kill(leader));
+        self.act(Act::SlowDisks(follower, Duration::ZERO));
+        self.act(Act::Start(follower));
+        // After its restart an asynchronous follower may not know how far behind it is.
+        if self.plan.mode == Mode::Lossy { Takeover::Possible } else { takeover }
     }
 
     /// A region loses power. Its connections are closed, or just fall silent.

@@ -6,7 +6,7 @@
 //! | planted bug | what finds it |
 //! |---|---|
 //! | `ConfirmedOnReceipt` | both regions lose power while the follower's disks are slow: `Lost` |
-//! | `ReplayAnsweredAlone` | the link is cut, the primary fails over, and the leader is lost: `Lost` |
+//! | `ReplayAnsweredAlone` | a forwarded write is retried while the follower's translog stalls, and both lose power: `Lost` |
 //! | `ConflictNotConfirmed` | the link is cut, a repeated `create` gets a 409, and the leader is lost: `Lost` |
 //! | `AloneBeforeHeirs` | a leader that may go on alone is cut off: `Lost` |
 //! | `LeadCountedFromAnswer` | the leader's links are slow before they are cut: `TwoLeaders` |
@@ -31,7 +31,7 @@ const ONE_SEED: &str = "regions::a_single_seed";
 const SEEDS: RangeInclusive<u64> = 1..=2_000;
 /// A check runs one of so many parts of the first seeds.
 const SHARED_SEEDS: RangeInclusive<u64> = 1..=120;
-const PARTS: u64 = 40;
+const PARTS: u64 = 60;
 /// One of these seeds has to show a planted bug.
 const HUNTED: RangeInclusive<u64> = 1..=40;
 /// A check plants one of the bugs.
@@ -129,7 +129,7 @@ fn confirming_before_the_disk_has_it_is_found() {
 #[test]
 fn answering_a_replay_without_the_follower_is_found() {
     let plan =
-        json!({"mode": "Strict", "faults": ["LinkCutThenPrimaryLost"], "nodes": [3, 1], "travel_max_millis": null, "lease_millis": 3_000});
+        json!({"mode": "Strict", "faults": ["PrimaryRestartsThenBothLost"], "forwards": true, "lease_millis": 2_000, "pause_millis": 50});
     is_found(1, "ReplayAnsweredAlone", &plan, "Lost");
 }
 
