@@ -48,8 +48,8 @@ pub enum Fault {
     FollowerLost,
     /// Both lose power, the follower with slow disks, and only the follower comes back.
     BothLost,
-    /// The follower's translog stalls, the leader's primary restarts and gets retries, and then both are lost as above.
-    PrimaryRestartsThenBothLost,
+    /// The follower's translog stalls, waiting writes fail in the leader and are retried, and then both are lost as above.
+    RetriesThenBothLost,
     /// The wall clocks are set apart and the monotonic clocks drift by a hundredth; then the leader is cut off.
     ClocksApart,
     /// The monotonic clocks of follower and witness gain several leases at once, while the leader lives.
@@ -76,7 +76,7 @@ impl Fault {
         Fault::Switch,
     ];
     const SIMULATED: [Fault; 4] =
-        [Fault::LeaderCutOffWhileWritesWait, Fault::LeaderSlowThenCutOff, Fault::PrimaryRestartsThenBothLost, Fault::ClocksApart];
+        [Fault::LeaderCutOffWhileWritesWait, Fault::LeaderSlowThenCutOff, Fault::RetriesThenBothLost, Fault::ClocksApart];
     const BY_HAND: [Fault; 5] = [Fault::LeaderLost, Fault::LeaderCutOff, Fault::LinkCutThenLeaderLost, Fault::BothLost, Fault::Switch];
 }
 

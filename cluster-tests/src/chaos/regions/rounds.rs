@@ -120,16 +120,21 @@ impl Director<'_> {
                 self.slow_down(follower);
                 self.lose_both(usually)
             }
-            Fault::PrimaryRestartsThenBothLost => {
+            Fault::RetriesThenBothLost => {
                 let primary = self.operator.primary(leader)?;
                 // Only the work that begins meanwhile is slow. It holds up the rest of its log.
                 self.act(Act::SlowDisks(follower, STALL));
                 self.pass(Duration::from_millis(200));
                 self.act(Act::SlowDisks(follower, Duration::ZERO));
                 self.pass(Duration::from_millis(200));
-                self.act(Act::KillNode(leader, primary));
-                self.act(Act::Start(leader));
-                self.pass(STALL / 2);
+                if self.random.percent(30) {
+                    self.act(Act::KillNode(leader, primary));
+                    self.act(Act::Start(leader));
+                } else {
+                    // Its lead expires for a moment, and the follower stays connected.
+                    self.act(Act::GainTime(leader, lease));
+                }
+                self.pass(STALL / 4);
                 self.lose_both(Takeover::Possible)
             }
             Fault::ClocksApart => {

@@ -128,8 +128,7 @@ fn confirming_before_the_disk_has_it_is_found() {
 
 #[test]
 fn answering_a_replay_without_the_follower_is_found() {
-    let plan =
-        json!({"mode": "Strict", "faults": ["PrimaryRestartsThenBothLost"], "forwards": true, "lease_millis": 2_000, "pause_millis": 50});
+    let plan = json!({"mode": "Strict", "faults": ["RetriesThenBothLost"], "forwards": true, "lease_millis": 1_000, "pause_millis": 50});
     is_found(1, "ReplayAnsweredAlone", &plan, "Lost");
 }
 
