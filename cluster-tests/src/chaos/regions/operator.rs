@@ -130,7 +130,11 @@ impl<'a> Operator<'a> {
         let failover = self.send(leader, "GET", &format!("{GROUP}/_failover"), None)?;
         let has_heir = self.plan.mode == Mode::Lossy || failover["heirs"].as_array().is_some_and(|heirs| heirs.len() == 2);
         let is_armed = failover["state"] == "leading" && failover["mode"] == "automatic" && has_heir;
-        if is_armed { Ok(()) } else { Err(format!("{} is not armed: {failover}", leader.name())) }
+        if !is_armed {
+            return Err(format!("{} is not armed: {failover}", leader.name()));
+        }
+        let failover = self.send(leader.other(), "GET", &format!("{GROUP}/_failover"), None)?;
+        if failover["takeover"]["eligible"] == true { Ok(()) } else { Err(format!("the follower could not take over: {failover}")) }
     }
 
     /// Describes the failover state of a region, for a report.
