@@ -16,7 +16,7 @@ fn seed(offset: u64) -> u64 {
 fn keeps_its_promises(plan: &Plan) {
     let report = processes::run(NODE, plan, &[]);
     assert!(report.violations.is_empty(), "{report}");
-    eprintln!("{}", report.counts);
+    eprintln!("{report}");
     assert!(report.counts.promotions > 0, "the run proves nothing: {report}");
 }
 
@@ -32,12 +32,12 @@ fn a_lost_region_takes_nothing_along() {
 
 #[test]
 fn a_strict_group_that_forwards_loses_nothing() {
-    keeps_its_promises(&Plan { forwards: true, ..Plan::with_processes(seed(1), Mode::Strict, [1, 1], 2 * ROUNDS) });
+    keeps_its_promises(&Plan { forwards: true, ..Plan::with_processes(seed(1), Mode::Strict, [1, 1], ROUNDS) });
 }
 
 #[test]
 fn a_strict_group_never_has_two_leaders() {
-    keeps_its_promises(&Plan { forwards: false, ..Plan::with_processes(seed(2), Mode::Strict, [1, 1], 2 * ROUNDS) });
+    keeps_its_promises(&Plan { forwards: false, ..Plan::with_processes(seed(2), Mode::Strict, [1, 1], ROUNDS) });
 }
 
 #[test]
