@@ -98,21 +98,18 @@ mod tests {
 
     #[test]
     fn a_path_has_at_most_four_clusters_and_none_twice() {
-        let table: [(&[&str], &str, &str, Result<usize, u16>); 6] = [
-            (&[], "a", "b", Ok(1)),
-            (&[], "a", "", Ok(1)),
-            (&["a", "b"], "c", "d", Ok(3)),
-            (&["a", "b", "c"], "d", "e", Err(400)),
-            (&["a"], "b", "a", Err(503)),
-            (&["a", "b"], "a", "", Err(503)),
+        let table = [
+            ("", "a", "b", Ok(1)),
+            ("", "a", "", Ok(1)),
+            ("a b", "c", "d", Ok(3)),
+            ("a b c", "d", "e", Err(400)),
+            ("a", "b", "a", Err(503)),
+            ("a b", "a", "", Err(503)),
         ];
         for (path, own, next, expected) in table {
-            let path: Vec<String> = path.iter().map(|cluster| (*cluster).to_owned()).collect();
-            assert_eq!(
-                extended(&path, own, next).map(|path| path.len()).map_err(|error| error.status()),
-                expected,
-                "{path:?} {own} {next}"
-            );
+            let path: Vec<String> = path.split_whitespace().map(str::to_owned).collect();
+            let outcome = extended(&path, own, next).map(|path| path.len()).map_err(|error| error.status());
+            assert_eq!(outcome, expected, "{path:?} {own} {next}");
         }
     }
 }
