@@ -103,7 +103,7 @@ fn a_write_waits_for_a_promotion_and_the_same_address_goes_on() {
         west.must(200, "POST", &format!("{GROUP}/_promote?drain_timeout=0s"), None);
         assert_eq!(waiting.join().unwrap()["_version"], 1);
     });
-    west.must(201, "PUT", "/orders/_doc/4?refresh=true", Some(&document));
+    west.must(201, "PUT", "/shop-orders/_doc/4?refresh=true", Some(&document));
     west.must(404, "GET", "/shop-orders/_doc/2", None);
 
     east.restart();
