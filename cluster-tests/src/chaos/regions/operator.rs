@@ -120,7 +120,9 @@ impl<'a> Operator<'a> {
 
     /// Succeeds if `follower` receives operations, and is waited for if the group is synchronous.
     pub(super) fn follows(self, follower: Region) -> Answer<()> {
-        let status = self.send(follower, "GET", &format!("/_plugins/_replication/{INDEX}/_status"), None)?;
+        // The whole status names files in temporary folders, and two runs of a seed must get the same answers.
+        let target = format!("/_plugins/_replication/{INDEX}/_status?filter_path=status,tandem.synchronous.state");
+        let status = self.send(follower, "GET", &target, None)?;
         let is_complete = self.plan.mode == Mode::Lossy || status["tandem"]["synchronous"]["state"] == "complete";
         if status["status"] == "SYNCING" && is_complete { Ok(()) } else { Err(format!("{} does not follow: {status}", follower.name())) }
     }
