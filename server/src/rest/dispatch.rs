@@ -2,6 +2,7 @@
 
 use super::App;
 use super::body::{self, Shared};
+use super::console::Cors;
 use super::params::{Params, decode};
 use super::respond::{Answer, Outcome, View, response};
 use super::routes::router;
@@ -41,6 +42,7 @@ pub struct Dispatcher {
     head_bytes_max: usize,
     /// `None` on a node without security.
     secured: Option<Arc<Services>>,
+    cors: Arc<Cors>,
 }
 
 impl Dispatcher {
@@ -49,7 +51,8 @@ impl Dispatcher {
         let secured = app.services.authenticator.is_enabled().then(|| Arc::new(Services::clone(&app.services)));
         let mut routes = super::routes();
         routes.retain(|route| secured.is_some() || !route.action.0.starts_with(security::ACTIONS));
-        Self { router: router(&app, routes), head_bytes_max: app.head_bytes_max, secured }
+        let cors = Arc::new(Cors::new(Services::clone(&app.services)));
+        Self { router: router(&app, routes), head_bytes_max: app.head_bytes_max, secured, cors }
     }
 
     /// Returns the maximum size of a request's headers, in bytes.
@@ -68,12 +71,17 @@ impl Dispatcher {
         let (method, uri, version) = (head.method.clone(), head.uri.clone(), head.version);
         let mut view = View::of_headers(&method, &head.headers);
         let mut is_stranger = self.secured.is_some();
-        let served = AssertUnwindSafe(self.answer(head, body.clone(), &mut view, &mut is_stranger)).catch_unwind().await;
+        let mut verdict = self.cors.judge(&head);
+        let served = match verdict.answer.take() {
+            Some(answer) => Ok(Ok(answer)),
+            None => AssertUnwindSafe(self.answer(head, body.clone(), &mut view, &mut is_stranger)).catch_unwind().await,
+        };
         let outcome = served.unwrap_or_else(|_| {
             tracing::error!(%method, path = uri.path(), "a request panicked");
             Err(Error::internal("the request failed unexpectedly"))
         });
         let mut response = response(outcome, &view).await;
+        verdict.apply(response.headers_mut());
         // Drain an unread body so that it is not parsed as the next request. Most clients send all of it before they read the response.
         let is_drained = (!is_stranger || is_small(&body)) && body::drain(&mut body).await;
         if !is_drained && version < Version::HTTP_2 {

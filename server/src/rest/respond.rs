@@ -5,13 +5,15 @@ use axum::Extension;
 use axum::response::IntoResponse;
 use bytes::Bytes;
 use flate2::Compression;
+use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use http::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
+use http::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
+use http::header::{HeaderMap, HeaderName, HeaderValue};
 use http::{Method, Response, StatusCode};
 use http_body_util::Full;
 use serde::Serialize;
 use serde_json::json;
-use std::io::Write as _;
+use std::io::{Read as _, Write as _};
 use tandem_common::{Error, Result, blocking};
 
 const TEXT_TYPE: &str = "text/plain; charset=UTF-8";
@@ -36,6 +38,10 @@ enum Content {
     Json(Vec<u8>),
     /// Plain text.
     Text(String),
+    /// Text of the given media type.
+    Typed(String, &'static str),
+    /// An embedded, gzipped file of the given media type.
+    Gzipped(&'static [u8], &'static str),
 }
 
 impl Answer {
@@ -53,6 +59,16 @@ impl Answer {
     /// Text with status 200.
     pub(crate) fn text(text: impl Into<String>) -> Self {
         Self { status: 200, content: Content::Text(text.into()), headers: Vec::new(), pretty_by_default: false }
+    }
+
+    /// Text of another media type than `text/plain`, with status 200.
+    pub(crate) fn typed(text: impl Into<String>, content_type: &'static str) -> Self {
+        Self { content: Content::Typed(text.into(), content_type), ..Self::text("") }
+    }
+
+    /// A gzipped file with status 200. It is decompressed for a client that does not accept gzip.
+    pub(crate) fn gzipped(bytes: &'static [u8], content_type: &'static str) -> Self {
+        Self { content: Content::Gzipped(bytes, content_type), ..Self::text("") }
     }
 
     /// Text with any status.
@@ -127,6 +143,7 @@ pub(crate) struct View {
     gzip: bool,
     head_only: bool,
     opaque_id: Option<HeaderValue>,
+    if_none_match: Option<HeaderValue>,
 }
 
 impl View {
@@ -138,6 +155,7 @@ impl View {
             gzip: text(ACCEPT_ENCODING).split(',').any(|coding| matches!(coding.split(';').next().map(str::trim), Some("gzip" | "*"))),
             format: Format::of_type(text(ACCEPT)).or_else(|| Format::of_type(text(CONTENT_TYPE))).unwrap_or_default(),
             opaque_id: headers.get("x-opaque-id").cloned(),
+            if_none_match: headers.get(IF_NONE_MATCH).cloned(),
             ..Self::default()
         }
     }
@@ -155,6 +173,14 @@ impl View {
         self.format = params.text("format").and_then(Format::of_name).unwrap_or(self.format);
         Ok(())
     }
+
+    /// Whether the client says that it has the version of `answer` that its `ETag` names.
+    fn has_cached(&self, answer: &Answer) -> bool {
+        let Some(Ok(cached)) = self.if_none_match.as_ref().map(HeaderValue::to_str) else { return false };
+        let Some((_, tag)) = answer.headers.iter().find(|(name, _)| *name == ETAG) else { return false };
+        let tag = tag.to_str().unwrap_or_default().trim_start_matches("W/");
+        cached.split(',').map(|one| one.trim().trim_start_matches("W/")).any(|one| one == tag || one == "*")
+    }
 }
 
 /// Writes the response.
@@ -169,7 +195,16 @@ pub(crate) async fn response(outcome: Result<Answer>, view: &View) -> Response<F
         // `Retry-After` makes bulk clients back off.
         if matches!(error.status(), 429 | 503) { answer.with_header(http::header::RETRY_AFTER, "1") } else { answer }
     });
+    if view.has_cached(&answer) {
+        let mut response = Response::new(Full::default());
+        *response.status_mut() = StatusCode::NOT_MODIFIED;
+        response.headers_mut().extend(answer.headers);
+        return response;
+    }
+    let is_gzipped = matches!(answer.content, Content::Gzipped(..));
     let (mut bytes, content_type) = match answer.content {
+        Content::Typed(text, content_type) => (text.into_bytes(), content_type),
+        Content::Gzipped(bytes, content_type) => (bytes.to_vec(), content_type),
         Content::Text(text) => (text.into_bytes(), TEXT_TYPE),
         Content::Json(bytes) => json_bytes(bytes, view, failed, view.pretty.unwrap_or(answer.pretty_by_default)),
     };
@@ -182,18 +217,20 @@ pub(crate) async fn response(outcome: Result<Answer>, view: &View) -> Response<F
     if let Some(id) = &view.opaque_id {
         headers.insert("x-opaque-id", id.clone());
     }
-    if view.gzip && bytes.len() > GZIP_FROM_BYTES {
-        match gzip(bytes).await {
-            Ok(smaller) => {
-                bytes = smaller;
-                headers.insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
-            }
+    let sends_gzip = view.gzip && (is_gzipped || bytes.len() > GZIP_FROM_BYTES);
+    if sends_gzip != is_gzipped {
+        let recoded = if sends_gzip { gzip(bytes).await } else { blocking::run(move || decompress(&bytes)).await };
+        match recoded {
+            Ok(recoded) => bytes = recoded,
             Err(error) => {
-                tracing::error!(%error, "a response could not be compressed");
+                tracing::error!(%error, "a response could not be encoded");
                 *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;
                 return response;
             }
         }
+    }
+    if sends_gzip {
+        headers.insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     }
     headers.insert(CONTENT_LENGTH, HeaderValue::from(bytes.len()));
     if !view.head_only {
@@ -229,4 +266,10 @@ fn compress(bytes: &[u8]) -> Result<Vec<u8>> {
     let mut encoder = GzEncoder::new(Vec::with_capacity(bytes.len() / 4), Compression::fast());
     encoder.write_all(bytes)?;
     Ok(encoder.finish()?)
+}
+
+fn decompress(bytes: &[u8]) -> Result<Vec<u8>> {
+    let mut plain = Vec::new();
+    GzDecoder::new(bytes).read_to_end(&mut plain)?;
+    Ok(plain)
 }

@@ -453,7 +453,7 @@ mod tests {
 
     #[test]
     fn a_setting_that_is_not_obeyed_starts_the_node_with_a_warning() {
-        for (key, value) in [("http.cors.enabled", "true"), ("search.nosuch", "1"), ("bootstrap.memory_lock", "true")] {
+        for (key, value) in [("path.logs", "logs"), ("search.nosuch", "1"), ("bootstrap.memory_lock", "true")] {
             let warnings = Config::of([(key, value)]).unwrap().warnings;
             assert!(matches!(&warnings[..], [warning] if warning.contains(key)), "{warnings:?}");
         }

@@ -124,6 +124,7 @@ impl Definition {
     /// Validates a value for this setting.
     pub fn check(&self, key: &str, value: &SettingValue) -> Result<()> {
         self.check_kind(key, value)?;
+        super::origins::check(key, value)?;
         if self.effect == Effect::Refused && !self.is_default(value) {
             return Err(Error::illegal_argument(format!("setting [{key}] supports only its default [{}]. {}", self.default, self.doc)));
         }

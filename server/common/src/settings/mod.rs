@@ -2,6 +2,7 @@
 
 pub mod catalogue;
 mod definition;
+pub mod origins;
 mod typed;
 
 pub use definition::{Definition, Effect, SettingKind, SettingScope, replicas};

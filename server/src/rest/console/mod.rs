@@ -1,8 +1,103 @@
-//! The pages of the console.
+//! Serves the web console, whose source is in `server/web`.
+//!
+//! The page, its files and `/_console/config` need no credentials and hold no data. The page gets all data from the REST API, with an
+//! `Authorization` header that it adds itself: there is no cookie or session that another site could ride on.
 
-use crate::rest::routes::Route;
+mod assets;
+mod cors;
+
+pub(super) use cors::Cors;
+
+use super::respond::Answer;
+use super::routes::Route;
+use super::{App, Call};
+use http::Method;
+use http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, REFERRER_POLICY};
+use serde_json::{Value, json};
+use tandem_common::settings::catalogue::{self, CONSOLE_CLUSTERS, CONSOLE_DEMO_URL};
+use tandem_common::settings::origins::origin_of;
+use tandem_common::settings::{Definition, Effect, SettingKind, SettingScope};
+use tandem_common::{Action, Error, Result};
+use tandem_node::action::Services;
+use tandem_node::action::monitor::nodes;
+
+const PAGE: &str = "/_console";
+const CONFIG: &str = "/_console/config";
+
+/// Only the console's own files load, no string becomes markup or script, and no other page can frame it.
+const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; base-uri 'none'; form-action 'none'; \
+    frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'; connect-src 'self'";
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
-    Vec::new()
+    const READ: &[Method] = &[Method::HEAD, Method::GET];
+    // Routes of this action are served before the node has joined a cluster, which is when an operator needs the console most.
+    let main = Action("cluster:monitor/main");
+    vec![
+        Route::new(READ, PAGE, main, &[], page),
+        Route::new(READ, "/_console/{file}", main, &[], file),
+        Route::new(&[Method::GET], CONFIG, main, &[], config),
+        Route::new(&[Method::GET], "/_console/settings", Action("cluster:monitor/settings"), &[], settings),
+    ]
+}
+
+/// Whether `path` needs no credentials. A prefix would not do: `/_console/_doc/1` is a route of an index.
+pub(super) fn is_open(path: &str) -> bool {
+    path == PAGE || path == CONFIG || path.strip_prefix("/_console/").is_some_and(assets::exists)
+}
+
+/// Returns the origins of `console.clusters`.
+fn listed_origins(services: &Services) -> Vec<String> {
+    CONSOLE_CLUSTERS.get(&services.cluster_settings()).iter().filter_map(|url| origin_of(url)).collect()
+}
+
+fn demo_origin(services: &Services) -> Option<String> {
+    origin_of(&CONSOLE_DEMO_URL.get(&services.settings))
+}
+
+async fn page(app: App, _call: Call) -> Result<Answer> {
+    let origins = listed_origins(&app.services).into_iter().chain(demo_origin(&app.services));
+    let policy = origins.fold(POLICY.to_owned(), |policy, origin| format!("{policy} {origin}"));
+    Ok(assets::page(&policy).with_header(CONTENT_SECURITY_POLICY, &policy).with_header(REFERRER_POLICY, "same-origin"))
+}
+
+async fn file(_app: App, call: Call) -> Result<Answer> {
+    let name = call.value("file");
+    assets::file(name).ok_or_else(|| Error::ResourceNotFound { reason: format!("the console has no file [{name}]") })
+}
+
+/// What the page needs before anybody has signed in. `cluster` tells which URLs belong together, so that a password goes only to the
+/// cluster that it is meant for. The URLs are in the page's policy anyway.
+async fn config(app: App, _call: Call) -> Result<Answer> {
+    let services = &app.services;
+    let cluster = services.cluster.has_joined().then(|| assets::digest(&[nodes::main(services).cluster_uuid.as_bytes()]));
+    let body = json!({
+        "cluster": cluster,
+        "secured": services.authenticator.is_enabled(),
+        "clusters": listed_origins(services),
+        "demo_url": demo_origin(services),
+    });
+    Ok(Answer::ok(&body)?.with_header(CACHE_CONTROL, "no-store"))
+}
+
+/// The definitions of the node and cluster settings that take effect. `_cluster/settings` has their values.
+async fn settings(_app: App, _call: Call) -> Result<Answer> {
+    let obeyed = catalogue::all().filter(|setting| !setting.scope.is_index() && setting.effect == Effect::Obeyed);
+    Answer::ok(&json!({"settings": obeyed.map(definition_json).collect::<Vec<_>>()}))
+}
+
+fn definition_json(setting: &Definition) -> Value {
+    let choices: &[&str] = match setting.kind {
+        SettingKind::Bool => &["true", "false"],
+        SettingKind::OneOf(words) => words,
+        _ => &[],
+    };
+    json!({
+        "key": setting.key,
+        "default": setting.default,
+        "dynamic": setting.scope == SettingScope::ClusterDynamic,
+        "list": setting.kind == SettingKind::List,
+        "choices": choices,
+        "description": setting.doc,
+    })
 }

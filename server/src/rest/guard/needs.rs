@@ -62,9 +62,9 @@ pub(super) struct Needs {
     pub(super) reach: Reach,
 }
 
-/// Whether a route is open, or belongs to the security API, whose handlers have their own rules and refusals.
+/// Whether a route is open, is the console's and for every user, or belongs to the security API, whose handlers have their own rules.
 pub(super) fn checks_itself(path: &str, action: &str) -> bool {
-    path.starts_with("/_health/") || action.starts_with("security:")
+    path.starts_with("/_health/") || action.starts_with("security:") || action.starts_with("console:")
 }
 
 impl Needs {

@@ -58,6 +58,7 @@ impl Door<'_> {
         self.head.method == Method::OPTIONS
             || matches!(self.path, "/_health/live" | "/_health/ready")
             || matches!(below_security(self.path), Some("health" | "whoami"))
+            || crate::rest::console::is_open(self.path)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Dynamic cluster settings, other than those of allocation and replication.
 
 use super::int;
-use crate::settings::SettingKind::{Bool, Bytes, Memory, OneOf, Text, Time};
+use crate::settings::SettingKind::{Bool, Bytes, List, Memory, OneOf, Text, Time};
 use std::time::Duration;
 
 settings! {
@@ -62,6 +62,8 @@ settings! {
     SCRIPT_MAX_BYTES: usize = "script.max_size_in_bytes", "65535", int(0);
     /// The recovery bandwidth of a node. Unlimited until it is set.
     RECOVERY_BYTES_PER_SECOND: i64 = "indices.recovery.max_bytes_per_sec", "40mb", Bytes;
+    /// URLs of nodes, of this cluster and of others, that the console may call, and whose consoles may call this cluster.
+    CONSOLE_CLUSTERS: Vec<String> = "console.clusters", "", List;
     /// Free for users: stored and returned.
     USER_METADATA: String = "cluster.metadata.*", "", Text;
 }

@@ -28,6 +28,20 @@ settings! {
     MAX_CONTENT_LENGTH: i64 = "http.max_content_length", "100mb", Bytes;
     /// The largest size of a request line with its headers.
     MAX_HEADER_SIZE: i64 = "http.max_header_size", "16kb", Bytes;
+    /// Answers cross-origin requests from http.cors.allow-origin, and refuses those from other origins.
+    CORS_ENABLED: bool = "http.cors.enabled", "false", Bool;
+    /// The origins whose pages may call the REST API: a list, a regular expression between slashes, or an asterisk for all.
+    CORS_ALLOW_ORIGIN: String = "http.cors.allow-origin", "", Text;
+    /// The methods that pages of those origins may use.
+    CORS_ALLOW_METHODS: String = "http.cors.allow-methods", "OPTIONS,HEAD,GET,POST,PUT,DELETE", Text;
+    /// The headers that pages of those origins may send.
+    CORS_ALLOW_HEADERS: String = "http.cors.allow-headers", "X-Requested-With,Content-Type,Content-Length", Text;
+    /// Whether pages of those origins may use the cookies, passwords and certificates that the browser keeps.
+    CORS_ALLOW_CREDENTIALS: bool = "http.cors.allow-credentials", "false", Bool;
+    /// For how many seconds a browser may cache the response to a preflight request.
+    CORS_MAX_AGE: i64 = "http.cors.max-age", "1728000", int(-1);
+    /// The control endpoint of `tandem demo`, which sets this. The console then has buttons that add documents and stop clusters.
+    CONSOLE_DEMO_URL: String = "console.demo_url", "", Text;
     /// The bind address of the transport port, if other than network.host.
     TRANSPORT_HOST: String = "transport.host", "", Text;
     /// The port for other nodes and clusters: a number, a range (the first free port), or 0 for any.

@@ -23,10 +23,6 @@ not_obeyed! {
     "Logs go to standard error." {
         Node: "path.logs", "", Text;
     }
-    "No CORS headers are sent." {
-        Node: "http.cors.allow-origin", "", Text;
-        Node: "http.cors.enabled", "false", Bool;
-    }
     "Memory is not locked." {
         Node: "bootstrap.memory_lock", "false", Bool;
     }

@@ -1,0 +1,33 @@
+// Numbers, sizes and times as people read them. An unknown value is a dash.
+
+const UNKNOWN = "–";
+const known = (format) => (value) => (value == null || !Number.isFinite(Number(value)) ? UNKNOWN : format(Number(value)));
+const short = (value) => String(value < 10 ? Math.round(value * 10) / 10 : Math.round(value));
+
+/** 1234567 is "1,234,567". */
+export const count = known((value) => value.toLocaleString("en-US"));
+
+/** 1536 is "1.5 KiB". */
+export const bytes = known((value) => {
+  const power = Math.min(5, Math.floor(Math.log2(Math.max(1, value)) / 10));
+  return `${short(value / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}`;
+});
+
+/** 0.25 is "0.3 s", 200 is "3 min 20 s". */
+export const seconds = known((value) => {
+  if (value < 59.5) return `${short(value)} s`;
+  const whole = Math.round(value);
+  const two = (large, largeUnit, small, smallUnit) =>
+    `${Math.floor(large)} ${largeUnit}${small >= 1 ? ` ${Math.floor(small)} ${smallUnit}` : ""}`;
+  if (whole < 3600) return two(whole / 60, "min", whole % 60, "s");
+  if (whole < 86_400) return two(whole / 3600, "h", (whole % 3600) / 60, "min");
+  return two(whole / 86_400, "d", (whole % 86_400) / 3600, "h");
+});
+
+/** The local time of day of a moment in epoch milliseconds. */
+export const clock = known((millis) => new Date(millis).toLocaleTimeString("en-GB"));
+
+/** plural(2, "index", "indices") is "2 indices". */
+export function plural(value, one, many = `${one}s`) {
+  return `${count(value)} ${Number(value) === 1 ? one : many}`;
+}

@@ -1,0 +1,18 @@
+// The entry point: finds the clusters and renders the shell.
+
+import "./styles/tokens.css";
+import "./styles/base.css";
+import "./styles/components.css";
+import { render } from "preact";
+import cluster from "./cluster/page.jsx";
+import devtools from "./devtools/page.jsx";
+import replication from "./replication/page.jsx";
+import search from "./search/page.jsx";
+import { App } from "./shell/app.jsx";
+import { Fleet } from "./shell/fleet.js";
+import { followTheme } from "./shell/theme.js";
+
+followTheme();
+const fleet = new Fleet(location.origin);
+fleet.start();
+render(<App fleet={fleet} pages={[replication, cluster, search, devtools]} />, document.getElementById("app"));

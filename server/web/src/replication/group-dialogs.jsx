@@ -1,0 +1,3 @@
+export function GroupPromoteDialog() {
+  return null;
+}

@@ -1,0 +1,98 @@
+// Polls what each cluster says about replication. Every request has its own loop, so a cluster that hangs delays nothing else.
+
+import { Observable, repeat } from "../lib/live.js";
+import { History } from "./history.js";
+import { API, overview } from "./model.js";
+
+const TICK_MILLIS = 1000;
+/** The name of each answer, its target, and the milliseconds between two requests. */
+const SOURCES = [
+  ["status", `${API}/_status`, 1000],
+  ["groups", `${API}/_group/_status`, 1000],
+  ["remotes", "/_remote/info", 2000],
+  ["indices", "/_resolve/index/*?expand_wildcards=all", 3000],
+  ["leases", `${API}/_followers?filter_path=-indices.*.shards`, 3000],
+  ["rules", `${API}/_autofollow`, 3000],
+  ["ruleStats", `${API}/autofollow_stats`, 3000],
+  ["nodes", "/_nodes/transport?filter_path=nodes.*.name,nodes.*.transport_address", 10_000],
+];
+
+export class Monitor extends Observable {
+  history = new History();
+  /** For each cluster: the last good `answers`, and `errors` and `times` by the same names. */
+  #views = new WeakMap();
+
+  constructor(fleet) {
+    super();
+    this.fleet = fleet;
+  }
+
+  /** Returns the state of replication, as `overview` describes it. */
+  read(memory = []) {
+    return overview(
+      this.fleet.clusters.map((cluster) => ({ cluster, ...this.#viewOf(cluster) })),
+      memory,
+    );
+  }
+
+  /** Polls until `signal` aborts. */
+  run(signal) {
+    const polled = new WeakSet();
+    const startNew = () => {
+      for (const cluster of this.fleet.clusters.filter((cluster) => cluster.state === "up" && !polled.has(cluster))) {
+        polled.add(cluster);
+        for (const source of SOURCES) repeat(source[2], () => this.#load(cluster, source), signal);
+      }
+    };
+    startNew();
+    this.fleet.listeners.add(startNew);
+    signal.addEventListener("abort", () => this.fleet.listeners.delete(startNew));
+    const tick = () => {
+      this.history.record(Date.now(), this.read());
+      this.changed();
+    };
+    repeat(TICK_MILLIS, tick, signal);
+  }
+
+  /** Asks everything now, because something was changed. */
+  refresh() {
+    return Promise.all(this.fleet.clusters.flatMap((cluster) => SOURCES.map((source) => this.#load(cluster, source))));
+  }
+
+  #viewOf(cluster) {
+    if (!this.#views.has(cluster) || cluster.state === "locked")
+      this.#views.set(cluster, { answers: {}, errors: {}, times: {}, rates: {} });
+    return this.#views.get(cluster);
+  }
+
+  async #load(cluster, [name, target]) {
+    const view = this.#viewOf(cluster);
+    if (cluster.state !== "up") {
+      view.errors[name] = new Error(`${cluster.title} does not answer`);
+      return;
+    }
+    const asked = performance.now();
+    const { answer, error } = await cluster.get(target, { timeout: 15_000 }).then(
+      (answer) => ({ answer }),
+      (error) => ({ error }),
+    );
+    // A later request has overtaken this one.
+    if (view.times[name] > asked) return;
+    if (name === "status" && answer) view.rates = ratesOf(view.answers.status, answer, asked - view.times.status);
+    view.times[name] = asked;
+    view.errors[name] = error;
+    if (answer) view.answers[name] = answer;
+    this.changed();
+  }
+}
+
+/** Returns how many operations each follower has applied per second between two answers of `_status`. */
+function ratesOf(before, now, millis) {
+  const rates = Object.create(null);
+  for (const [index, { syncing_details: details }] of Object.entries(now.indices)) {
+    const earlier = before?.indices[index]?.syncing_details;
+    if (!details || !earlier) continue;
+    rates[index] = (Math.max(0, details.follower_checkpoint - earlier.follower_checkpoint) * 1000) / Math.max(millis, 500);
+  }
+  return rates;
+}

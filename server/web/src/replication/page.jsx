@@ -1,0 +1,109 @@
+// The Replication page: all clusters at once, what is wrong first, and what to press next.
+
+import "./replication.css";
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
+import { useKeys, useStored } from "../lib/hooks.js";
+import { useObserved } from "../lib/live.js";
+import { Button, Icon } from "../ui/index.js";
+import { Curves } from "./curves.jsx";
+import { Demo } from "./demo.jsx";
+import { FailbackDialog, PromoteDialog } from "./failover.jsx";
+import { Followers } from "./followers.jsx";
+import { GroupPromoteDialog } from "./group-dialogs.jsx";
+import { Groups } from "./groups.jsx";
+import { headline, pairKey, remembered } from "./model.js";
+import { Monitor } from "./monitor.js";
+import { FollowDialog, RuleDialog } from "./setup.jsx";
+import { Topology } from "./topology.jsx";
+import { Connections, Rules, Splits } from "./wiring.jsx";
+
+/** Outlives the page, so that the curves are still there after a look at another one. */
+let monitor;
+
+function Page({ fleet, onAddCluster }) {
+  monitor ??= new Monitor(fleet);
+  useObserved(monitor);
+  useEffect(() => {
+    const shown = new AbortController();
+    monitor.run(shown.signal);
+    return () => shown.abort();
+  }, []);
+  const [memory, setMemory] = useStored("pairs", []);
+  const model = monitor.read(memory);
+  useLayoutEffect(() => {
+    const updated = remembered(memory, model.followers);
+    if (JSON.stringify(updated) !== JSON.stringify(memory)) setMemory(updated);
+  });
+  const dismiss = (split) => {
+    const dismissed = { ...split, site: split.site.id, leader: split.leader.id, isDismissed: true };
+    setMemory([dismissed, ...memory.filter((pair) => pairKey(pair) !== pairKey(split))]);
+  };
+
+  const [dialog, setDialog] = useState();
+  const open = (Dialog, props) => setDialog({ Dialog, props });
+  const shared = { model, fleet, open, history: monitor.history, onChanged: () => monitor.refresh() };
+  const news = headline(model);
+  const promote = (link) => {
+    const group =
+      link?.followers.every(({ group }) => group) &&
+      model.groups.find(({ site, name }) => site === link.site && name === link.followers[0].group);
+    if (link) open(group ? GroupPromoteDialog : PromoteDialog, { link, group });
+  };
+  const failBack = () => news.splits && open(FailbackDialog, { splits: news.splits });
+  useKeys({ f: () => open(FollowDialog), r: () => open(RuleDialog), p: () => promote(news.link ?? model.links[0]), b: failBack });
+
+  return (
+    <div class="replication">
+      <section class={`headline ${news.tone}`} aria-label="Summary">
+        <span class="sign">
+          <Icon name={{ ok: "check", info: "clock" }[news.tone] ?? "alert"} />
+        </span>
+        <div class="grow">
+          <h2 aria-live="polite">{news.title}</h2>
+          <p>{news.text}</p>
+        </div>
+        {news.link && (
+          <Button kind="danger" onClick={() => promote(news.link)}>
+            Promote {news.link.site.name}…
+          </Button>
+        )}
+        {news.splits && (
+          <Button kind="primary" onClick={failBack}>
+            Fail back to {news.splits[0].leader.name}…
+          </Button>
+        )}
+        {news.tone === "ok" && model.links.length === 1 && <Button onClick={() => promote(model.links[0])}>Switch over…</Button>}
+      </section>
+      <Topology {...shared} onAddCluster={onAddCluster} />
+      {fleet.config.demo_url && <Demo url={fleet.config.demo_url} model={model} />}
+      {model.links.length > 0 && (
+        <Curves
+          history={monitor.history}
+          lines={model.links.map(({ key, leader, site }) => ({ key, name: `${leader.name} → ${site.name}` }))}
+        />
+      )}
+      <Splits {...shared} onDismiss={dismiss} />
+      <Groups {...shared} />
+      <Followers {...shared} />
+      <div class="halves">
+        <Rules {...shared} />
+        <Connections {...shared} />
+      </div>
+      {dialog && <dialog.Dialog {...shared} {...dialog.props} onClose={() => setDialog(undefined)} />}
+    </div>
+  );
+}
+
+export default {
+  id: "replication",
+  title: "Replication",
+  showsAllClusters: true,
+  Page,
+  keys: [
+    ["f", "Follow indices"],
+    ["r", "Add a rule"],
+    ["p", "Plan a promotion"],
+    ["b", "Plan a failback"],
+    ["/", "Filter a long list of followers"],
+  ],
+};

@@ -1,0 +1,143 @@
+// The frame around all pages: navigation, the choice of a cluster, signing in, and the keys that work everywhere.
+//
+// A page is `{id, title, Page, keys, fill, showsAllClusters}`. `Page` gets the chosen `cluster`, the route's `params` and the `fleet`.
+
+import "./shell.css";
+import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useKeys } from "../lib/hooks.js";
+import { useObserved } from "../lib/live.js";
+import { href, navigate, useRoute } from "../lib/router.js";
+import { Button, Empty, ErrorNote, Icon, Note, Toasts } from "../ui/index.js";
+import { ClustersDialog } from "./clusters-dialog.jsx";
+import { conditionOf } from "./fleet.js";
+import { Help } from "./help.jsx";
+import { SignInPanel } from "./sign-in.jsx";
+import { toggleTheme } from "./theme.js";
+
+const ICONS = { replication: "replicate", cluster: "grid", search: "search", console: "terminal" };
+
+export function App({ fleet, pages }) {
+  useObserved(fleet);
+  const { page: id, params } = useRoute();
+  const page = pages.find((page) => page.id === id) ?? pages[0];
+  const cluster = page.showsAllClusters ? fleet.home : fleet.find(params.cluster);
+  const clusters = fleet.clusters.toSorted((a, b) => a.title.localeCompare(b.title));
+  const [dialog, setDialog] = useState(params.clusters ? "clusters" : null);
+  const main = useRef();
+
+  const linkTo = (other) => href(page.showsAllClusters ? "cluster" : page.id, { view: params.view, cluster: fleet.keyOf(other) });
+  const go = (to) => {
+    location.hash = to;
+    main.current.focus({ preventScroll: true });
+  };
+  useKeys({
+    ...Object.fromEntries(pages.map((page, i) => [i + 1, () => go(href(page.id))])),
+    c: () => go(linkTo(clusters[(clusters.indexOf(cluster) + 1) % clusters.length])),
+    t: toggleTheme,
+    "?": () => setDialog("help"),
+  });
+  useLayoutEffect(() => {
+    document.title = [page.title, !page.showsAllClusters && cluster?.name, "Tandem"].filter(Boolean).join(" · ");
+  });
+  const closeClusters = () => {
+    setDialog(null);
+    if (params.clusters) navigate(page.id, {}, { replace: true });
+  };
+
+  return (
+    <>
+      <header class="top">
+        <Button class="skip" onClick={() => main.current.focus()}>
+          Skip to the page
+        </Button>
+        <span class="brand">
+          <svg viewBox="0 0 32 20" aria-hidden="true">
+            <circle cx="11" cy="10" r="8" />
+            <circle cx="21" cy="10" r="8" />
+          </svg>
+          <span>Tandem</span>
+        </span>
+        <nav class="pages" aria-label="Pages">
+          {pages.map((other, i) => (
+            <a key={other.id} href={href(other.id)} aria-current={other === page ? "page" : undefined} aria-keyshortcuts={`${i + 1}`}>
+              <Icon name={ICONS[other.id]} />
+              {other.title}
+            </a>
+          ))}
+        </nav>
+        <nav class="chooser" aria-label="Clusters">
+          {clusters.map((other) => (
+            <a
+              key={other.id}
+              href={linkTo(other)}
+              aria-current={other === cluster && !page.showsAllClusters}
+              title={conditionOf(other).word}
+            >
+              <span class={`dot ${conditionOf(other).tone}`} />
+              {other.title}
+              <span class="sr-only">, {conditionOf(other).word}</span>
+            </a>
+          ))}
+        </nav>
+        <div class="tools">
+          <Button kind="quiet" icon="plus" label="Add a cluster" onClick={() => setDialog("clusters")} />
+          {cluster?.user && <Account fleet={fleet} user={cluster.user} />}
+          <Button kind="quiet" icon="moon" label="Switch between light and dark" onClick={toggleTheme} />
+          <Button kind="quiet" icon="help" label="Keyboard shortcuts" class="wide-only" onClick={() => setDialog("help")} />
+        </div>
+      </header>
+      <main ref={main} tabIndex={-1} class={page.fill ? "fill" : ""}>
+        <h1 class="sr-only">{page.title}</h1>
+        <Content key={`${page.id} ${cluster?.id}`} {...{ page, cluster, params, fleet }} onAddCluster={() => setDialog("clusters")} />
+        {dialog === "help" && <Help pages={pages} page={page} onClose={() => setDialog(null)} />}
+        {dialog === "clusters" && cluster?.state === "up" && (
+          <ClustersDialog cluster={cluster} offered={params.clusters} onClose={closeClusters} />
+        )}
+      </main>
+      <Toasts />
+    </>
+  );
+}
+
+function Account({ fleet, user }) {
+  const signOut = () => {
+    for (const cluster of fleet.clusters) if (cluster.secured) cluster.signOut();
+  };
+  return (
+    <Button kind="quiet" icon="lock" label={`Sign out ${user}`} onClick={signOut}>
+      <span class="wide-only">{user}</span>
+    </Button>
+  );
+}
+
+function Content({ page, cluster, params, fleet, onAddCluster }) {
+  const [error, retry] = useErrorBoundary((error) => reportError(error));
+  if (error) {
+    return (
+      <Empty title="This page has failed">
+        <ErrorNote error={error} />
+        <Button onClick={retry}>Try again</Button>
+      </Empty>
+    );
+  }
+  if (!cluster) {
+    return (
+      <Empty title={`Looking for the cluster ${params.cluster}`}>
+        <a href={href(page.id, { cluster: "" })}>Go to {fleet.home.title}</a>
+      </Empty>
+    );
+  }
+  if (cluster.state === "locked") return <SignInPanel cluster={cluster} />;
+  if (cluster.state === "connecting") return <Empty title="Connecting…" />;
+  return (
+    <>
+      {cluster.state === "down" && !page.showsAllClusters && (
+        <Note tone="bad" role="alert">
+          <strong>{cluster.title} does not answer.</strong> This is what it said last. The console keeps trying{" "}
+          {cluster.urls.toSorted().join(", ")}.
+        </Note>
+      )}
+      <page.Page {...{ cluster, params, fleet, onAddCluster }} />
+    </>
+  );
+}
