@@ -30,7 +30,14 @@ export function overview(views, memory) {
     .sort((a, b) => a.index.localeCompare(b.index) || a.site.name.localeCompare(b.site.name));
   sites.sort((a, b) => a.name.localeCompare(b.name));
   const links = gather(followers, (follower) => `${follower.leader.id}>${follower.site.id}`).map(linkOf);
-  return { sites, connections, groups, followers, links, splits: splitsOf(sites, followers, groups, memory) };
+  return {
+    sites,
+    connections,
+    groups,
+    followers,
+    links,
+    splits: [...splitsOf(sites, followers, groups, memory), ...groupSplitsOf(groups)],
+  };
 }
 
 /** Returns lists of the things that have the same key. */
@@ -82,13 +89,29 @@ export function leasesOf(site) {
 }
 
 function groupsOf(sites, site) {
-  return Object.entries(site.answers.groups?.groups ?? {}).map(([name, raw]) => ({
+  return (site.answers.groups ?? []).map(({ name, role, peer, definition, indices, promotions, paused, status }) => ({
     key: `${site.id}/_group/${name}`,
     name,
     site,
-    raw,
-    peer: raw.leader_alias ? resolve(sites, site, raw.leader_alias) : undefined,
+    peer: resolve(sites, site, definition.leader_alias ?? peer.cluster_name),
+    isFollowed: role === "follower",
+    isPaused: paused,
+    definition,
+    indices,
+    promotions,
+    status: site.isLive ? status : undefined,
   }));
+}
+
+/** Returns the groups that were promoted, and that their former leader does not follow yet. */
+function groupSplitsOf(groups) {
+  return groups
+    .filter(({ name, site, peer, isFollowed, promotions }) => {
+      const there = groups.find((other) => other.site === peer && other.name === name);
+      const followsBack = there?.isFollowed && there.promotions >= promotions;
+      return site.isLive && !isFollowed && !followsBack && promotions > (there?.promotions ?? 0);
+    })
+    .map((group) => ({ group, site: group.site, leader: group.peer, index: group.name, leaderIndex: group.name }));
 }
 
 function followerOf(sites, site, index, raw) {
@@ -123,6 +146,8 @@ function stateOf({ site, raw, lag, isCutOff, isCopying }) {
     return { tone: "info", word, detail: failure ?? left, percent: raw.bootstrap_details?.bytes_percent };
   }
   if (isCutOff) return { tone: "bad", word: "Leader lost", detail: failure };
+  if (raw.tandem?.synchronous?.state === "alone")
+    return { tone: "warn", word: "Not in sync", detail: "The leader acknowledges writes without it." };
   if (raw.status !== "SYNCING") return { tone: "info", word: "Starting" };
   if (lag?.seconds > BEHIND_SECONDS) return { tone: "warn", word: "Behind", detail: failure };
   return { tone: "ok", word: "Following" };
@@ -178,7 +203,7 @@ function splitsOf(sites, followers, groups, memory) {
   const recalled = memory.map((pair) => ({ ...pair, site: byId(pair.site), leader: byId(pair.leader) }));
   const pairs = new Map([...leased, ...recalled].filter(({ site, leader }) => site && leader).map((pair) => [pairKey(pair), pair]));
   const taken = new Set(followers.map(({ key }) => key));
-  for (const { site, raw } of groups) for (const index of Object.keys(raw.indices ?? {})) taken.add(`${site.id}/${index}`);
+  for (const { site, indices } of groups) for (const index of indices) taken.add(`${site.id}/${index}`);
   return [...pairs.values()].filter(({ site, index, leader, leaderIndex, isDismissed }) => {
     const bothExist = site.indices.has(index) && (!leader.isLive || leader.indices.has(leaderIndex));
     return !isDismissed && site.isLive && bothExist && !taken.has(`${site.id}/${index}`) && !taken.has(`${leader.id}/${leaderIndex}`);
@@ -186,7 +211,7 @@ function splitsOf(sites, followers, groups, memory) {
 }
 
 /** Returns the one thing to say first: `{tone, title, text}`, with the `link` to promote or the `splits` to fail back, if that is next. */
-export function headline({ sites, followers, links, splits }) {
+export function headline({ sites, groups, followers, links, splits }) {
   const indices = (list) => plural(list.length, "index", "indices");
   const lost = links.find((link) => link.site.isLive && link.followers.some((follower) => follower.isCutOff && follower.isRunning));
   if (lost) {
@@ -197,15 +222,24 @@ export function headline({ sites, followers, links, splits }) {
         : `${site.name} answers searches on ${indices(lost.followers)}, and takes no writes. Wait, or promote if ${leader.name} is lost.`;
     return { tone: "bad", title: `${site.name} cannot reach ${leader.name}`, text, link: lost };
   }
+  const stalled = groups.find(({ status }) => status?.tandem.lead?.state === "no_quorum");
+  if (stalled) {
+    const text = "It reaches neither the other cluster nor a witness, so it cannot renew its lease.";
+    return { tone: "bad", title: `${stalled.site.name} takes no writes to the group ${stalled.name}`, text };
+  }
   if (splits.length) {
-    const some = gather(splits, ({ site, leader }) => `${leader.id}>${site.id}`)[0];
-    const [{ site, leader }] = some;
+    const some = gather(splits, ({ site, leader, group }) => group?.key ?? `${leader.id}>${site.id}`)[0];
+    const [{ site, leader, group }] = some;
+    const what = group ? `the group ${group.name}` : some.length === 1 ? some[0].index : indices(some);
     if (!leader.isLive) {
       const text = `Point the writers at ${site.name}. When ${leader.name} is back, fail back before any writer reaches it.`;
-      return { tone: "warn", title: `${site.name} has taken over ${indices(some)}`, text };
+      return { tone: "warn", title: `${site.name} has taken over ${what}`, text };
+    }
+    if (group?.definition.failover?.rejoin) {
+      return { tone: "info", title: `${site.name} has taken over ${what}`, text: `${leader.name} is back, and follows it by itself.` };
     }
     const text = `Nothing replicates between them. Failing back brings ${leader.name} up to date with what ${site.name} has taken.`;
-    return { tone: "warn", title: `Both ${leader.name} and ${site.name} take writes to ${indices(some)}`, text, splits: some };
+    return { tone: "warn", title: `Both ${leader.name} and ${site.name} take writes to ${what}`, text, splits: some };
   }
   const down = sites.find(({ cluster }) => cluster?.state === "down");
   if (down)

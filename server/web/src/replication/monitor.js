@@ -1,14 +1,16 @@
 // Polls what each cluster says about replication. Every request has its own loop, so a cluster that hangs delays nothing else.
 
+import { path } from "../lib/api.js";
 import { Observable, repeat } from "../lib/live.js";
 import { History } from "./history.js";
 import { API, overview } from "./model.js";
 
 const TICK_MILLIS = 1000;
-/** The name of each answer, its target, and the milliseconds between two requests. */
+const PATIENCE = { timeout: 15_000 };
+/** The name of each answer, its target or the function that loads it, and the milliseconds between two requests. */
 const SOURCES = [
   ["status", `${API}/_status`, 1000],
-  ["groups", `${API}/_group/_status`, 1000],
+  ["groups", loadGroups, 1500],
   ["remotes", "/_remote/info", 2000],
   ["indices", "/_resolve/index/*?expand_wildcards=all", 3000],
   ["leases", `${API}/_followers?filter_path=-indices.*.shards`, 3000],
@@ -72,7 +74,7 @@ export class Monitor extends Observable {
       return;
     }
     const asked = performance.now();
-    const { answer, error } = await cluster.get(target, { timeout: 15_000 }).then(
+    const { answer, error } = await (typeof target === "string" ? cluster.get(target, PATIENCE) : target(cluster)).then(
       (answer) => ({ answer }),
       (error) => ({ error }),
     );
@@ -84,6 +86,13 @@ export class Monitor extends Observable {
     if (answer) view.answers[name] = answer;
     this.changed();
   }
+}
+
+/** Returns each group's definition with its `status`. */
+async function loadGroups(cluster) {
+  const { groups } = await cluster.get(`${API}/_group`, PATIENCE);
+  const statusOf = ({ name }) => cluster.get(API + path`/_group/${name}/_status`, PATIENCE);
+  return Promise.all(groups.map(async (group) => ({ ...group, status: await statusOf(group).catch(() => undefined) })));
 }
 
 /** Returns how many operations each follower has applied per second between two answers of `_status`. */

@@ -9,7 +9,7 @@ import { Curves } from "./curves.jsx";
 import { Demo } from "./demo.jsx";
 import { FailbackDialog, PromoteDialog } from "./failover.jsx";
 import { Followers } from "./followers.jsx";
-import { GroupPromoteDialog } from "./group-dialogs.jsx";
+import { GroupFailbackDialog, GroupPromoteDialog } from "./group-dialogs.jsx";
 import { Groups } from "./groups.jsx";
 import { headline, pairKey, remembered } from "./model.js";
 import { Monitor } from "./monitor.js";
@@ -49,8 +49,13 @@ function Page({ fleet, onAddCluster }) {
       model.groups.find(({ site, name }) => site === link.site && name === link.followers[0].group);
     if (link) open(group ? GroupPromoteDialog : PromoteDialog, { link, group });
   };
-  const failBack = () => news.splits && open(FailbackDialog, { splits: news.splits });
-  useKeys({ f: () => open(FollowDialog), r: () => open(RuleDialog), p: () => promote(news.link ?? model.links[0]), b: failBack });
+  const failBack = (splits) => splits && open(splits[0].group ? GroupFailbackDialog : FailbackDialog, { splits });
+  useKeys({
+    f: () => open(FollowDialog),
+    r: () => open(RuleDialog),
+    p: () => promote(news.link ?? model.links[0]),
+    b: () => failBack(news.splits),
+  });
 
   return (
     <div class="replication">
@@ -68,7 +73,7 @@ function Page({ fleet, onAddCluster }) {
           </Button>
         )}
         {news.splits && (
-          <Button kind="primary" onClick={failBack}>
+          <Button kind="primary" onClick={() => failBack(news.splits)}>
             Fail back to {news.splits[0].leader.name}…
           </Button>
         )}
@@ -82,7 +87,7 @@ function Page({ fleet, onAddCluster }) {
           lines={model.links.map(({ key, leader, site }) => ({ key, name: `${leader.name} → ${site.name}` }))}
         />
       )}
-      <Splits {...shared} onDismiss={dismiss} />
+      <Splits {...shared} onFailBack={failBack} onDismiss={dismiss} />
       <Groups {...shared} />
       <Followers {...shared} />
       <div class="halves">

@@ -93,7 +93,7 @@ function SiteCard({ site, model, fleet, open, onAddCluster }) {
   const { tone, word } = cluster ? conditionOf(cluster) : seen;
   const led = new Set([
     ...model.followers.filter(({ leader }) => leader === site).map(({ leaderIndex }) => leaderIndex),
-    ...model.splits.filter((split) => split.site === site).map(({ index }) => index),
+    ...model.splits.filter((split) => split.site === site).flatMap(({ index, group }) => group?.indices ?? index),
   ]);
   const followed = model.followers.filter((follower) => follower.site === site);
   const role = [led.size > 0 && "Leader", followed.length > 0 && "Follower"].filter(Boolean).join(" and ");

@@ -3,35 +3,31 @@
 import { plural } from "../lib/format.js";
 import { useAction } from "../lib/hooks.js";
 import { Badge, Button, Empty, ErrorNote, Panel } from "../ui/index.js";
-import { FailbackDialog } from "./failover.jsx";
 import { API, pairKey } from "./model.js";
 import { ConfirmDialog, ConnectDialog, RuleDialog } from "./setup.jsx";
 
 const connectionSettings = (alias) => ({ [`cluster.remote.${alias}.*`]: null });
 
-export function Splits({ model, open, onDismiss }) {
+export function Splits({ model, onFailBack, onDismiss }) {
   if (!model.splits.length) return null;
   return (
     <Panel title="Promoted or stopped">
       <ul class="entries">
         {model.splits.map((split) => (
-          <li key={pairKey(split)}>
+          <li key={split.group?.key ?? pairKey(split)}>
             <div class="grow">
-              <strong>{split.index}</strong> <Badge tone="warn">not replicated</Badge>
+              <strong>{split.group ? `group ${split.index}` : split.index}</strong> <Badge tone="warn">not replicated</Badge>
               <small class="below">
                 takes writes in {split.site.name};{" "}
                 {split.leader.isLive ? `so does ${split.leaderIndex} in ${split.leader.name}` : `${split.leader.name} is away`}
               </small>
             </div>
-            <Button
-              small
-              aria-label={`Fail back ${split.index}`}
-              disabled={!split.leader.isLive}
-              onClick={() => open(FailbackDialog, { splits: [split] })}
-            >
+            <Button small aria-label={`Fail back ${split.index}`} disabled={!split.leader.isLive} onClick={() => onFailBack([split])}>
               Fail back…
             </Button>
-            <Button small kind="quiet" icon="close" label={`Leave ${split.index} as it is`} onClick={() => onDismiss(split)} />
+            {!split.group && (
+              <Button small kind="quiet" icon="close" label={`Leave ${split.index} as it is`} onClick={() => onDismiss(split)} />
+            )}
           </li>
         ))}
       </ul>

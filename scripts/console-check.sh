@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# Checks the web console: that server/web/dist is what its sources build, the lints, the unit tests, and the browser tests.
+#
+#   scripts/console-check.sh [BINARY]
+#
+# Needs Node 20 with npm and its registry, and Chromium; it says what it skips without them. The browser tests run against `tandem demo`.
+#   CHROMIUM=FILE         the browser, if it is not on the PATH
+#   CONSOLE_SHOTS=FOLDER  keeps screenshots there
+#   CONSOLE_PORT=PORT     the first port of the demos, which otherwise take free ones
+set -euo pipefail
+[[ ${1:-} == -* ]] || tandem=${1:+$(realpath "$1")}
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/lib.sh
+[[ -v tandem ]] || usage scripts/console-check.sh
+
+skip() {
+  echo "console-check: SKIPPED $*"
+  exit 0
+}
+
+if ! command -v npm >/dev/null || ! node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' 2>/dev/null; then
+  skip "everything: Node 20 or newer with npm is not installed"
+fi
+cd server/web
+if [[ ! node_modules/.package-lock.json -nt package-lock.json ]]; then
+  if ! installed=$(npm ci --ignore-scripts --prefer-offline --fetch-retries=1 2>&1); then
+    if grep -Eq 'ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT' <<<"$installed"; then skip "everything: npm's registry does not answer"; fi
+    die "npm ci failed: $installed"
+  fi
+fi
+node build.js --check
+npm run --silent lint
+node --test --test-reporter=dot test/*.unit.js
+
+CHROMIUM=${CHROMIUM:-$(command -v chromium || command -v chromium-browser || command -v google-chrome || true)}
+[[ -n $CHROMIUM ]] || skip "the browser tests: Chromium is not installed"
+[[ -n $tandem ]] || tandem=$(cargo_binary build)
+export CHROMIUM CONSOLE_BINARY=$tandem
+
+folder=$(mktemp -d)
+finish() {
+  for data in "$folder"/*/; do
+    [[ ! -d $data ]] || "$tandem" demo --stop --data "$data" >/dev/null || true
+  done
+  rm -rf "$folder"
+}
+trap finish EXIT
+
+# lane NUMBER FILE...: runs test files one after the other, against a demo of their own.
+lane() {
+  local state port=()
+  [[ -z ${CONSOLE_PORT:-} ]] || port=(--port $((CONSOLE_PORT + 10 * $1)))
+  state=$("$tandem" demo --background --json --no-browser --data "$folder/$1" "${port[@]}") || return
+  CONSOLE_DEMO=$(node -p 'JSON.parse(process.argv[1]).control' "$state") \
+    CONSOLE_URL=$(node -p 'JSON.parse(process.argv[1]).clusters[0].nodes[0].url' "$state") \
+    node --test --test-concurrency=1 --test-reporter=spec "${@:2}"
+}
+
+# The tests that kill whole clusters mostly wait, so they run beside the others.
+others=()
+for file in test/*.browser.js; do
+  [[ $file == test/failover.* || $file == test/secured.* ]] || others+=("$file")
+done
+lane 1 test/failover.browser.js test/secured.browser.js >"$folder/log" 2>&1 &
+beside=$!
+failed=
+lane 0 "${others[@]}" || failed=yes
+wait "$beside" || failed=yes
+cat "$folder/log"
+[[ -z $failed ]] || die "browser tests have failed, see above"
+echo "console-check: all is well"

@@ -1,0 +1,126 @@
+// What the Replication and Cluster pages conclude from the clusters' answers.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { settingsOf } from "../src/cluster/catalogue.js";
+import { columnsOf, hotThreadsOf, NOWHERE, rowsOf } from "../src/cluster/layout.js";
+import { bytes, seconds } from "../src/lib/format.js";
+import { History } from "../src/replication/history.js";
+import { headline, overview, remembered } from "../src/replication/model.js";
+
+function view(name, { state = "up", follows = {}, ...answers } = {}) {
+  const nodes = { nodes: { a: { transport_address: `${name}:9300` } } };
+  return {
+    cluster: { id: name, title: name, state, urls: [`http://${name}`] },
+    answers: { status: { indices: follows }, indices: { indices: [{ name: "orders" }] }, nodes, ...answers },
+    errors: {},
+    rates: {},
+  };
+}
+
+function follower(tandem = {}, fields = {}) {
+  const own = { lag: { operations: 0, bytes: 0, seconds: 0 }, leader: "reachable", ...tandem };
+  return { orders: { status: "SYNCING", leader_alias: "east", leader_index: "orders", tandem: own, ...fields } };
+}
+
+test("a connection is matched to a cluster by address before name", () => {
+  const remotes = { east: { seeds: ["south:9300"] } };
+  const { followers } = overview([view("east"), view("south"), view("west", { follows: follower(), remotes })], []);
+  assert.equal(followers[0].leader.name, "south");
+});
+
+test("a leader that the browser does not know is still shown", () => {
+  const { sites } = overview([view("west", { follows: follower() })], []);
+  assert.deepEqual(
+    sites.map(({ name, cluster }) => [name, Boolean(cluster)]),
+    [
+      ["east", false],
+      ["west", true],
+    ],
+  );
+});
+
+test("a promotion is called harmless only if the follower can catch up or is synchronous", () => {
+  const lag = { operations: 3, bytes: 9, seconds: 70 };
+  for (const [follows, tone, text] of [
+    [follower({ lag }), "ok", "Nothing"],
+    [follower({ lag, leader: "unreachable" }), "bad", "3 operations or more"],
+    [follower({ leader: "unreachable" }), "warn", "Nothing known"],
+    [follower({}, { status: "PAUSED" }), "warn", "Nothing known"],
+    [follower({ leader: "unreachable", synchronous: { state: "complete" } }), "ok", "Nothing"],
+    [follower({ leader: "unreachable", synchronous: { state: "alone" } }), "warn", "Nothing known"],
+    [follower({}, { status: "BOOTSTRAPPING" }), "muted", "Not ready"],
+  ]) {
+    const [{ loss }] = overview([view("west", { follows })], []).followers;
+    assert.deepEqual([loss.tone, loss.text], [tone, text]);
+  }
+});
+
+test("old answers of a cluster that is down are not shown as healthy", () => {
+  const model = overview([view("east"), view("west", { state: "down", follows: follower() })], []);
+  assert.deepEqual([model.followers[0].state.word, headline(model).title], ["Unknown", "west does not answer"]);
+});
+
+test("a failback is offered in the direction of the last promotion, and only when the old leader answers", () => {
+  const memory = remembered([], overview([view("east"), view("west", { follows: follower() })], []).followers);
+  assert.equal(headline(overview([view("east", { state: "down" }), view("west")], memory)).splits, undefined);
+  assert.equal(headline(overview([view("east"), view("west")], memory)).splits[0].leader.name, "east");
+  const back = overview([view("east", { follows: follower({}, { leader_alias: "west" }) }), view("west")], memory);
+  assert.deepEqual(back.splits, []);
+  assert.equal(overview([view("east"), view("west")], remembered(memory, back.followers)).splits[0].leader.name, "west");
+});
+
+test("a browser that has not seen the promotion knows it by the leader's lease", () => {
+  const leases = { indices: { orders: [{ follower_cluster: "west", follower_index: "orders" }] } };
+  assert.equal(overview([view("east", { leases }), view("west")], []).splits[0].site.name, "west");
+  assert.deepEqual(overview([view("east"), view("west")], []).splits, []);
+});
+
+test("of two clusters that lead a group, the one that was promoted last counts", () => {
+  const led = (peer, promotions) => [{ name: "g", role: "leader", peer: { cluster_name: peer }, definition: {}, indices: [], promotions }];
+  const { splits } = overview([view("east", { groups: led("west", 2) }), view("west", { groups: led("east", 1) })], []);
+  assert.deepEqual(
+    splits.map(({ site }) => site.name),
+    ["east"],
+  );
+});
+
+test("a time without samples is a gap in the curve", () => {
+  const history = new History();
+  for (const millis of [1000, 2000, 60_000]) history.record(millis, { followers: [{ key: "a", lag: { seconds: 1 } }], links: [] });
+  assert.deepEqual(history.of("a").seconds, [1, 1, null, 1]);
+});
+
+test("the map keeps a node that has left, puts problems first, and shows both ends of a move", () => {
+  const earlier = columnsOf({ nodes: { a: { name: "n1" }, b: { name: "n2" } } });
+  assert.deepEqual(
+    columnsOf({ nodes: { b: { name: "n2" } } }, earlier).map(({ isGone }) => isGone),
+    [true, undefined],
+  );
+  const moving = { shards: { 0: [{ state: "RELOCATING", primary: true, node: "a", relocating_node: "b" }] } };
+  const lost = { shards: { 0: [{ state: "UNASSIGNED", primary: true, node: null }] } };
+  const rows = rowsOf({ routing_table: { indices: { a: moving, z: lost } } });
+  assert.deepEqual(
+    rows.map(({ health, cells }) => [health, ...cells.keys()]),
+    [
+      ["red", NOWHERE],
+      ["green", "a", "b"],
+    ],
+  );
+});
+
+test("a setting's value comes from the place that wins", () => {
+  const definitions = ["a", "b", "c", "r.*.s"].map((key) => ({ key, default: "1" }));
+  const values = { transient: { a: "3" }, persistent: { a: "2", "r.x.s": ["p", "q"] }, defaults: { b: "4", c: "1", ignored: "1" } };
+  const shown = settingsOf(definitions, values).map(({ key, value, source }) => `${key} ${value} ${source}`);
+  assert.deepEqual(shown, ["a 3 transient", "r.x.s p,q persistent", "b 4 node", "c 1 default"]);
+});
+
+test("hot threads, sizes and times read as people write them", () => {
+  const text = "::: {n1}{id}\n   Hot threads at\n   12.5% (62ms out of 500ms) cpu usage by thread 'search'\n";
+  assert.deepEqual(hotThreadsOf(text), [{ name: "n1", threads: [{ percent: 12.5, name: "search" }] }]);
+  assert.deepEqual(
+    [bytes(0), bytes(1536), bytes(null), seconds(0.26), seconds(59.7), seconds(3725)],
+    ["0 B", "1.5 KiB", "–", "0.3 s", "1 min", "1 h 2 min"],
+  );
+});
