@@ -62,12 +62,12 @@ test("old answers of a cluster that is down are not shown as healthy", () => {
 });
 
 test("a failback is offered in the direction of the last promotion, and only when the old leader answers", () => {
-  const memory = remembered([], overview([view("east"), view("west", { follows: follower() })], []).followers);
+  const memory = remembered([], overview([view("east"), view("west", { follows: follower() })], []));
   assert.equal(headline(overview([view("east", { state: "down" }), view("west")], memory)).splits, undefined);
   assert.equal(headline(overview([view("east"), view("west")], memory)).splits[0].leader.name, "east");
   const back = overview([view("east", { follows: follower({}, { leader_alias: "west" }) }), view("west")], memory);
   assert.deepEqual(back.splits, []);
-  assert.equal(overview([view("east"), view("west")], remembered(memory, back.followers)).splits[0].leader.name, "west");
+  assert.equal(overview([view("east"), view("west")], remembered(memory, back)).splits[0].leader.name, "west");
 });
 
 test("a browser that has not seen the promotion knows it by the leader's lease", () => {

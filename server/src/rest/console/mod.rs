@@ -19,7 +19,6 @@ use tandem_common::settings::origins::origin_of;
 use tandem_common::settings::{Definition, Effect, SettingKind, SettingScope};
 use tandem_common::{Action, Error, Result};
 use tandem_node::action::Services;
-use tandem_node::action::monitor::nodes;
 
 const PAGE: &str = "/_console";
 const CONFIG: &str = "/_console/config";
@@ -70,7 +69,8 @@ async fn file(_app: App, call: Call) -> Result<Answer> {
 /// cluster that it is meant for. The URLs are in the page's policy anyway.
 async fn config(app: App, _call: Call) -> Result<Answer> {
     let services = &app.services;
-    let cluster = services.cluster.has_joined().then(|| assets::digest(&[nodes::main(services).cluster_uuid.as_bytes()]));
+    let state = services.cluster.state();
+    let cluster = (!state.cluster_uuid.is_empty()).then(|| assets::digest(&[state.cluster_uuid.as_bytes()]));
     let body = json!({
         "cluster": cluster,
         "secured": services.authenticator.is_enabled(),

@@ -31,3 +31,8 @@ export const clock = known((millis) => new Date(millis).toLocaleTimeString("en-G
 export function plural(value, one, many = `${one}s`) {
   return `${count(value)} ${Number(value) === 1 ? one : many}`;
 }
+
+/** Puts the transport's errors, such as "[][east:9300] connect_exception", in words. */
+export function failure(reason) {
+  return reason?.replace(/\[[^\]]*\]\[([^\]]+)\] connect_exception/, "no connection to $1");
+}

@@ -1,7 +1,7 @@
 // Parts of forms that several dialogs have.
 
 import { useState } from "preact/hooks";
-import { Field, Scroll } from "../ui/index.js";
+import { Field, Note, Scroll } from "../ui/index.js";
 import { DEFAULT_ROLES } from "./plans.js";
 
 /** A table of things with a check box each. `chosen` is a list of names; `columns` maps a heading to a function that renders a cell. */
@@ -89,6 +89,27 @@ export function useDirection({ connections, links }) {
         ))}
       </select>
     </Field>,
+  ];
+}
+
+/** Returns whether the user wants a switchover, and the check box. A switchover never turns into a plain promotion by itself. */
+export function useSwitchover(canSwitch, site, leader) {
+  const [switches, setSwitches] = useState(canSwitch);
+  return [
+    switches,
+    (canSwitch || switches) && (
+      <>
+        <label class="check">
+          <input type="checkbox" checked={switches} onChange={() => setSwitches(!switches)} />
+          Switch over: stop writes in {leader.name} first, and make it follow {site.name}
+        </label>
+        {!canSwitch && (
+          <Note tone="bad">
+            For a switchover {leader.name} has to answer, and {site.name} has to be following it.
+          </Note>
+        )}
+      </>
+    ),
   ];
 }
 

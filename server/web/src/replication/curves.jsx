@@ -31,7 +31,7 @@ function Curve({ title, field, format, tick, least, history, lines }) {
   const keys = lines.map(({ key }) => key).join(" ");
   const data = useMemo(() => [history.times, ...lines.map(({ key }) => history.of(key)[field])], [history.times, keys]);
   const options = () => ({
-    padding: [8, 12, 0, 0],
+    padding: [8, 26, 0, 0],
     cursor: { y: false, drag: { x: false }, points: { show: false } },
     hooks: { setCursor: [(plot) => setPointed(plot.cursor.idx)] },
     scales: {

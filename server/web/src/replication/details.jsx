@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { path } from "../lib/api.js";
-import { bytes, clock, count, plural, seconds } from "../lib/format.js";
+import { bytes, clock, count, failure as inWords, plural, seconds } from "../lib/format.js";
 import { useAction, useLoad } from "../lib/hooks.js";
 import { href } from "../lib/router.js";
 import { Badge, Button, Dialog, ErrorNote, Note, Scroll } from "../ui/index.js";
@@ -41,7 +41,7 @@ export function FollowerDetails({ model, follower: opened, history, fleet, open,
         <dl class="facts">
           <dt>State</dt>
           <dd>
-            <Badge tone={state.tone}>{state.word}</Badge> {state.detail !== failure?.reason && state.detail}
+            <Badge tone={state.tone}>{state.word}</Badge> {state.detail !== inWords(failure?.reason) && state.detail}
           </dd>
           <dt>Follows</dt>
           <dd>
@@ -63,7 +63,7 @@ export function FollowerDetails({ model, follower: opened, history, fleet, open,
         {failure && (
           <Note tone="bad">
             {failure.at_millis && `${clock(failure.at_millis)}: `}
-            {failure.reason}
+            {inWords(failure.reason)}
           </Note>
         )}
         <div class="row">

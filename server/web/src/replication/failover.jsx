@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { Note } from "../ui/index.js";
-import { Choice, useRoles, Verdict } from "./choice.jsx";
+import { Choice, useRoles, useSwitchover, Verdict } from "./choice.jsx";
 import { PlanDialog } from "./plan-dialog.jsx";
 import { failback, promoting, switchover } from "./plans.js";
 
@@ -11,15 +11,21 @@ export function PromoteDialog({ model, link: opened, only, ...dialog }) {
   const { site, leader, followers: all } = model.links.find(({ key }) => key === opened.key) ?? opened;
   const followers = all.filter(({ group, isCopying }) => !group && !isCopying);
   const [chosen, setChosen] = useState(only ? [only] : followers.map(({ index }) => index));
-  const [wantsSwitch, setWantsSwitch] = useState(true);
+
   const [roles, roleFields] = useRoles(site);
   const pairs = followers.filter(({ index }) => chosen.includes(index));
   const canSwitch = leader.isLive && pairs.every(({ isRunning, isCutOff }) => isRunning && !isCutOff);
-  const switches = canSwitch && wantsSwitch;
+  const [switches, switchField] = useSwitchover(canSwitch, site, leader);
   const steps = switches ? switchover({ site, leader, pairs, connections: model.connections, roles }) : [promoting(site, pairs)];
   const done = `${site.name} takes the writes now. Point the writers at it.`;
   return (
-    <PlanDialog title={`Promote ${site.name}`} submit="Promote" danger={!switches} disabled={!pairs.length} {...{ steps, done, ...dialog }}>
+    <PlanDialog
+      title={`Promote ${site.name}`}
+      submit="Promote"
+      danger={!switches}
+      disabled={!pairs.length || (switches && !canSwitch)}
+      {...{ steps, done, ...dialog }}
+    >
       <Choice
         label="Indices to promote"
         things={followers}
@@ -28,12 +34,7 @@ export function PromoteDialog({ model, link: opened, only, ...dialog }) {
         columns={{ "A promotion now loses": ({ loss }) => <Verdict of={loss} /> }}
       />
       {followers.length < all.length && <small>Indices of groups, and indices that are still being copied, are left out.</small>}
-      {canSwitch && (
-        <label class="check">
-          <input type="checkbox" checked={wantsSwitch} onChange={() => setWantsSwitch(!wantsSwitch)} />
-          Switch over: stop writes in {leader.name} first, and make it follow {site.name}
-        </label>
-      )}
+      {switchField}
       {switches ? (
         roleFields
       ) : (

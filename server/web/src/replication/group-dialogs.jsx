@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { plural } from "../lib/format.js";
 import { useLoad } from "../lib/hooks.js";
 import { ErrorNote, Field, Note, Scroll } from "../ui/index.js";
-import { Verdict } from "./choice.jsx";
+import { useSwitchover, Verdict } from "./choice.jsx";
 import { groupFailback, groupPath, groupSwitchover, isReversible, promotingGroup } from "./group-plans.js";
 import { PlanDialog } from "./plan-dialog.jsx";
 
@@ -14,13 +14,14 @@ export function GroupPromoteDialog({ model, group: opened, ...dialog }) {
   const followers = model.followers.filter((follower) => follower.site === site && follower.group === name);
   const isDelayed = definition.apply_delay !== "0s";
   const [moment, setMoment] = useState("");
-  const [wantsSwitch, setWantsSwitch] = useState(true);
+
   const [forces, setForces] = useState(false);
   const moments = useLoad(() => isDelayed && site.cluster.get(groupPath(name, "/_moments")), [isDelayed]).data?.moments ?? [];
   const body = { moment: moment ? Number(moment) : undefined, accept_two_leaders: forces || undefined };
   const trial = useLoad(() => moment && site.cluster.post(groupPath(name, "/_promote?dry_run=true"), { moment: Number(moment) }), [moment]);
-  const canSwitch = !moment && leader.isLive && isReversible(group) && followers.every(({ isRunning, isCutOff }) => isRunning && !isCutOff);
-  const switches = canSwitch && wantsSwitch;
+  const canSwitch = leader.isLive && isReversible(group) && followers.every(({ isRunning, isCutOff }) => isRunning && !isCutOff);
+  const [wantsSwitch, switchField] = useSwitchover(canSwitch, site, leader);
+  const switches = wantsSwitch && !moment;
   const steps = switches ? groupSwitchover({ site, leader, group, connections: model.connections }) : [promotingGroup(site, name, body)];
   const done = `${site.name} takes the writes now. Point the writers at it.`;
   const hasVotes = definition.failover?.mode === "automatic";
@@ -29,7 +30,7 @@ export function GroupPromoteDialog({ model, group: opened, ...dialog }) {
       title={`Promote the group ${name} in ${site.name}`}
       submit="Promote"
       danger={!switches}
-      disabled={trial.loading}
+      disabled={trial.loading || (switches && !canSwitch)}
       {...{ steps, done, ...dialog }}
     >
       {isDelayed && (
@@ -55,12 +56,7 @@ export function GroupPromoteDialog({ model, group: opened, ...dialog }) {
       ) : (
         <Losses followers={followers} />
       )}
-      {canSwitch && (
-        <label class="check">
-          <input type="checkbox" checked={wantsSwitch} onChange={() => setWantsSwitch(!wantsSwitch)} />
-          Switch over: stop writes in {leader.name} first, and make it follow {site.name}
-        </label>
-      )}
+      {!moment && switchField}
       {!switches && (!hasVotes || forces) && (
         <Note tone="warn">
           <strong>Make sure that nobody writes to {leader.name} any more.</strong> {site.name} will not get those writes.

@@ -2,7 +2,7 @@
 //
 // A site is a cluster as this page shows it. It has no `cluster` if it is known only as a connection of another one.
 
-import { bytes, plural, seconds } from "../lib/format.js";
+import { bytes, failure as inWords, plural, seconds } from "../lib/format.js";
 
 export const API = "/_plugins/_replication";
 /** A follower with more lag than this is called behind. */
@@ -135,7 +135,7 @@ function followerOf(sites, site, index, raw) {
 }
 
 function stateOf({ site, raw, lag, isCutOff, isCopying }) {
-  const failure = raw.tandem?.last_failure?.reason;
+  const failure = inWords(raw.tandem?.last_failure?.reason);
   if (!site.isLive) return { tone: "muted", word: "Unknown", detail: site.errors.status?.message };
   if (raw.status === "FAILED") return { tone: "bad", word: "Failed", detail: raw.reason };
   if (raw.status === "PAUSED") return { tone: raw.reason?.startsWith("AutoPaused") ? "bad" : "warn", word: "Paused", detail: raw.reason };
@@ -174,13 +174,16 @@ function linkOf(followers) {
   return { key: `${leader.id}>${site.id}`, leader, site, followers, lag, rate, state: worstOf(followers) };
 }
 
-/** Returns `memory` with the pairs that replicate now. Each pair of indices is in it once, in its latest direction. */
-export function remembered(memory, followers) {
+/** Returns `memory` with the pairs that replicate now, and without deleted indices. Each pair of indices is in it once, in its latest direction. */
+export function remembered(memory, { sites, followers }) {
+  const lacks = (id, index) =>
+    sites.some((site) => site.id === id && site.isLive && site.answers.indices && !site.errors.indices && !site.indices.has(index));
+  const exists = (pair) => !lacks(pair.site, pair.index) && !lacks(pair.leader, pair.leaderIndex);
   const pairs = followers
     .filter(({ site, leader, group }) => site.isLive && leader.cluster && !group)
     .map(({ site, index, leader, leaderIndex }) => ({ site: site.id, index, leader: leader.id, leaderIndex }));
   const now = new Set(pairs.map(pairKey));
-  return [...memory.filter((pair) => !now.has(pairKey(pair))).slice(-1000), ...pairs];
+  return [...memory.filter((pair) => exists(pair) && !now.has(pairKey(pair))), ...pairs];
 }
 
 /** The same for both directions. */
@@ -205,7 +208,7 @@ function splitsOf(sites, followers, groups, memory) {
   const taken = new Set(followers.map(({ key }) => key));
   for (const { site, indices } of groups) for (const index of indices) taken.add(`${site.id}/${index}`);
   return [...pairs.values()].filter(({ site, index, leader, leaderIndex, isDismissed }) => {
-    const bothExist = site.indices.has(index) && (!leader.isLive || leader.indices.has(leaderIndex));
+    const bothExist = site.indices.has(index) && (leader.isLive ? leader.indices.has(leaderIndex) : leader.cluster?.state === "down");
     return !isDismissed && site.isLive && bothExist && !taken.has(`${site.id}/${index}`) && !taken.has(`${leader.id}/${leaderIndex}`);
   });
 }

@@ -31,7 +31,7 @@ function Page({ fleet, onAddCluster }) {
   const [memory, setMemory] = useStored("pairs", []);
   const model = monitor.read(memory);
   useLayoutEffect(() => {
-    const updated = remembered(memory, model.followers);
+    const updated = remembered(memory, model);
     if (JSON.stringify(updated) !== JSON.stringify(memory)) setMemory(updated);
   });
   const dismiss = (split) => {
@@ -77,7 +77,9 @@ function Page({ fleet, onAddCluster }) {
             Fail back to {news.splits[0].leader.name}…
           </Button>
         )}
-        {news.tone === "ok" && model.links.length === 1 && <Button onClick={() => promote(model.links[0])}>Switch over…</Button>}
+        {news.tone === "ok" && model.links.length === 1 && model.links[0].leader.isLive && (
+          <Button onClick={() => promote(model.links[0])}>Switch over…</Button>
+        )}
       </section>
       <Topology {...shared} onAddCluster={onAddCluster} />
       {fleet.config.demo_url && <Demo url={fleet.config.demo_url} model={model} />}

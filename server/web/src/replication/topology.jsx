@@ -1,6 +1,6 @@
 // The clusters side by side, with what flows between them.
 
-import { count, plural, seconds } from "../lib/format.js";
+import { clock, count, seconds } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { conditionOf } from "../shell/fleet.js";
 import { SignInDialog } from "../shell/sign-in.jsx";
@@ -78,6 +78,11 @@ function Flows({ links, left }) {
           </strong>
           <span class="wire">
             <Icon name="right" />
+            {state.tone === "bad" && (
+              <span class="cut">
+                <Icon name="close" />
+              </span>
+            )}
           </span>
           <small>{state.tone === "bad" ? state.word.toLowerCase() : lag && `${count(Math.round(rate))} operations/s`}</small>
         </div>
@@ -125,7 +130,7 @@ function SiteCard({ site, model, fleet, open, onAddCluster }) {
         </Button>
       ) : cluster ? (
         <p class="muted">
-          {cluster.state === "down" && `None of ${plural(cluster.urls.length, "address", "addresses")} answers this browser.`}
+          {cluster.state === "down" && `No node has answered this browser${cluster.downSince ? ` since ${clock(cluster.downSince)}` : ""}.`}
         </p>
       ) : (
         <p class="muted">

@@ -1,6 +1,6 @@
 // The lists below the followers: indices that no longer replicate, rules, and connections.
 
-import { plural } from "../lib/format.js";
+import { failure as inWords, plural } from "../lib/format.js";
 import { useAction } from "../lib/hooks.js";
 import { Badge, Button, Empty, ErrorNote, Panel } from "../ui/index.js";
 import { API, pairKey } from "./model.js";
@@ -82,7 +82,7 @@ function Rule({ site, rule, open, onChanged }) {
           {rule.leader_alias} → {site.name}
           {except && `, except ${except.join(", ")}`}
         </small>
-        {failure && !rule.paused && <small class="below clamp toned bad">{failure}</small>}
+        {failure && !rule.paused && <small class="below clamp toned bad">{inWords(failure)}</small>}
         {refused.length > 0 && (
           <details>
             <summary class="toned warn">{plural(refused.length, "index", "indices")} not started</summary>
@@ -152,7 +152,7 @@ function Connection({ connection: { site, alias, info }, model, open }) {
         </strong>{" "}
         <Badge tone={tone}>{word}</Badge> {tone === "ok" && millis != null && <small>{millis.toFixed(1)} ms</small>}
         <small class="below">{info.proxy_address ? `proxy ${info.proxy_address}` : info.seeds?.join(", ")}</small>
-        {tone === "bad" && error && <small class="below clamp toned bad">{error.reason ?? error}</small>}
+        {tone === "bad" && error && <small class="below clamp toned bad">{inWords(error.reason ?? error)}</small>}
       </div>
       <Button
         small
