@@ -47,13 +47,18 @@ test("a promotion is called harmless only if the follower can catch up or is syn
     [follower({ lag, leader: "unreachable" }), "bad", "3 operations or more"],
     [follower({ leader: "unreachable" }), "warn", "Nothing known"],
     [follower({}, { status: "PAUSED" }), "warn", "Nothing known"],
-    [follower({ leader: "unreachable", synchronous: { state: "complete" } }), "ok", "Nothing"],
+    [follower({ leader: "unreachable", synchronous: { state: "complete" } }), "warn", "Nothing known"],
     [follower({ leader: "unreachable", synchronous: { state: "alone" } }), "warn", "Nothing known"],
     [follower({}, { status: "BOOTSTRAPPING" }), "muted", "Not ready"],
   ]) {
     const [{ loss }] = overview([view("west", { follows })], []).followers;
     assert.deepEqual([loss.tone, loss.text], [tone, text]);
   }
+  const leases = {
+    indices: { orders: [{ follower_cluster: "west", follower_index: "orders", tandem: { synchronous: { alone_after: "-1" } } }] },
+  };
+  const follows = follower({ leader: "unreachable", synchronous: { state: "complete" } });
+  assert.equal(overview([view("east", { state: "down", leases }), view("west", { follows })], []).followers[0].loss.text, "Nothing");
 });
 
 test("old answers of a cluster that is down are not shown as healthy", () => {

@@ -8,7 +8,7 @@ import { href } from "../lib/router.js";
 import { Badge, Button, Dialog, ErrorNote, Note, Scroll } from "../ui/index.js";
 import { Verdict } from "./choice.jsx";
 import { Curves } from "./curves.jsx";
-import { API, leasesOf } from "./model.js";
+import { API, leaseOf } from "./model.js";
 import { PATIENT } from "./plans.js";
 import { ConfirmDialog } from "./setup.jsx";
 
@@ -19,7 +19,7 @@ export function FollowerDetails({ model, follower: opened, history, fleet, open,
   const status = useLoad((signal) => site.cluster.get(`${own}/_status?verbose=true`, { signal }), [own], { every: 1000 });
   const [verified, setVerified] = useState();
   const verify = useAction(async () => setVerified(await site.cluster.get(`${own}/_verify?timeout=1h`, PATIENT)));
-  const lease = leasesOf(leader).find((lease) => lease.follower_cluster === site.name && lease.follower_index === index);
+  const lease = leaseOf(follower);
   const failure = raw.tandem?.last_failure;
   const stop = () =>
     open(ConfirmDialog, {

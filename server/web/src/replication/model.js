@@ -84,8 +84,15 @@ function resolve(sites, site, alias) {
 }
 
 /** Returns the followers that a site keeps history for, each with the leader's `index`. */
-export function leasesOf(site) {
+function leasesOf(site) {
   return Object.entries(site.answers.leases?.indices ?? {}).flatMap(([index, leases]) => leases.map((lease) => ({ index, ...lease })));
+}
+
+/** Returns what a follower's leader has last said about it. */
+export function leaseOf({ site, index, leader }) {
+  return Object.values(leader.answers.leases?.indices ?? {})
+    .flat()
+    .find((lease) => lease.follower_cluster === site.name && lease.follower_index === index);
 }
 
 function groupsOf(sites, site) {
@@ -154,11 +161,16 @@ function stateOf({ site, raw, lag, isCutOff, isCopying }) {
 }
 
 /** What a promotion now would lose. Nobody here knows what a silent leader has taken since its last answer. */
-function lossOf({ site, leader, raw, lag, isCutOff, isRunning, isCopying, synchronous }) {
+function lossOf({ site, index, leader, raw, lag, isCutOff, isRunning, isCopying, synchronous }) {
   if (!site.isLive) return { tone: "muted", text: "Unknown" };
   if (isCopying || !lag) return { tone: "muted", text: raw.status === "PAUSED" && !isCopying ? "Writes since the pause" : "Not ready" };
-  if (synchronous === "complete") return { tone: "ok", text: "Nothing", detail: "acknowledged writes are here" };
   if (isRunning && !isCutOff) return { tone: "ok", text: "Nothing", detail: "it catches up first" };
+  if (synchronous === "complete") {
+    // Only the leader knows whether it may go on without its follower.
+    const isStrict = leaseOf({ site, index, leader })?.tandem?.synchronous?.alone_after === "-1";
+    if (isStrict) return { tone: "ok", text: "Nothing", detail: "every acknowledged write is here" };
+    return { tone: "warn", text: "Nothing known", detail: `synchronous, unless ${leader.name} has gone on alone` };
+  }
   const since = `what ${leader.name} took in the last ${seconds(lag.seconds)}`;
   if (lag.operations > 0) return { tone: "bad", text: `${plural(lag.operations, "operation")} or more`, detail: `and ${since}` };
   return { tone: "warn", text: "Nothing known", detail: `except ${since}` };

@@ -80,7 +80,7 @@ export function App({ fleet, pages }) {
           ))}
         </nav>
         <div class="tools">
-          <Button kind="quiet" icon="plus" label="Add a cluster" onClick={() => setDialog("clusters")} />
+          {fleet.home.state !== "locked" && <Button kind="quiet" icon="plus" label="Add a cluster" onClick={() => setDialog("clusters")} />}
           {cluster?.user && <Account fleet={fleet} user={cluster.user} />}
           <Button kind="quiet" icon="moon" label="Switch between light and dark" onClick={toggleTheme} />
           <Button kind="quiet" icon="help" label="Keyboard shortcuts" class="wide-only" onClick={() => setDialog("help")} />
@@ -90,8 +90,8 @@ export function App({ fleet, pages }) {
         <h1 class="sr-only">{page.title}</h1>
         <Content key={`${page.id} ${cluster?.id}`} {...{ page, cluster, params, fleet }} onAddCluster={() => setDialog("clusters")} />
         {dialog === "help" && <Help pages={pages} page={page} onClose={() => setDialog(null)} />}
-        {dialog === "clusters" && cluster?.state === "up" && (
-          <ClustersDialog cluster={cluster} offered={params.clusters} onClose={closeClusters} />
+        {dialog === "clusters" && ["up", "down"].includes(fleet.home.state) && (
+          <ClustersDialog cluster={fleet.home} offered={params.clusters} onClose={closeClusters} />
         )}
       </main>
       <Toasts />

@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { useLoad } from "../lib/hooks.js";
-import { Field, FormDialog, Note } from "../ui/index.js";
+import { Dialog, ErrorNote, Field, FormDialog, Note } from "../ui/index.js";
 
 const KEY = "console.clusters";
 const words = (text) => text.split(/[\s,]+/).filter(Boolean);
@@ -18,9 +18,16 @@ async function present(cluster) {
 
 /** `offered` comes from a link on the other cluster's console. */
 export function ClustersDialog({ cluster, offered = "", onClose }) {
-  const { data: listed } = useLoad(() => present(cluster), [cluster]);
+  const { data: listed, error } = useLoad(() => present(cluster), [cluster]);
   const [edited, setEdited] = useState();
-  if (!listed) return null;
+  if (!listed)
+    return (
+      error && (
+        <Dialog title="Add a cluster" onClose={onClose}>
+          <ErrorNote error={error} />
+        </Dialog>
+      )
+    );
   const text = edited ?? `${[...new Set([...listed, ...words(offered)])].join("\n")}\n`;
   const urls = [...new Set(words(text))];
   const other = urls.find((url) => !listed.includes(url) && /^https?:\/\/[\w.-]+(:\d+)?\/?$/.test(url))?.replace(/\/$/, "");

@@ -9,6 +9,8 @@ import { Observable, repeat } from "../lib/live.js";
 
 const HEARTBEAT_MILLIS = 1000;
 const PROBE_MILLIS = 2000;
+/** The id of the cluster that served the page, until its node has joined it. */
+const UNKNOWN_ID = "home";
 /** A node that takes longer for a heartbeat counts as down. */
 const PATIENCE = { timeout: 5000 };
 
@@ -47,7 +49,7 @@ class Member extends Cluster {
     const response = await trial.request("GET", "/_plugins/_security/authinfo");
     if (response.status === 401) throw new Error("The cluster does not accept these credentials.");
     if (!response.ok) throw errorOf(response);
-    store(`authorization.${this.id}`, authorization, "sessionStorage");
+    if (this.id !== UNKNOWN_ID) store(`authorization.${this.id}`, authorization, "sessionStorage");
     this.#update({ authorization, user: response.json.user_name, state: "connecting" });
     await this.heartbeat();
   }
@@ -91,7 +93,7 @@ export class Fleet extends Observable {
 
   constructor(origin) {
     super();
-    this.home = new Member(this, "home", [origin]);
+    this.home = new Member(this, UNKNOWN_ID, [origin]);
     this.clusters = [this.home];
   }
 
@@ -140,7 +142,7 @@ export class Fleet extends Observable {
   async #probe(url, done) {
     const config = await this.#ask(url);
     // A node that has not joined yet does not know its cluster. Ours may have joined since the page was loaded.
-    if (config?.cluster && this.home.id === "home") {
+    if (config?.cluster && this.home.id === UNKNOWN_ID) {
       const id = (await this.#ask(this.home.url))?.cluster;
       if (id) this.home.identify(id);
     }
