@@ -1,13 +1,19 @@
 #!/usr/bin/env bash
-# Checks the web console: that server/web/dist is what its sources build, the lints, the unit tests, and the browser tests.
+# Checks the web console: that server/web/dist is what its sources build, the lints, and the unit tests.
 #
-#   scripts/console-check.sh [BINARY]
+#   scripts/console-check.sh [--browser] [BINARY]
 #
-# Needs Node 20 with npm and its registry, and Chromium; it says what it skips without them. The browser tests run against `tandem demo`.
+# With --browser or TANDEM_ROUNDS=full it also runs the browser tests, against `tandem demo`. It needs Node 20 with npm and its registry,
+# and Chromium, and says what it skips without them.
 #   CHROMIUM=FILE         the browser, if it is not on the PATH
 #   CONSOLE_SHOTS=FOLDER  keeps screenshots there
 #   CONSOLE_PORT=PORT     the first port of the demos, which otherwise take free ones
 set -euo pipefail
+[[ ${TANDEM_ROUNDS:-} == full ]] && browser=yes || browser=
+if [[ ${1:-} == --browser ]]; then
+  browser=yes
+  shift
+fi
 [[ ${1:-} == -* ]] || tandem=${1:+$(realpath "$1")}
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
@@ -32,6 +38,7 @@ node build.js --check
 npm run --silent lint
 node --test --test-reporter=dot test/*.unit.js
 
+[[ -n $browser ]] || skip "the browser tests: they run with --browser or TANDEM_ROUNDS=full"
 CHROMIUM=${CHROMIUM:-$(command -v chromium || command -v chromium-browser || command -v google-chrome || true)}
 [[ -n $CHROMIUM ]] || skip "the browser tests: Chromium is not installed"
 [[ -n $tandem ]] || tandem=$(cargo_binary build)
@@ -46,11 +53,14 @@ finish() {
 }
 trap finish EXIT
 
+# A killed node is missed by its closed connections. One that is only slow, on a busy machine, is to stay in its cluster.
+patient=(-E cluster.fault_detection.follower_check.timeout=20s -E cluster.fault_detection.leader_check.timeout=20s)
+
 # lane NUMBER FILE...: runs test files one after the other, against a demo of their own.
 lane() {
   local state port=()
   [[ -z ${CONSOLE_PORT:-} ]] || port=(--port $((CONSOLE_PORT + 10 * $1)))
-  state=$("$tandem" demo --background --json --no-browser --data "$folder/$1" "${port[@]}") || return
+  state=$("$tandem" demo --background --json --no-browser --data "$folder/$1" "${port[@]}" "${patient[@]}") || return
   CONSOLE_DEMO=$(node -p 'JSON.parse(process.argv[1]).control' "$state") \
     CONSOLE_URL=$(node -p 'JSON.parse(process.argv[1]).clusters[0].nodes[0].url' "$state") \
     node --test --test-concurrency=1 --test-reporter=spec "${@:2}"

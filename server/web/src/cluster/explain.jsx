@@ -85,7 +85,7 @@ export function Explanation({ cluster, copy, onClose }) {
 function Reasons({ deciders }) {
   return deciders.map(({ decider, explanation }) => (
     <p key={decider} class="muted">
-      <code>{decider}</code>: {explanation}
+      <code>{decider}</code>: {explanation.replace(/ \[\[.*, a\[id=.*\]\]$/, "")}
     </p>
   ));
 }

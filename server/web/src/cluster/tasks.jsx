@@ -38,7 +38,7 @@ export function Tasks({ cluster }) {
   return (
     <Panel title="Running tasks" actions={actions} class="spacious">
       <Refusal error={error} />
-      {data && !tasks.length && <Empty title="Nothing is running">Long searches, reindexing and merges show up here.</Empty>}
+      {data && !tasks.length && <Empty title="Nothing is running">Long searches and reindexing show up here.</Empty>}
       {tasks.length > 0 && (
         <table class="cards">
           <thead>

@@ -163,13 +163,21 @@ function stateOf({ site, raw, lag, isCutOff, isCopying }) {
 /** What a promotion now would lose. Nobody here knows what a silent leader has taken since its last answer. */
 function lossOf({ site, index, leader, raw, lag, isCutOff, isRunning, isCopying, synchronous }) {
   if (!site.isLive) return { tone: "muted", text: "Unknown" };
-  if (isCopying || !lag) return { tone: "muted", text: raw.status === "PAUSED" && !isCopying ? "Writes since the pause" : "Not ready" };
+  if (isCopying || (!lag && raw.status !== "PAUSED")) return { tone: "muted", text: "Not ready" };
   if (isRunning && !isCutOff) return { tone: "ok", text: "Nothing", detail: "it catches up first" };
   if (synchronous === "complete") {
     // Only the leader knows whether it may go on without its follower.
     const isStrict = leaseOf({ site, index, leader })?.tandem?.synchronous?.alone_after === "-1";
     if (isStrict) return { tone: "ok", text: "Nothing", detail: "every acknowledged write is here" };
     return { tone: "warn", text: "Nothing known", detail: `synchronous, unless ${leader.name} has gone on alone` };
+  }
+  if (!lag) {
+    const waiting = leaseOf({ site, index, leader })?.retained_operations;
+    return {
+      tone: "warn",
+      text: "Writes since the pause",
+      detail: waiting > 0 && `${leader.name} retains ${plural(waiting, "operation")}`,
+    };
   }
   const since = `what ${leader.name} took in the last ${seconds(lag.seconds)}`;
   if (lag.operations > 0) return { tone: "bad", text: `${plural(lag.operations, "operation")} or more`, detail: `and ${since}` };
@@ -225,7 +233,7 @@ function splitsOf(sites, followers, groups, memory) {
   });
 }
 
-/** Returns the one thing to say first: `{tone, title, text}`, with the `link` to promote or the `splits` to fail back, if that is next. */
+/** Returns the one thing to say first: `{tone, title, text}`, with the `link` to promote, the `splits` to fail back, or the `ailing` site. */
 export function headline({ sites, groups, followers, links, splits }) {
   const indices = (list) => plural(list.length, "index", "indices");
   const lost = links.find((link) => link.site.isLive && link.followers.some((follower) => follower.isCutOff && follower.isRunning));
@@ -263,6 +271,11 @@ export function headline({ sites, groups, followers, links, splits }) {
       title: `${down.name} does not answer`,
       text: `The console keeps trying ${down.cluster.urls.toSorted().join(", ")}.`,
     };
+  const ailing = sites.find(({ cluster }) => cluster?.health?.discovered_cluster_manager === false || cluster?.health?.status === "red");
+  if (ailing) {
+    const lacking = ailing.cluster.health.discovered_cluster_manager === false ? "no cluster manager" : "primary shards without a node";
+    return { tone: "bad", title: `${ailing.name} has ${lacking}`, text: "Its shard map shows which nodes are missing.", ailing };
+  }
   const refused = sites.find(({ cluster, errors }) => cluster?.state === "up" && errors.status?.status > 0);
   if (refused) return { tone: "warn", title: `${refused.name} does not tell about its followers`, text: refused.errors.status.message };
   if (sites.some(({ cluster, isLive }) => cluster?.state === "up" && !isLive) && !followers.length) {

@@ -4,6 +4,7 @@ import "./replication.css";
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { useKeys, useStored } from "../lib/hooks.js";
 import { useObserved } from "../lib/live.js";
+import { href } from "../lib/router.js";
 import { Button, Icon } from "../ui/index.js";
 import { Curves } from "./curves.jsx";
 import { Demo } from "./demo.jsx";
@@ -71,6 +72,11 @@ function Page({ fleet, onAddCluster }) {
           <Button kind="danger" onClick={() => promote(news.link)}>
             Promote {news.link.site.name}…
           </Button>
+        )}
+        {news.ailing && (
+          <a class="button" href={href("cluster", { cluster: fleet.keyOf(news.ailing.cluster) })}>
+            Show the shards
+          </a>
         )}
         {news.splits && (
           <Button kind="primary" onClick={() => failBack(news.splits)}>
