@@ -32,7 +32,9 @@ export function plural(value, one, many = `${one}s`) {
   return `${count(value)} ${Number(value) === 1 ? one : many}`;
 }
 
-/** Puts the transport's errors, such as "[][east:9300] connect_exception", in words. */
+/** Takes the noise out of errors such as "[][east:9300] connect_exception", and out of the reason of an automatic pause. */
 export function failure(reason) {
-  return reason?.replace(/\[[^\]]*\]\[([^\]]+)\] connect_exception/, "no connection to $1");
+  return reason
+    ?.replace(/\[[^\]]*\]\[([^\]]+)\] connect_exception/, "no connection to $1")
+    .replace(/^AutoPaused: .*?\.(\w+) - "(.*?)"\],.*$/s, "$2 ($1)");
 }

@@ -145,7 +145,8 @@ function stateOf({ site, raw, lag, isCutOff, isCopying }) {
   const failure = inWords(raw.tandem?.last_failure?.reason);
   if (!site.isLive) return { tone: "muted", word: "Unknown", detail: site.errors.status?.message };
   if (raw.status === "FAILED") return { tone: "bad", word: "Failed", detail: raw.reason };
-  if (raw.status === "PAUSED") return { tone: raw.reason?.startsWith("AutoPaused") ? "bad" : "warn", word: "Paused", detail: raw.reason };
+  if (raw.status === "PAUSED")
+    return { tone: raw.reason?.startsWith("AutoPaused") ? "bad" : "warn", word: "Paused", detail: inWords(raw.reason) };
   if (isCopying) {
     const { bootstrap, delta } = raw.tandem ?? {};
     const left = bootstrap?.seconds_left ? `${bytes(bootstrap.bytes_per_second)}/s, ${seconds(bootstrap.seconds_left)} left` : undefined;

@@ -6,16 +6,17 @@ import { conditionOf } from "../shell/fleet.js";
 import { SignInDialog } from "../shell/sign-in.jsx";
 import { Badge, Button, Icon } from "../ui/index.js";
 
-/** Returns the rows of the picture: each pair of sites that are connected, then the rest in twos. */
-function rowsOf({ sites, connections, links }) {
-  const joins = [...connections.map(({ site, target }) => [site, target]), ...links.map(({ site, leader }) => [site, leader])];
+/** Returns the rows of the picture: each pair of sites that replicate, then the rest in twos. A witness is only listed as a connection. */
+function rowsOf({ sites, links }) {
+  const replicate = (a, b) => links.some(({ site, leader }) => [site, leader].every((end) => end === a || end === b));
   const rows = sites.flatMap((a, i) =>
     sites
       .slice(i + 1)
-      .filter((b) => joins.some((join) => join.includes(a) && join.includes(b)))
+      .filter((b) => replicate(a, b))
       .map((b) => [a, b]),
   );
-  const rest = sites.filter((site) => !rows.flat().includes(site));
+  const hasPair = rows.length > 0 || sites.filter(({ cluster }) => cluster).length > 1;
+  const rest = sites.filter((site) => !rows.flat().includes(site) && (site.cluster || !hasPair));
   while (rest.length) rows.push(rest.splice(0, 2));
   return rows;
 }
@@ -65,7 +66,7 @@ function Flows({ links, left }) {
   }
   return (
     <div class="flows">
-      {links.map(({ key, leader, site, lag, rate, state }) => (
+      {links.map(({ key, leader, site, followers, lag, rate, state }) => (
         <div
           key={key}
           class={`flow ${state.tone === "muted" ? "idle" : state.tone} ${leader === left ? "" : "back"} ${rate > 0 ? "moving" : ""}`}
@@ -78,7 +79,7 @@ function Flows({ links, left }) {
           </strong>
           <span class="wire">
             <Icon name="right" />
-            {state.tone === "bad" && (
+            {followers.some(({ isCutOff }) => isCutOff) && (
               <span class="cut">
                 <Icon name="close" />
               </span>
