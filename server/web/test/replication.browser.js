@@ -51,7 +51,7 @@ browserTest("a group is added and switched over from the leader's console", asyn
   const groups = page.getByRole("region", { name: "Groups" });
   await create(east, "shop-1");
   await open(page, "replication", urlOf("east-1"));
-  await page.getByText("west follows").waitFor();
+  await page.getByRole("button", { name: "Switch over" }).waitFor();
   await page.getByRole("button", { name: "Add a rule" }).click();
   await dialog.getByLabel("Name", { exact: true }).fill("shop");
   await dialog.getByLabel("Pattern").fill("shop-*");
@@ -62,7 +62,7 @@ browserTest("a group is added and switched over from the leader's console", asyn
   await write(east, "shop-1", "last");
 
   await groups.getByRole("button", { name: "Promote the group shop" }).click();
-  await dialog.getByText("Stop writes in east", { exact: true }).waitFor();
+  await dialog.getByText("PUT /shop-1/_block/write").waitFor();
   await dialog.getByRole("button", { name: "Promote" }).click();
   await dialog.getByRole("button", { name: "Done" }).click();
   await groups.getByText("west → east, 1 index").waitFor();
