@@ -1,1 +1,4 @@
-//! The OpenAPI description and saved objects.
+//! What the console needs of the server: the description of the API, and saved objects.
+
+mod description;
+mod saved_objects;

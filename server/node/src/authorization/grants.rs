@@ -16,6 +16,11 @@ const SECURITY_INDEX: &str = ".opendistro_security";
 /// The permission that opens a system index. It must be spelled out.
 const SYSTEM_INDEX: &str = "system:admin/system_index";
 
+/// Where the saved objects of all users of the console are kept.
+pub const SAVED_OBJECTS_INDEX: &str = ".tandem-console";
+/// The beginnings of the actions that read, write or copy documents.
+const DOCUMENT_ACTIONS: [&str; 2] = ["indices:data/", "indices:admin/resize"];
+
 /// Stands for whichever index permission, where any one will do. It reads well in a refusal.
 pub const ANY_ACTION: &str = "any index permission";
 
@@ -117,7 +122,16 @@ impl Grants {
         let is_blocked = self.options.blocks_writes
             && action.starts_with("indices:data/write/")
             && self.restricts(state, write_index(state, name).map_or(name, |index| index.name.as_str()));
-        !is_blocked && self.holds(state, name, &|entry| entry.permits(action))
+        !is_blocked && !self.is_private(state, action, name) && self.holds(state, name, &|entry| entry.permits(action))
+    }
+
+    /// Whether an action on a name would reach the saved objects of other users, which only a user who may do everything can. The index
+    /// is otherwise an ordinary one, so that its existence takes nothing from a role that monitors or maintains `*`.
+    pub fn is_private(&self, state: &ClusterState, action: &str, name: &str) -> bool {
+        let is_alias = || state.indices.get(SAVED_OBJECTS_INDEX).is_some_and(|index| index.aliases.contains_key(name));
+        (name == SAVED_OBJECTS_INDEX || is_alias())
+            && DOCUMENT_ACTIONS.iter().any(|prefix| action.starts_with(prefix))
+            && !self.is_unlimited()
     }
 
     /// Whether the user has some permission on every index, and no rule hides documents or fields from it.

@@ -4,7 +4,7 @@
 
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, IndicesOptions};
-use crate::authorization::Grants;
+use crate::authorization::{Grants, SAVED_OBJECTS_INDEX};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_cluster::{ClusterState, IndexMetadata};
@@ -58,9 +58,14 @@ fn local<'a>(parts: &[(Kind, &'a str)]) -> Vec<&'a str> {
 }
 
 /// Whether the user's patterns cover every wildcard, whatever it matches now or later.
-fn is_covered(state: &ClusterState, grants: &Grants, action: &str, parts: &[(Kind, &str)]) -> bool {
+fn is_covered(state: &ClusterState, grants: &Grants, action: &str, parts: &[(Kind, &str)], options: IndicesOptions) -> bool {
+    let private = state.indices.get(SAVED_OBJECTS_INDEX).filter(|index| grants.is_private(state, action, &index.name));
+    let may_match_private = |part: &str| {
+        private.is_some_and(|index| options.expand_hidden || part.starts_with('.') || !index.is_hidden() || !index.aliases.is_empty())
+    };
     let mut wildcards = parts.iter().filter(|(kind, _)| *kind == Kind::Wildcard).peekable();
-    wildcards.peek().is_none() || (wildcards.all(|(_, part)| grants.covers(action, part)) && !grants.has_closed_indices(state))
+    wildcards.peek().is_none()
+        || (wildcards.all(|(_, part)| grants.covers(action, part) && !may_match_private(part)) && !grants.has_closed_indices(state))
 }
 
 /// Whether a part that names another cluster is allowed. Its wildcards cannot be cut here, and rules cannot be applied there.
@@ -89,7 +94,8 @@ pub(super) fn allows_all(state: &ClusterState, grants: &Grants, action: &str, na
         kind != Kind::Wildcard
             || matched(state, [part], names.options).keys().all(|name| is_excluded(at, name) || grants.allows(state, action, name))
     };
-    parts.iter().all(is_allowed) && (is_covered(state, grants, action, &parts) || parts.iter().enumerate().all(matches_allowed))
+    parts.iter().all(is_allowed)
+        && (is_covered(state, grants, action, &parts, names.options) || parts.iter().enumerate().all(matches_allowed))
 }
 
 /// Whether a read may go on to be cut: the names that it spells out are allowed, or are to be ignored.
@@ -108,7 +114,7 @@ pub(super) fn cut(state: &ClusterState, grants: &Grants, actions: &[&str], names
     let is_allowed = |name: &str| actions.iter().all(|action| grants.allows(state, action, name));
     let written = parts.len();
     parts.retain(|(kind, part)| *kind != Kind::Name || is_allowed(part));
-    let is_covered = actions.iter().all(|action| is_covered(state, grants, action, &parts));
+    let is_covered = actions.iter().all(|action| is_covered(state, grants, action, &parts, names.options));
     if is_covered && parts.len() == written {
         return Some(names.clone());
     }
