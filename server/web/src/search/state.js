@@ -1,0 +1,51 @@
+// A search as the URL holds it. Saved searches have the same form, and neither is trusted to be well-formed.
+
+export const PAGE_SIZE = 50;
+/** The default `index.max_result_window`. */
+export const WINDOW_MAX = 10_000;
+
+export const OPERATORS = { is: "is", exists: "exists", gte: "is at least", lte: "is at most" };
+
+const isText = (value) => typeof value === "string";
+
+function list(json) {
+  try {
+    return [JSON.parse(json)].flat();
+  } catch {
+    return [];
+  }
+}
+
+/**
+ * Reads `{index, q, filters, columns, sort, page, time, from, to, name}`. A filter is `{field, op, value, not}`, and `sort` is a field
+ * with `:asc` or `:desc`. `time` is the time field: empty to choose one, `-` for none.
+ */
+export function fromParams(params) {
+  const text = (name) => (isText(params[name]) ? params[name] : "");
+  const isFilter = (filter) =>
+    isText(filter?.field) && Object.hasOwn(OPERATORS, filter.op) && (filter.op === "exists" || isText(filter.value));
+  return {
+    ...Object.fromEntries(["index", "q", "sort", "time", "from", "to", "name"].map((name) => [name, text(name)])),
+    filters: list(text("filters")).filter(isFilter),
+    columns: [...new Set(list(text("columns")).filter(isText))],
+    page: Math.min(WINDOW_MAX / PAGE_SIZE, Math.max(1, Number.parseInt(text("page"), 10) || 1)),
+  };
+}
+
+/** The reverse of `fromParams`. Defaults are left out. */
+export function toParams({ filters, columns, page, ...texts }) {
+  const json = (items) => (items.length > 0 ? JSON.stringify(items) : "");
+  const params = { ...texts, filters: json(filters), columns: json(columns), page: page > 1 ? String(page) : "" };
+  return Object.fromEntries(Object.entries(params).filter(([, value]) => value));
+}
+
+/** Splits `sort` into `{field, order}`. */
+export function parseSort(sort) {
+  const [, field, order] = /^(.+):(asc|desc)$/s.exec(sort) ?? [];
+  return field ? { field, order } : undefined;
+}
+
+/** Adds a filter. It replaces its own opposite. */
+export function withFilter(filters, added) {
+  return [...filters.filter(({ field, op, value }) => field !== added.field || op !== added.op || value !== added.value), added];
+}
