@@ -1,0 +1,200 @@
+"""The generated requests of openapi-check.sh, which starts the node. This deletes everything in the cluster that it is given."""
+
+import argparse
+import collections
+import copy
+import json
+import re
+import sys
+
+import hypothesis
+import openapi_spec_validator
+import requests
+import schemathesis
+from schemathesis import GenerationMode
+from schemathesis.checks import not_a_server_error, status_code_conformance
+from schemathesis.core.failures import FailureGroup
+
+CASES_MIN = 3_000
+
+# These take a host or a URL, which the node would call. The security API, with its LDAP and OIDC settings, is not served by this node.
+LEFT_OUT = {
+    r"POST /_remote/_add": "pairing calls the address in its code",
+    r"(PUT|POST) /_snapshot/\{repository\}": "a repository may be a URL or an S3 endpoint",
+    r"\w+ /_(plugins|opendistro)/_security/.*": "LDAP and OIDC settings name servers",
+}
+# A generated request that has one of these is not sent. Without a remote cluster, replication requests have nowhere to connect to.
+NOT_SENT = {
+    r"POST /_reindex": (r"remote", "reindex from remote calls `source.remote.host`"),
+    r"PUT /_cluster/settings": (r"remote|seeds|proxy|host|url|endpoint", "these settings name other clusters and servers"),
+}
+
+# A wait that times out is a 503 or 504 in OpenSearch too. So that none does, no timeout is too short for a healthy node, and nothing waits
+# for what cannot happen on one node. The invalid values stay.
+PINNED = {
+    "timeout": ["20s", "1m", "soon", "1.5s", "-2s"],
+    "cluster_manager_timeout": ["20s", "soon"],
+    "master_timeout": ["20s", "soon"],
+    "wait_for_active_shards": ["0", "1", "-1", "some"],
+    "wait_for_metadata_version": ["0", "1", "next"],
+    "requests_per_second": ["-1", "0", "1000000", "fast"],
+    "interval": ["1ms", "soon"],
+}
+# These answer a timeout with 408 or with `timed_out`, so they need not wait.
+IMPATIENT = r"GET /_cluster/(health|state).*|GET /(_cat/)?_?tasks.*"
+
+# Most generated names would miss everything, so these are mixed in. `prepare` creates them.
+INDICES = ["books", "books", "empty", "closed", "shelf", "stream", "*", "_all", "fresh"]
+FIELDS = ["title", "tag", "year", "price", "at", "place", "ip", "vector", "notes", "notes.text"]
+NAMES = ["one", "one", "*", "_all", "fresh"]
+
+
+def prepare(call, repository):
+    """Removes what earlier requests have left, and creates something of each kind, named `one`."""
+    call("PUT", "/_cluster/settings", {"persistent": {"*": None}, "transient": {"*": None}})
+    call("PUT", "/_settings?expand_wildcards=all", {"index.blocks.*": None})
+    for target in ["_search/point_in_time/_all", "_search/scroll/_all", "_cluster/voting_config_exclusions?wait_for_removal=false"]:
+        call("DELETE", f"/{target}")
+    for kind in ["_data_stream", "_index_template", "_component_template", "_template", "_search/pipeline"]:
+        call("DELETE", f"/{kind}/*")
+    call("DELETE", "/*?expand_wildcards=all")
+    types = {"title": "text", "tag": "keyword", "year": "integer", "price": "double", "at": "date", "place": "geo_point", "ip": "ip"}
+    properties = {name: {"type": kind} for name, kind in types.items()}
+    properties |= {"vector": {"type": "knn_vector", "dimension": 2}, "notes": {"type": "nested"}}
+    book = {"title": "Moby Dick", "tag": "sea", "year": 1851, "price": 9.5, "at": "2020-01-01", "place": "41,-70", "ip": "10.0.0.1"}
+    alone = {"number_of_replicas": 0}
+    for target, body in [
+        ("/books", {"settings": alone | {"index.knn": True}, "mappings": {"properties": properties}, "aliases": {"shelf": {}}}),
+        ("/books/_doc/one?refresh", book | {"vector": [1, 2], "notes": [{"text": "long"}]}),
+        ("/empty", {"settings": alone}),
+        ("/closed", {"settings": alone}),
+        ("/_index_template/one", {"index_patterns": ["stream"], "data_stream": {}, "template": {"settings": alone}}),
+        ("/_data_stream/stream", None),
+        ("/_ingest/pipeline/one", {"processors": [{"set": {"field": "tag", "value": "set"}}]}),
+        ("/_search/pipeline/one", {}),
+        ("/_snapshot/one", {"type": "fs", "settings": {"location": repository}}),
+    ]:
+        answer = call("PUT", target, body)
+        assert answer.ok, f"PUT {target}: {answer.text}"
+    call("POST", "/closed/_close")
+    call("PUT", "/_snapshot/one/one?wait_for_completion=true", {"indices": "books"})
+
+
+def sharpened(document):
+    """Returns the description with names that exist, and without the parameters that `pin` sets or that would carry a second body."""
+
+    def visit(schema):
+        if isinstance(schema, list):
+            return [visit(item) for item in schema]
+        if not isinstance(schema, dict):
+            return schema
+        if "x-names" in schema:
+            return {"type": "string", "enum": sorted({*(INDICES if schema["x-names"] == "index" else FIELDS), "", "a..b", "<é{"})}
+        return {key: visit(value) for key, value in schema.items()}
+
+    sharp = visit(document)
+    for parameter in sharp["components"]["parameters"].values():
+        if parameter["in"] == "path" and parameter["schema"] == {"type": "string"}:
+            parameter["schema"] = {"anyOf": [{"type": "string", "enum": sorted(set(NAMES))}, {"type": "string"}]}
+    for methods in sharp["paths"].values():
+        for operation in methods.values():
+            operation["parameters"] = [one for one in operation["parameters"] if not one.get("$ref", "").endswith("/source")]
+    return sharp
+
+
+def pin(case, line, takes):
+    query = case.query = dict(case.query or {})
+    for name in PINNED.keys() & query.keys():
+        query[name] = PINNED[name][len(str(query[name])) % len(PINNED[name])]
+    query.pop("source", None)
+    if re.fullmatch(IMPATIENT, line) and "timeout" in takes:
+        query["timeout"] = "100ms"
+
+
+def may_send(case, line):
+    rule = next((pattern for lines, (pattern, _) in NOT_SENT.items() if re.fullmatch(lines, line)), None)
+    return not (rule and re.search(rule, repr(case.body), re.IGNORECASE))
+
+
+class Run:
+    def __init__(self, options):
+        self.options = options
+        self.session = requests.Session()
+        self.session.trust_env = False
+        self.statuses = collections.Counter()
+        self.failures = {}
+
+    def call(self, method, target, body=None):
+        return self.session.request(method, self.options.url + target, json=body, timeout=120)
+
+    def send(self, case, line, takes):
+        pin(case, line, takes)
+        # A client resolves these, which would turn the request into one for another route.
+        if not may_send(case, line) or {"", ".", "..", "%2E", "%2E%2E"} & {str(value) for value in (case.path_parameters or {}).values()}:
+            return
+        try:
+            response = case.call(base_url=self.options.url, session=self.session, timeout=120, allow_redirects=False)
+        except FailureGroup as group:
+            return self.fail(line, "no answer", f"{case.as_curl_command()}\n{group.exceptions[0]}")
+        self.statuses[response.status_code] += 1
+        try:
+            case.validate_response(response, checks=[not_a_server_error, status_code_conformance])
+        except FailureGroup:
+            kind = re.search(r'"type" ?: ?"(\w+)"', response.content.decode(errors="replace"))
+            report = f"{response.request.url}\n  {str(response.request.body)[:600]}\n  {response.content[:500]}"
+            self.fail(line, f"{response.status_code} {kind[1] if kind else ''}", report)
+
+    def fail(self, line, kind, report):
+        if (line, kind) not in self.failures:
+            self.failures[line, kind] = report
+            print(f"FAILED {line}: {kind}\n  {report}", flush=True)
+
+    def test(self, operation, line):
+        """Valid requests, invalid ones, and valid ones without parameters, any of which could end a request before its body is read."""
+        takes = {parameter.name for parameter in operation.query}
+        examples = self.options.examples
+        rounds = [(GenerationMode.POSITIVE, {}, examples), (GenerationMode.NEGATIVE, {}, examples)]
+        rounds.append((GenerationMode.POSITIVE, {"query": {}}, examples * (4 if operation.body else 1)))
+        for mode, fixed, count in rounds:
+            checks = list(hypothesis.HealthCheck)
+
+            @hypothesis.seed(f"{self.options.seed} {line}")
+            @hypothesis.settings(max_examples=count, deadline=None, database=None, phases=["generate"], suppress_health_check=checks)
+            @hypothesis.given(operation.as_strategy(generation_mode=mode, **copy.deepcopy(fixed)))
+            def each(case):
+                if fixed:
+                    case.query = {}
+                self.send(case, line, takes)
+
+            each()
+
+
+def main():
+    parser = argparse.ArgumentParser()
+    parser.add_argument("url")
+    parser.add_argument("repository")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--examples", type=int, default=5, help="for each operation and kind of request")
+    parser.add_argument("--only", default="", help="a regular expression for the method and path")
+    run = Run(parser.parse_args())
+    document = run.call("GET", "/_openapi.json").json()
+    openapi_spec_validator.validate(document)
+    tested, is_changed = 0, True
+    for result in schemathesis.openapi.from_dict(sharpened(document)).get_all_operations():
+        operation = result.ok()
+        line = f"{operation.method.upper()} {operation.path}"
+        if any(re.fullmatch(lines, line) for lines in LEFT_OUT) or not re.search(run.options.only, line):
+            continue
+        if is_changed:
+            prepare(run.call, run.options.repository)
+        run.test(operation, line)
+        tested, is_changed = tested + 1, not line.startswith(("GET", "HEAD"))
+    cases = run.statuses.total()
+    print(f"{cases} requests to {tested} operations, {len(run.failures)} failures; by status: {json.dumps(dict(sorted(run.statuses.items())))}")
+    if cases < CASES_MIN and not run.options.only:
+        sys.exit(f"fewer than {CASES_MIN} requests were sent")
+    sys.exit(1 if run.failures else 0)
+
+
+if __name__ == "__main__":
+    main()
