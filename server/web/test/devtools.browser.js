@@ -6,7 +6,7 @@ import { before, test } from "node:test";
 import { complete } from "../src/devtools/complete.js";
 import { Live } from "../src/devtools/live.js";
 import { forBrowser } from "../src/devtools/routes.js";
-import { api, browserTest, checkLooks, MARKUP, open, screenshot, until } from "./harness.js";
+import { api, browserTest, checkLooks, MARKUP, open, until } from "./harness.js";
 
 const INDEX = "devtools-books";
 
@@ -90,7 +90,6 @@ browserTest("a request is typed, completed and sent with the keyboard, and marku
   await page.keyboard.type("\n{\n");
   await accept(page, '"quer', "query");
   await accept(page, "ter", "term");
-  await screenshot(page, "console-completion");
   await accept(page, "aut", "author");
   await page.keyboard.type("Melville");
   await shows(page, `GET ${INDEX}/_search\n{\n  "query": {\n    "term": {\n      "author": "Melville"\n    }\n  }\n}`);

@@ -26,7 +26,7 @@ export async function complete(text, at, routes, live) {
   if (open.length > 0) return line && routes ? inBody({ text, at, line, word, open, last: before.at(-1) }, routes, live) : null;
   const from = word?.from ?? at;
   if (!/(^|\n)[ \t]*$/.test(text.slice(Math.max(0, from - 80), from)) || word?.type === "string") return null;
-  return { from, start: from, to: at, options: METHODS.map((label) => ({ label, insert: `${label} `, goesOn: true })) };
+  return { from, start: from, to: at, isMethod: true, options: METHODS.map((label) => ({ label, insert: `${label} `, goesOn: true })) };
 }
 
 function distinct(options) {

@@ -9,6 +9,7 @@ import {
   completionKeymap,
   pickedCompletion,
   selectedCompletion,
+  selectedCompletionIndex,
 } from "@codemirror/autocomplete";
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { bracketMatching, foldGutter, foldKeymap, indentOnInput } from "@codemirror/language";
@@ -112,12 +113,11 @@ const jump = (direction) => (view) => {
 
 function completions(complete) {
   const source = async ({ state, pos, explicit }) => {
-    // Nothing opens by itself after a comma or a bracket, where Enter is meant to start a line.
-    if (!explicit && /[,{}[\]]\s*$/.test(state.sliceDoc(state.doc.lineAt(pos).from, pos)) && !/^\s*\w+ /.test(state.doc.lineAt(pos).text)) {
-      return null;
-    }
+    const line = state.doc.lineAt(pos);
+    // Nothing opens by itself where Enter is meant to start a line: after a comma or a bracket of a body, or between requests.
+    if (!explicit && /^(?!\s*\w+ ).*[,{}[\]]\s*$/.test(state.sliceDoc(line.from, pos))) return null;
     const found = await complete(state.field(parsed).text, pos);
-    if (!found || (!explicit && !state.doc.lineAt(pos).text.trim() && found.options[0]?.label === "GET")) return null;
+    if (!found || (!explicit && found.isMethod && !line.text.trim())) return null;
     const option = ({ label, insert = label, cursor = insert.length, isLive, isRequired, ...rest }) => ({
       ...rest,
       label,
@@ -140,12 +140,12 @@ function completions(complete) {
   return autocompletion({ override: [source], activateOnCompletion, defaultKeymap: false, icons: false, interactionDelay: 0 });
 }
 
-/** On the request line, Enter starts a new line if the name on offer has been typed in full. */
+/** On the request line Enter starts a new line, as after `GET /`, unless the user has begun a name or has chosen one with the arrows. */
 function closeNeedlessCompletion(view) {
-  const label = selectedCompletion(view.state)?.label;
   const { head } = view.state.selection.main;
   const typed = view.state.sliceDoc(view.state.doc.lineAt(head).from, head);
-  if (label && /^\s*\w+ /.test(typed) && typed.endsWith(label)) closeCompletion(view);
+  const isFinished = () => /[/ ]$/.test(typed) || typed.endsWith(selectedCompletion(view.state).label);
+  if (selectedCompletionIndex(view.state) === 0 && /^\s*\w+ /.test(typed) && isFinished()) closeCompletion(view);
   return false;
 }
 

@@ -19,5 +19,9 @@ export async function loadFields(cluster, index, signal) {
     const [first, ...others] = Object.values(types);
     return { name, type: others.length > 0 ? "conflict" : first.type, isAggregatable: others.length === 0 && first.aggregatable };
   });
-  return described.filter(({ type }) => !type.startsWith("_") && type !== "object").sort(byName);
+  // A field of a nested document cannot be sorted or counted like the others.
+  for (const outer of described.filter(({ type }) => type === "nested")) {
+    for (const field of described) field.isAggregatable &&= !field.name.startsWith(`${outer.name}.`);
+  }
+  return described.filter(({ name, type }) => !type.startsWith("_") && type !== "object" && name !== "_doc_count").sort(byName);
 }

@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useKeys } from "../lib/hooks.js";
 import { Button, Field, FormDialog } from "../ui/index.js";
 import { isDate, timeFieldOf } from "./query.js";
-import { OPERATORS, withFilter } from "./state.js";
+import { describeFilter, OPERATORS, withFilter } from "./state.js";
 import { absolute, moment, RANGES, stamp, stampFor } from "./time.js";
 
 const GROUPS = { index: "Indices", alias: "Aliases", "data stream": "Data streams" };
@@ -173,7 +173,7 @@ export function Filters({ filters, fields, onChange }) {
   return (
     <>
       {filters.map((filter, at) => {
-        const text = [filter.not && "NOT", filter.field, OPERATORS[filter.op], filter.value].filter(Boolean).join(" ");
+        const text = describeFilter(filter);
         return (
           <span key={text} class={`search-filter ${filter.not ? "bad" : "info"}`}>
             <button type="button" title="Change the filter" onClick={() => setEdited({ filter, at })}>

@@ -17,6 +17,8 @@ export function Histogram({ bars, interval, field, onRange }) {
   const total = bars.slice(low, high + 1).reduce((sum, bar) => sum + bar.count, 0);
   const described = `${label(bars[low].from)} to ${label(bars[high].to)}: ${plural(total, "document")}`;
 
+  const caption = `By ${field}. A bar is ${interval.name}; the highest has ${count(most)}. Drag to zoom in.`;
+
   const zoom = (chosen) => {
     const [from, to] = ends(chosen);
     setCursor();
@@ -52,7 +54,7 @@ export function Histogram({ bars, interval, field, onRange }) {
   return (
     <div class="search-histogram">
       <div class="row">
-        <small class="grow">{cursor ? described : `${field} per ${interval.name}, up to ${count(most)}. Drag or click to zoom in.`}</small>
+        <small class="grow">{cursor ? described : caption}</small>
         <Button small kind="quiet" icon="minus" onClick={zoomOut}>
           Zoom out
         </Button>

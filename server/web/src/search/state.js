@@ -5,6 +5,12 @@ export const PAGE_SIZE = 50;
 export const WINDOW_MAX = 10_000;
 
 export const OPERATORS = { is: "is", exists: "exists", gte: "is at least", lte: "is at most" };
+const NEGATED = { is: "is not", exists: "does not exist", gte: "is not at least", lte: "is not at most" };
+
+/** Puts a filter into words. */
+export function describeFilter({ field, op, value, not }) {
+  return `${field} ${(not ? NEGATED : OPERATORS)[op]}${op === "exists" ? "" : ` ${value || "empty"}`}`;
+}
 
 const isText = (value) => typeof value === "string";
 
