@@ -20,7 +20,7 @@ scenarios:
       - {do: DELETE /_saved_objects/request/a, status: 200, match: {acknowledged: true}}
       - {do: DELETE /_saved_objects/request/a, status: 404, error: {type: resource_not_found_exception, reason: 'saved request [a] does not exist'}}
       - {do: GET /_saved_objects/request, status: 200, length: {objects: 1}}
-      - {do: GET /_alias, status: 200, absent: ['\.tandem-console']}
+      - {do: GET /_mapping, status: 200, absent: ['\.tandem-console']}
 
   - name: a bad kind, name or body is refused and creates nothing
     steps:

@@ -5,7 +5,7 @@
 # The parameters of each type. Any other parameter is a string.
 parameters:
   boolean: >
-    pretty human error_trace accept_data_loss active_only all_shards allow_no_indices allow_partial_pit_creation
+    pretty human error_trace accept_data_loss accept_two_leaders active_only all_shards allow_no_indices allow_partial_pit_creation
     allow_partial_search_results analyze_wildcard ccs_minimize_roundtrips copy_settings create detailed doc_as_upsert dry_run explain
     fieldStatistics field_statistics fielddata file flat_settings flush forbid_closed_indices force full_id help ignore_idle_threads
     ignore_throttled ignore_unavailable include_defaults include_disk_info include_named_queries_score include_segment_file_sizes
@@ -35,7 +35,7 @@ parameters:
   = open closed hidden none all: expand_wildcards
   = true false wait_for: refresh
   = abort proceed: conflicts
-  = linearizable replicated: consistency
+  = replicated: consistency
   = nodes parents none: group_by
   = green yellow red: health wait_for_status
   = cluster indices shards: level
@@ -53,9 +53,9 @@ exceptions:
   "*/_search*": {version: boolean}
   "*_by_query": {version: boolean, refresh: boolean}
   "*/_reindex": {refresh: boolean}
-  "*/_mget": {refresh: boolean}
-  "GET /{index}/_*/{id}": {refresh: boolean}
-  "HEAD /{index}/_*/{id}": {refresh: boolean}
+  "*/_mget": {refresh: boolean, consistency: = linearizable replicated}
+  "GET /{index}/_*/{id}": {refresh: boolean, consistency: = linearizable replicated}
+  "HEAD /{index}/_*/{id}": {refresh: boolean, consistency: = linearizable replicated}
   "*/_nodes*": {level: = node indices shards}
   "*/_cluster/health*": {level: = cluster indices shards awareness_attributes}
   "*/_list/wlm_stats*": {order: = asc desc, sort: = node_id workload_group}
@@ -124,6 +124,11 @@ bodies:
   "*/_replication/{index}/_stop": object
   "*/_replication/{index}/_update": UpdateReplication
   "*/_replication/_promote": Promote
+  "PUT */_replication/_group/{name}": Group
+  "*/_group/{name}/_pause": PauseReplication?
+  "*/_group/{name}/_resume": ResumeReplication?
+  "*/_group/{name}/_promote": PromoteGroup?
+  "PUT */_group/{name}/_failover": Failover
   "POST */_replication/_autofollow": FollowRule
   "DELETE */_replication/_autofollow": FollowRuleName
   "POST */_replication/_autofollow/*": FollowRuleName

@@ -324,6 +324,24 @@ FollowRule:
   pipelines: string
   scripts: string
   policies: string
+  synchronous: boolean
+Group:
+  leader_alias!: string
+  pattern!: string
+  follower_index_pattern: string
+  settings: IndexSettings
+  use_roles: UseRoles
+  filters: {exclude_index: [string]}
+  templates: string
+  pipelines: string
+  scripts: string
+  policies: string
+  synchronous: boolean
+  apply_delay: time
+  forward_writes: boolean
+  failover: Failover
+Failover: {mode: = automatic observe, witnesses: [string], lease: time, max_loss: time, rejoin: boolean}
+PromoteGroup: {at: string|integer, moment: integer, before_deletion_of: index, seq_no: {$name: integer}, indices: Indices, accept_two_leaders: boolean}
 BulkReplication: {pattern!: string, leader_alias: string, use_roles: UseRoles, filters: {exclude_index: [string]}}
 
 # Security
