@@ -2,10 +2,11 @@
 
 import argparse
 import collections
-import copy
 import json
+import random
 import re
 import sys
+import zlib
 
 import hypothesis
 import openapi_spec_validator
@@ -30,12 +31,14 @@ NOT_SENT = {
 }
 
 # A wait that times out is a 503 or 504 in OpenSearch too. So that none does, no timeout is too short for a healthy node, and nothing waits
-# for what cannot happen on one node. The invalid values stay.
+# for what cannot happen on one node without followers. The invalid values stay.
 PINNED = {
     "timeout": ["20s", "1m", "soon", "1.5s", "-2s"],
     "cluster_manager_timeout": ["20s", "soon"],
     "master_timeout": ["20s", "soon"],
     "wait_for_active_shards": ["0", "1", "-1", "some"],
+    "wait_for_followers": ["", "a b"],
+    "consistency": ["linearizable", "eventual"],
     "wait_for_metadata_version": ["0", "1", "next"],
     "requests_per_second": ["-1", "0", "1000000", "fast"],
     "interval": ["1ms", "soon"],
@@ -43,10 +46,20 @@ PINNED = {
 # These answer a timeout with 408 or with `timed_out`, so they need not wait.
 IMPATIENT = r"GET /_cluster/(health|state).*|GET /(_cat/)?_?tasks.*"
 
-# Most generated names would miss everything, so these are mixed in. `prepare` creates them.
-INDICES = ["books", "books", "empty", "closed", "shelf", "stream", "*", "_all", "fresh"]
-FIELDS = ["title", "tag", "year", "price", "at", "place", "ip", "vector", "notes", "notes.text"]
-NAMES = ["one", "one", "*", "_all", "fresh"]
+# Arbitrary values seldom get past the parser, so most requests are made of these. `prepare` creates what they name.
+PLAUSIBLE = {
+    "index": ["books", "shelf", "book*", "books,empty", "empty", "closed", "stream", "_all", "fresh"],
+    "field": ["title", "tag", "year", "price", "at", "place", "ip", "vector", "notes", "notes.text", "_id", "*", "absent", ""],
+    "name": ["one", "fresh", "*", "_all", "books"],
+    "string": ["one", "sea", "books", "1", "-1", "2020-01-01", "now-1d", "41,-70", "10km", "50%", "1gb", "doc['year'].value", "(", "*", ""],
+    "integer": [1, 2, 0, -1, 10, 2**31 - 1, 2**63 - 1],
+    "number": [1, 0.5, 0, -1, 1e-300, 1e300],
+}
+
+
+@schemathesis.serializer("application/x-ndjson")
+def as_lines(_context, value):
+    return "".join(f"{json.dumps(line, default=repr)}\n" for line in (value if isinstance(value, list) else [value])).encode()
 
 
 def prepare(call, repository):
@@ -80,32 +93,39 @@ def prepare(call, repository):
     call("PUT", "/_snapshot/one/one?wait_for_completion=true", {"indices": "books"})
 
 
-def sharpened(document):
-    """Returns the description with names that exist, and without the parameters that `pin` sets or that would carry a second body."""
+def plausible(document):
+    """Returns the description narrowed to the values of PLAUSIBLE, and to small objects without unknown keys."""
 
     def visit(schema):
         if isinstance(schema, list):
             return [visit(item) for item in schema]
         if not isinstance(schema, dict):
             return schema
-        if "x-names" in schema:
-            return {"type": "string", "enum": sorted({*(INDICES if schema["x-names"] == "index" else FIELDS), "", "a..b", "<é{"})}
-        return {key: visit(value) for key, value in schema.items()}
+        narrow = {key: visit(value) for key, value in schema.items()}
+        kind = schema.get("type")
+        if schema.get("in") == "path" and schema["schema"] == {"type": "string"}:
+            narrow["schema"]["enum"] = PLAUSIBLE["name"]
+        elif kind in ("string", "integer", "number") and not {"enum", "pattern"} & schema.keys():
+            narrow["enum"] = PLAUSIBLE[schema.get("x-names", kind)]
+        elif kind == "array":
+            narrow["maxItems"] = 2
+        elif kind == "object":
+            narrow.setdefault("maxProperties", len(schema.get("required", [])) + 2)
+            if "properties" in schema and "propertyNames" in schema:
+                narrow["propertyNames"]["enum"] = PLAUSIBLE["field"] + list(schema["properties"])
+            elif "properties" in schema:
+                narrow["additionalProperties"] = False
+                narrow.pop("patternProperties", None)
+        return narrow
 
-    sharp = visit(document)
-    for parameter in sharp["components"]["parameters"].values():
-        if parameter["in"] == "path" and parameter["schema"] == {"type": "string"}:
-            parameter["schema"] = {"anyOf": [{"type": "string", "enum": sorted(set(NAMES))}, {"type": "string"}]}
-    for methods in sharp["paths"].values():
-        for operation in methods.values():
-            operation["parameters"] = [one for one in operation["parameters"] if not one.get("$ref", "").endswith("/source")]
-    return sharp
+    return visit(document)
 
 
 def pin(case, line, takes):
     query = case.query = dict(case.query or {})
     for name in PINNED.keys() & query.keys():
-        query[name] = PINNED[name][len(str(query[name])) % len(PINNED[name])]
+        query[name] = PINNED[name][zlib.crc32(repr(query[name]).encode()) % len(PINNED[name])]
+    # It would carry a body past `may_send`.
     query.pop("source", None)
     if re.fullmatch(IMPATIENT, line) and "timeout" in takes:
         query["timeout"] = "100ms"
@@ -137,6 +157,8 @@ class Run:
         except FailureGroup as group:
             return self.fail(line, "no answer", f"{case.as_curl_command()}\n{group.exceptions[0]}")
         self.statuses[response.status_code] += 1
+        if self.options.verbose:
+            print(response.status_code, case.method, response.request.url, str(response.request.body)[:200], response.content[:200], flush=True)
         try:
             case.validate_response(response, checks=[not_a_server_error, status_code_conformance])
         except FailureGroup:
@@ -149,24 +171,28 @@ class Run:
             self.failures[line, kind] = report
             print(f"FAILED {line}: {kind}\n  {report}", flush=True)
 
-    def test(self, operation, line):
-        """Valid requests, invalid ones, and valid ones without parameters, any of which could end a request before its body is read."""
+    def generate(self, operation, line, mode, count, parameters_max=None):
         takes = {parameter.name for parameter in operation.query}
+        choice = random.Random(f"{self.options.seed} {line}")
+        checks = list(hypothesis.HealthCheck)
+
+        @hypothesis.seed(choice.getrandbits(32))
+        @hypothesis.settings(max_examples=count, deadline=None, database=None, phases=["generate"], suppress_health_check=checks)
+        @hypothesis.given(operation.as_strategy(generation_mode=mode))
+        def each(case):
+            if parameters_max is not None:
+                pairs = list((case.query or {}).items())
+                case.query = dict(choice.sample(pairs, min(len(pairs), choice.randint(0, parameters_max))))
+            self.send(case, line, takes)
+
+        each()
+
+    def test(self, described, narrowed, line):
+        """Sends valid requests, invalid ones and plausible ones. The last have few parameters, since a bad one ends a request early."""
         examples = self.options.examples
-        rounds = [(GenerationMode.POSITIVE, {}, examples), (GenerationMode.NEGATIVE, {}, examples)]
-        rounds.append((GenerationMode.POSITIVE, {"query": {}}, examples * (4 if operation.body else 1)))
-        for mode, fixed, count in rounds:
-            checks = list(hypothesis.HealthCheck)
-
-            @hypothesis.seed(f"{self.options.seed} {line}")
-            @hypothesis.settings(max_examples=count, deadline=None, database=None, phases=["generate"], suppress_health_check=checks)
-            @hypothesis.given(operation.as_strategy(generation_mode=mode, **copy.deepcopy(fixed)))
-            def each(case):
-                if fixed:
-                    case.query = {}
-                self.send(case, line, takes)
-
-            each()
+        self.generate(described, line, GenerationMode.POSITIVE, examples)
+        self.generate(described, line, GenerationMode.NEGATIVE, examples)
+        self.generate(narrowed, line, GenerationMode.POSITIVE, examples * (8 if narrowed.body else 3), parameters_max=2)
 
 
 def main():
@@ -174,20 +200,22 @@ def main():
     parser.add_argument("url")
     parser.add_argument("repository")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--examples", type=int, default=5, help="for each operation and kind of request")
+    parser.add_argument("--examples", type=int, default=3, help="for each operation and kind of request")
     parser.add_argument("--only", default="", help="a regular expression for the method and path")
+    parser.add_argument("--verbose", action="store_true", help="print every request")
     run = Run(parser.parse_args())
     document = run.call("GET", "/_openapi.json").json()
-    openapi_spec_validator.validate(document)
+    if not run.options.only:
+        openapi_spec_validator.validate(document)
     tested, is_changed = 0, True
-    for result in schemathesis.openapi.from_dict(sharpened(document)).get_all_operations():
-        operation = result.ok()
-        line = f"{operation.method.upper()} {operation.path}"
+    described, narrowed = (schemathesis.openapi.from_dict(one) for one in (document, plausible(document)))
+    for method, path in [(method, path) for path, methods in document["paths"].items() for method in methods]:
+        line = f"{method.upper()} {path}"
         if any(re.fullmatch(lines, line) for lines in LEFT_OUT) or not re.search(run.options.only, line):
             continue
         if is_changed:
             prepare(run.call, run.options.repository)
-        run.test(operation, line)
+        run.test(described[path][method], narrowed[path][method], line)
         tested, is_changed = tested + 1, not line.startswith(("GET", "HEAD"))
     cases = run.statuses.total()
     print(f"{cases} requests to {tested} operations, {len(run.failures)} failures; by status: {json.dumps(dict(sorted(run.statuses.items())))}")

@@ -2,7 +2,7 @@
 # Sends requests that schemathesis generates from /_openapi.json to a throwaway node on loopback. No answer may have a 5xx status, or a
 # status that the description does not list.
 #
-#   scripts/openapi-check.sh BINARY [--seed NUMBER] [--examples NUMBER] [--only PATTERN]
+#   scripts/openapi-check.sh BINARY [--seed NUMBER] [--examples NUMBER] [--only PATTERN] [--verbose]
 #
 # It takes some ten minutes. schemathesis is installed once, into target/openapi or $OPENAPI_HOME. What is left out or pinned, so that the
 # node calls no other host and no request waits long, is listed in openapi-check.py.
