@@ -55,6 +55,7 @@ PLAUSIBLE = {
     "integer": [1, 2, 0, -1, 10, 2**31 - 1, 2**63 - 1],
     "number": [1, 0.5, 0, -1, 1e-300, 1e300],
 }
+BLOCKS = ["read_only", "read_only_allow_delete", "metadata"]
 
 
 @schemathesis.serializer("application/x-ndjson")
@@ -65,7 +66,7 @@ def as_lines(_context, value):
 def prepare(call, repository):
     """Removes what earlier requests have left, and creates something of each kind, named `one`."""
     call("PUT", "/_cluster/settings", {"persistent": {"*": None}, "transient": {"*": None}})
-    call("PUT", "/_settings?expand_wildcards=all", {"index.blocks.*": None})
+    call("PUT", "/_settings?expand_wildcards=all", {f"index.blocks.{block}": False for block in BLOCKS})
     for target in ["_search/point_in_time/_all", "_search/scroll/_all", "_cluster/voting_config_exclusions?wait_for_removal=false"]:
         call("DELETE", f"/{target}")
     for kind in ["_data_stream", "_index_template", "_component_template", "_template", "_search/pipeline"]:
@@ -190,6 +191,8 @@ class Run:
     def test(self, described, narrowed, line):
         """Sends valid requests, invalid ones and plausible ones. The last have few parameters, since a bad one ends a request early."""
         examples = self.options.examples
+        if self.options.verbose:
+            print("==", line, flush=True)
         self.generate(described, line, GenerationMode.POSITIVE, examples)
         self.generate(described, line, GenerationMode.NEGATIVE, examples)
         self.generate(narrowed, line, GenerationMode.POSITIVE, examples * (8 if narrowed.body else 3), parameters_max=2)

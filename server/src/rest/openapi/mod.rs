@@ -93,7 +93,7 @@ impl Builder {
         if let Some(body) = self.body(line) {
             operation["requestBody"] = body;
         }
-        operation["responses"] = self.statuses(line);
+        operation["responses"] = self.statuses(route, line);
         operation
     }
 
@@ -125,13 +125,14 @@ impl Builder {
         Some(json!({"required": !body.ends_with('?'), "content": content}))
     }
 
-    fn statuses(&mut self, line: &str) -> Value {
+    fn statuses(&mut self, route: &Route, line: &str) -> Value {
         let applies = |patterns: &Value| {
             patterns.as_array().into_iter().flatten().filter_map(Value::as_str).any(|lines| pattern::matches(lines, line))
         };
         let mut statuses: Vec<&str> =
             entries(&self.facts["statuses"]).filter(|(_, patterns)| applies(patterns)).map(|(status, _)| status.as_str()).collect();
         statuses.extend((self.mode == Security::On).then_some("401"));
+        statuses.extend(route.params.concat().contains(&"allow_no_indices").then_some("404"));
         statuses.sort_unstable();
         let mut responses = Map::new();
         for status in statuses {

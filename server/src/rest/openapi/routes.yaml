@@ -147,13 +147,13 @@ bodies:
   "*/_rethrottle": none
   "*/_search/point_in_time": none
 
-# The routes that can answer each status. 401 is added on a node with security.
+# The routes that can answer each status. 401 is added on a node with security, and 404 to routes that take `allow_no_indices`.
 statuses:
   "200": ["*"]
   "201": ["P* /{index}/_doc*", "P* /{index}/_create/*", "POST /{index}/_update/*", "PUT */_ism/policies*", "PUT /_saved_objects/*", "P* */_security/api/*"]
   "400": ["*"]
   "403": ["*"]
-  "404": ["*{*", "P* *", "DELETE *", "*/_search*", "*/_analyze", "*/_count", "*/_rank_eval", "*/_render/*", "*/_scripts/*", "*/explain", "*/_ingest/pipeline", "*/_cat/snapshots", "*/pit_segments*", "*/_alias", "*/_refresh", "*/_flush", "*/_mapping*", "*/_settings", "*/_stats", "*/_segments", "*/_recovery", "*/_shard_stores", "*/_upgrade", "*/_field_caps", "*/_validate/query", "*/_replication/*", "*/indices", "*/shards", "*/segments", "*/recovery", "*/state"]
+  "404": ["*{*", "P* *", "DELETE *", "*/_search*", "*/_analyze", "*/_render/*", "*/_scripts/*", "*/explain", "*/_ingest/pipeline", "*/_cat/snapshots", "*/pit_segments*", "*/_replication/*"]
   "405": ["*{*"]
   "406": ["*"]
   "408": ["*/_cluster/health*", "*_by_query", "*/_reindex"]
