@@ -30,6 +30,12 @@ NOT_SENT = {
     r"PUT /_cluster/settings": (r"remote|seeds|proxy|host|url|endpoint", "these settings name other clusters and servers"),
 }
 
+# OpenSearch answers these mistakes with 500, and the scenarios hold Tandem to the same answers. They are counted, and shown at the end.
+AS_OPENSEARCH = {
+    "resize of a source that is not ready": r"illegal_state_exception.*must block write operations",
+    "restore that cannot begin": r"snapshot_restore_exception.*(snapshot does not exist|cannot restore index)",
+}
+
 # A wait that times out is a 503 or 504 in OpenSearch too. So that none does, no timeout is too short for a healthy node, and nothing waits
 # for what cannot happen on one node without followers. The invalid values stay.
 PINNED = {
@@ -55,7 +61,6 @@ PLAUSIBLE = {
     "integer": [1, 2, 0, -1, 10, 2**31 - 1, 2**63 - 1],
     "number": [1, 0.5, 0, -1, 1e-300, 1e300],
 }
-BLOCKS = ["read_only", "read_only_allow_delete", "metadata"]
 
 
 @schemathesis.serializer("application/x-ndjson")
@@ -66,7 +71,8 @@ def as_lines(_context, value):
 def prepare(call, repository):
     """Removes what earlier requests have left, and creates something of each kind, named `one`."""
     call("PUT", "/_cluster/settings", {"persistent": {"*": None}, "transient": {"*": None}})
-    call("PUT", "/_settings?expand_wildcards=all", {f"index.blocks.{block}": False for block in BLOCKS})
+    for block in ["read_only", "read_only_allow_delete", "metadata"]:
+        call("PUT", "/_settings?expand_wildcards=all", {f"index.blocks.{block}": False})
     for target in ["_search/point_in_time/_all", "_search/scroll/_all", "_cluster/voting_config_exclusions?wait_for_removal=false"]:
         call("DELETE", f"/{target}")
     for kind in ["_data_stream", "_index_template", "_component_template", "_template", "_search/pipeline"]:
@@ -144,6 +150,7 @@ class Run:
         self.session.trust_env = False
         self.statuses = collections.Counter()
         self.failures = {}
+        self.as_opensearch = collections.Counter()
 
     def call(self, method, target, body=None):
         return self.session.request(method, self.options.url + target, json=body, timeout=120)
@@ -159,13 +166,19 @@ class Run:
             return self.fail(line, "no answer", f"{case.as_curl_command()}\n{group.exceptions[0]}")
         self.statuses[response.status_code] += 1
         if self.options.verbose:
-            print(response.status_code, case.method, response.request.url, str(response.request.body)[:200], response.content[:200], flush=True)
+            sent = response.request
+            print(response.status_code, case.method, sent.url, str(sent.body)[:200], response.content[:200], flush=True)
         try:
             case.validate_response(response, checks=[not_a_server_error, status_code_conformance])
         except FailureGroup:
-            kind = re.search(r'"type" ?: ?"(\w+)"', response.content.decode(errors="replace"))
+            text = response.content.decode(errors="replace")
+            known = next((name for name, pattern in AS_OPENSEARCH.items() if re.search(pattern, text, re.DOTALL)), None)
+            if known and response.status_code == 500:
+                self.as_opensearch[known] += 1
+                return
+            kind = re.search(r"\w+_exception", text)
             report = f"{response.request.url}\n  {str(response.request.body)[:600]}\n  {response.content[:500]}"
-            self.fail(line, f"{response.status_code} {kind[1] if kind else ''}", report)
+            self.fail(line, f"{response.status_code} {kind[0] if kind else ''}", report)
 
     def fail(self, line, kind, report):
         if (line, kind) not in self.failures:
@@ -221,7 +234,9 @@ def main():
         run.test(described[path][method], narrowed[path][method], line)
         tested, is_changed = tested + 1, not line.startswith(("GET", "HEAD"))
     cases = run.statuses.total()
-    print(f"{cases} requests to {tested} operations, {len(run.failures)} failures; by status: {json.dumps(dict(sorted(run.statuses.items())))}")
+    print(f"{cases} requests to {tested} operations, {len(run.failures)} failures; by status: {dict(sorted(run.statuses.items()))}")
+    for name, count in run.as_opensearch.items():
+        print(f"{count} answered 500 as OpenSearch does: {name}")
     if cases < CASES_MIN and not run.options.only:
         sys.exit(f"fewer than {CASES_MIN} requests were sent")
     sys.exit(1 if run.failures else 0)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Sends requests that schemathesis generates from /_openapi.json to a throwaway node on loopback. No answer may have a 5xx status, or a
-# status that the description does not list.
+# Sends requests that schemathesis generates from /_openapi.json to a throwaway node on loopback. No answer may have a status that the
+# description does not list, or a 5xx status other than the few that OpenSearch gives too.
 #
 #   scripts/openapi-check.sh BINARY [--seed NUMBER] [--examples NUMBER] [--only PATTERN] [--verbose]
 #
