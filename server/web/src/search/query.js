@@ -36,7 +36,7 @@ function clause({ field, op, value }, fields) {
   const nested = fields.findLast((outer) => outer.type === "nested" && field.startsWith(`${outer.name}.`));
   const equal = /text|search_as_you_type/.test(type) ? { match_phrase: { [field]: value } } : { term: { [field]: value } };
   const query = op === "exists" ? { exists: { field } } : op === "is" ? equal : { range: { [field]: { [op]: value } } };
-  return nested ? { nested: { path: nested.name, query } } : query;
+  return nested ? { nested: { path: nested.name, query, ignore_unmapped: true } } : query;
 }
 
 /** Returns the query of a search at the moment `now`. */
