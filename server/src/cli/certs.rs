@@ -1,8 +1,10 @@
 //! `tandem certs`: the certificate authority of a cluster, join tokens, and the certificates of nodes and clients.
 
+use super::output::{Output, print_json};
 use super::target::{Target, succeeded};
 use super::{complain, say};
 use clap::{Subcommand, ValueEnum};
+use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -64,16 +66,17 @@ enum Used {
 }
 
 /// Runs the command. `config` is read only by those that work on a data directory.
-pub(super) async fn run(arguments: &Arguments, config: &dyn Fn() -> Result<Config>) -> Result<ExitCode> {
+pub(super) async fn run(arguments: &Arguments, config: &dyn Fn() -> Result<Config>, output: Output) -> Result<ExitCode> {
     match &arguments.verb {
-        Verb::Init { folders, used } => init(&config()?, folders, *used)?,
+        Verb::Init { folders, used } => init(&config()?, folders, *used, output)?,
         Verb::Token { valid_for } => {
             let (folder, authority) = own_authority(&config()?)?;
-            say(format!("{}\n", folder.new_token(&authority, time(valid_for)?)?.text()).as_bytes());
+            let token = folder.new_token(&authority, time(valid_for)?)?.text();
+            output.print_line(&json!({"token": token}), &token);
         }
-        Verb::Client { name, out, valid_for } => client(&own_authority(&config()?)?.1, name, out, time(valid_for)?)?,
-        Verb::List(target) => list(target).await?,
-        Verb::Renew(target) => renew(target).await?,
+        Verb::Client { name, out, valid_for } => client(&own_authority(&config()?)?.1, name, out, time(valid_for)?, output)?,
+        Verb::List(target) => list(target, output).await?,
+        Verb::Renew(target) => renew(target, output).await?,
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -90,7 +93,7 @@ fn own_authority(config: &Config) -> Result<(Folder, Authority)> {
     Ok((folder, authority))
 }
 
-fn init(config: &Config, paths: &[PathBuf], used: Used) -> Result<()> {
+fn init(config: &Config, paths: &[PathBuf], used: Used, output: Output) -> Result<()> {
     let paths = if paths.is_empty() { vec![config.data_path()] } else { paths.to_vec() };
     paths.iter().try_for_each(|path| fs::create_folders(path))?;
     let folders: Vec<Folder> = paths.iter().map(|path| Folder::of(path)).collect();
@@ -103,8 +106,11 @@ fn init(config: &Config, paths: &[PathBuf], used: Used) -> Result<()> {
         Used::Open if is_open => {
             folders.iter().try_for_each(Folder::keep_open)?;
             complain("an open cluster has used this data, and it stays open: whoever reaches it may do everything");
+            if output == Output::Json {
+                print_json(&json!({"secured": false}));
+            }
         }
-        Used::Refuse | Used::Open | Used::Secure => secure(&folders)?,
+        Used::Refuse | Used::Open | Used::Secure => secure(&folders, output)?,
     }
     if let Some(owner) = User::parse(&RUN_AS.get(config)).filter(|_| user::is_root()) {
         paths.iter().try_for_each(|path| owner.own(path))?;
@@ -112,7 +118,7 @@ fn init(config: &Config, paths: &[PathBuf], used: Used) -> Result<()> {
     Ok(())
 }
 
-fn secure(folders: &[Folder]) -> Result<()> {
+fn secure(folders: &[Folder], output: Output) -> Result<()> {
     let found = folders.iter().map(Folder::authority).collect::<Result<Vec<_>>>()?;
     let is_new = found.iter().all(Option::is_none);
     if is_new && folders.iter().any(|folder| folder.is_secured() && folder.is_used()) {
@@ -132,25 +138,32 @@ fn secure(folders: &[Folder]) -> Result<()> {
         folder.store(&authority)?;
     }
     let (certificate, password) = folders.first().map(|first| (first.authority_file(), first.password_file())).unwrap_or_default();
-    let lines =
-        format!("authority  {}\nSHA-256    {}\npassword   {}\n", certificate.display(), authority.fingerprint(), password.display());
-    say(lines.as_bytes());
+    let (certificate, fingerprint, password) = (certificate.display().to_string(), authority.fingerprint(), password.display().to_string());
+    match output {
+        Output::Text => say(format!("authority  {certificate}\nSHA-256    {fingerprint}\npassword   {password}\n").as_bytes()),
+        Output::Json => print_json(&json!({"secured": true, "authority": certificate, "sha256": fingerprint, "password_file": password})),
+    }
     Ok(())
 }
 
-fn client(authority: &Authority, name: &str, out: &Path, lifetime: Duration) -> Result<()> {
+fn client(authority: &Authority, name: &str, out: &Path, lifetime: Duration, output: Output) -> Result<()> {
     if name.is_empty() || name.contains('/') {
         return Err(Error::illegal_argument("the name becomes that of two files, so it cannot be empty or hold a slash"));
     }
     let issued = authority.issue_client(name, lifetime)?;
     user::write_secret(&out.join(format!("{name}.key")), issued.key.as_bytes())?;
     user::write_secret(&out.join(format!("{name}.pem")), issued.certificate.as_bytes())?;
-    say(format!("CN={name},OU=client,O=Tandem\n").as_bytes());
+    let subject = format!("CN={name},OU=client,O=Tandem");
+    output.print_line(&json!({"subject_dn": subject}), &subject);
     Ok(())
 }
 
-async fn list(target: &Target) -> Result<()> {
+async fn list(target: &Target, output: Output) -> Result<()> {
     let answer = succeeded(target.json("GET", "/_plugins/_security/api/certificates", None).await?)?;
+    if output == Output::Json {
+        print_json(&answer);
+        return Ok(());
+    }
     let mut text = format!("{:<16} {:<9} {:<24} {:<64} subject\n", "node", "port", "valid until", "SHA-256");
     for node in answer["nodes"].as_object().into_iter().flat_map(|nodes| nodes.values()) {
         for (port, all) in node["certificates"].as_object().into_iter().flatten() {
@@ -165,11 +178,17 @@ async fn list(target: &Target) -> Result<()> {
     Ok(())
 }
 
-async fn renew(target: &Target) -> Result<()> {
+async fn renew(target: &Target, output: Output) -> Result<()> {
     let is_https = target.resolve()?.0.starts_with("https://");
-    for port in ["transport", "http"].into_iter().filter(|port| is_https || *port != "http") {
+    let ports: &[&str] = if is_https { &["transport", "http"] } else { &["transport"] };
+    for port in ports {
         succeeded(target.json("PUT", &format!("/_plugins/_security/api/ssl/{port}/reloadcerts"), None).await?)?;
-        say(format!("the {port} port has a new certificate\n").as_bytes());
+        if output == Output::Text {
+            say(format!("the {port} port has a new certificate\n").as_bytes());
+        }
+    }
+    if output == Output::Json {
+        print_json(&json!({"renewed": ports}));
     }
     Ok(())
 }

@@ -25,6 +25,8 @@ pub(super) struct Request {
     pub(super) body: Vec<u8>,
     /// The type of the body.
     pub(super) content_type: String,
+    /// Whether to ask for JSON where the default is text.
+    pub(super) accepts_json: bool,
 }
 
 /// Whom the client trusts, and what it shows.
@@ -81,6 +83,9 @@ pub(super) async fn send(request: &Request, access: &Access, limit: Duration) ->
         let mut head = format!("{} {target} HTTP/1.1\r\nhost: {authority}\r\nconnection: close\r\n", request.method);
         if let Some(authorization) = &access.authorization {
             head.push_str(&format!("authorization: {authorization}\r\n"));
+        }
+        if request.accepts_json {
+            head.push_str("accept: application/json\r\n");
         }
         if !request.body.is_empty() {
             head.push_str(&format!("content-type: {}\r\n", request.content_type));

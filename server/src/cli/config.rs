@@ -1,14 +1,27 @@
 //! `tandem config`: every setting, its value and where it comes from.
 
+use super::output::{Output, print_json};
 use super::say;
+use serde_json::{Map, Value, json};
 use std::process::ExitCode;
 use tandem_common::config::{Config, Origin};
 use tandem_common::settings::{Effect, SettingValue, catalogue};
 
 /// Prints the table.
-pub(super) fn run(config: &Config) -> ExitCode {
-    say(table(config).as_bytes());
+pub(super) fn run(config: &Config, output: Output) -> ExitCode {
+    match output {
+        Output::Text => say(table(config).as_bytes()),
+        Output::Json => print_json(&to_json(config)),
+    }
     ExitCode::SUCCESS
+}
+
+fn to_json(config: &Config) -> Value {
+    let mut settings = Map::new();
+    for (key, value, origin) in config.effective() {
+        settings.insert(key, json!({"value": value.to_json(), "origin": origin.to_string()}));
+    }
+    json!({"settings": settings, "warnings": config.warnings})
 }
 
 fn table(config: &Config) -> String {

@@ -1,8 +1,9 @@
 //! `tandem health`: how a cluster is, for people and for scripts that wait.
 
 use super::client::{Access, Request, send};
+use super::output::{Output, print_json};
+use super::say;
 use super::target::Target;
-use super::{complain, say};
 use clap::ValueEnum;
 use serde_json::Value;
 use std::process::ExitCode;
@@ -57,8 +58,11 @@ impl Status {
     }
 }
 
+/// The status, if the node has told one, the line to print, and the body.
+type Answer = (Option<Status>, String, Value);
+
 /// Asks, or waits until the answer is good enough or the time is up.
-pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode> {
+pub(super) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     let timeout =
         units::parse_time(&arguments.timeout, "--timeout")?.ok_or_else(|| Error::illegal_argument("--timeout takes a time such as 30s"))?;
     let deadline = clock::now() + timeout.min(TIMEOUT_MAX);
@@ -68,27 +72,29 @@ pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode> {
         let outcome = if arguments.ready { ask_ready(arguments).await } else { ask(arguments, wanted, left.min(ONE_WAIT_MAX)).await };
         let last = (arguments.wait.is_none() && !arguments.ready) || left <= RETRY_INTERVAL;
         match outcome {
-            Ok((status, line)) if last || status.is_some_and(|status| status >= wanted) => {
-                say(line.as_bytes());
+            Ok((status, line, body)) if last || status.is_some_and(|status| status >= wanted) => {
+                match output {
+                    Output::Text => say(line.as_bytes()),
+                    Output::Json if body.is_null() => return Err(Error::parse(line.trim_end())),
+                    Output::Json => print_json(&body),
+                }
                 return Ok(if status.is_some_and(|status| status >= wanted) { ExitCode::SUCCESS } else { ExitCode::FAILURE });
             }
-            Err(error) if last => {
-                complain(&error.to_string());
-                return Ok(ExitCode::FAILURE);
-            }
+            Err(error) if last => return Err(error),
             Ok(_) | Err(_) => clock::sleep(RETRY_INTERVAL).await,
         }
     }
 }
 
-async fn ask_ready(arguments: &Arguments) -> Result<(Option<Status>, String)> {
+async fn ask_ready(arguments: &Arguments) -> Result<Answer> {
     let (url, access) = arguments.target.resolve()?;
     let request = Request { method: "GET".to_owned(), url, path: "/_health/ready".to_owned(), ..Request::default() };
     let response = send(&request, &Access { authorization: None, ..access }, ONE_WAIT_MAX).await?;
-    Ok(((response.status == 200).then_some(Status::Green), format!("{}\n", String::from_utf8_lossy(&response.body))))
+    let (line, body) = (format!("{}\n", String::from_utf8_lossy(&response.body)), serde_json::from_slice(&response.body));
+    Ok(((response.status == 200).then_some(Status::Green), line, body.unwrap_or_default()))
 }
 
-async fn ask(arguments: &Arguments, wanted: Status, wait: Duration) -> Result<(Option<Status>, String)> {
+async fn ask(arguments: &Arguments, wanted: Status, wait: Duration) -> Result<Answer> {
     let query = match arguments.wait {
         Some(_) => format!("?wait_for_status={}&timeout={}ms", wanted.word(), wait.as_millis()),
         None => String::new(),
@@ -98,7 +104,7 @@ async fn ask(arguments: &Arguments, wanted: Status, wait: Duration) -> Result<(O
     let body: Value = serde_json::from_slice(&response.body).unwrap_or(Value::Null);
     let text = |name: &str| body.get(name).map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned)).unwrap_or_default();
     let Some(status) = body.get("status").and_then(Value::as_str).and_then(Status::of) else {
-        return Ok((None, format!("status {}: {}\n", response.status, String::from_utf8_lossy(&response.body))));
+        return Ok((None, format!("status {}: {}\n", response.status, String::from_utf8_lossy(&response.body)), body.clone()));
     };
     let line = format!(
         "{} · cluster {} · {} nodes · {} active shards, {} initializing, {} unassigned\n",
@@ -109,5 +115,5 @@ async fn ask(arguments: &Arguments, wanted: Status, wait: Duration) -> Result<(O
         text("initializing_shards"),
         text("unassigned_shards"),
     );
-    Ok((Some(status), line))
+    Ok((Some(status), line, body))
 }

@@ -1,35 +1,65 @@
 //! The command line.
 //!
 //! - *What it is*: the options of a node, and the client commands.
-//! - *Types to know*: [`Arguments`], [`Verb`].
-//! - **Invariants**: a command reaches a running node only through the REST API. Results go to standard output, everything else to standard error.
-//! - *How it fails*: a message on standard error and exit code 1.
+//! - *Types to know*: [`Arguments`], [`Verb`]; inside, [`api::Api`] calls a node, [`output::Page`] is text, [`plan::Plan`] asks.
+//! - **Invariants**: a command reaches a running node only through the REST API. Results go to standard output, everything else to
+//!   standard error. Text from a node is escaped before a terminal gets it. What can lose data shows its plan and is confirmed first.
+//! - *How it fails*: a message on standard error and exit code 1; docs/cli.md has the other codes.
 //! - *How it is tested*: unit tests and process tests.
 
+mod answer;
+mod api;
+mod cat;
 mod certs;
 mod client;
 mod config;
+mod demo;
+mod doctor;
 mod health;
+mod manual;
+mod output;
+mod plan;
+mod progress;
 mod remote;
+mod replication;
 mod req;
 mod security;
+mod snapshot;
+mod status;
 mod stdin;
 mod target;
+mod words;
 
 use clap::{Args, Parser, Subcommand};
-use std::io::Write as _;
+use output::Output;
+use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
 use std::process::ExitCode;
-use tandem_common::Result;
 use tandem_common::config::{Config, ConfigSources};
 use tandem_common::tls::JoinToken;
+use tandem_common::{Error, Result};
+
+/// The end of `tandem --help`.
+const EXIT_CODES: &str = "\
+Exit codes:
+  0  done, or nothing is wrong
+  1  failed, wholly or in part
+  2  the command line is wrong
+  3  status, doctor, replication status or remote test has found something wrong
+  4  the plan was not confirmed, and nothing was changed
+
+To see it all at work: tandem demo";
 
 /// The command line arguments.
 #[derive(Debug, Parser)]
 #[command(name = "tandem", version, about = "A search cluster with cross-cluster replication. Without a command it runs a node.")]
+#[command(after_help = EXIT_CODES)]
 pub struct Arguments {
     #[command(flatten)]
     node: NodeArguments,
+    /// Print the result of a command as JSON
+    #[arg(long, global = true)]
+    json: bool,
     /// What to do instead of running a node.
     #[command(subcommand)]
     pub verb: Option<Verb>,
@@ -54,18 +84,40 @@ struct NodeArguments {
 /// A verb.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Makes certificates and join tokens, and shows or renews those in use
-    Certs(certs::Arguments),
-    /// Shows every setting, its value and where it comes from
-    Config,
+    /// Runs two clusters with sample data and replication on this machine
+    Demo(demo::Arguments),
+    /// Shows a cluster on one screen: health, nodes, connections, replication
+    Status(status::Arguments),
+    /// Finds what is wrong with a cluster, and says what to do
+    Doctor(doctor::Arguments),
     /// Shows the cluster health; exit code 0 when it is at least the requested status
     Health(health::Arguments),
-    /// Connects and pairs clusters
-    Remote(remote::Arguments),
+    /// Shows a table of indices, shards, nodes and so on
+    Cat(cat::Arguments),
     /// Sends one request and prints the response
     Req(req::Arguments),
+    /// Starts, watches and pauses replication, and fails over and back
+    Replication(Box<replication::Arguments>),
+    /// Connects and pairs clusters, and tests their connections
+    Remote(remote::Arguments),
+    /// Takes, lists and restores snapshots
+    Snapshot(snapshot::Arguments),
+    /// Makes certificates and join tokens, and shows or renews those in use
+    Certs(certs::Arguments),
     /// Imports and exports users and roles, hashes and resets passwords
     Security(security::Arguments),
+    /// Shows every setting, its value and where it comes from
+    Config,
+    /// Prints the script that completes these commands in a shell
+    Completions {
+        /// The shell
+        shell: clap_complete::Shell,
+    },
+    /// Prints the manual page, or writes those of all commands into a folder
+    Man {
+        /// The folder for tandem.1, tandem-demo.1 and so on
+        folder: Option<PathBuf>,
+    },
 }
 
 impl Arguments {
@@ -74,6 +126,9 @@ impl Arguments {
     /// # Errors
     /// As [`Config::load`].
     pub fn config(&self) -> Result<Config> {
+        if self.json && self.verb.is_none() {
+            return Err(Error::illegal_argument("--json is for commands; a node logs in JSON with -E log.format=json"));
+        }
         let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
         let mut config = Config::load(&ConfigSources {
             file: self.node.config.clone().or_else(|| variable("TANDEM_CONFIG").map(PathBuf::from)),
@@ -89,19 +144,38 @@ impl Arguments {
 
     /// Runs a verb.
     pub async fn run(&self, verb: &Verb) -> ExitCode {
+        let output = if self.json { Output::Json } else { Output::Text };
+        let config = || self.config();
+        // In boxes, so that this future is not as large as the largest of them.
         let outcome = match verb {
-            Verb::Certs(arguments) => certs::run(arguments, &|| self.config()).await,
-            Verb::Config => self.config().map(|config| config::run(&config)),
-            Verb::Health(arguments) => health::run(arguments).await,
-            Verb::Remote(arguments) => remote::run(arguments).await,
-            Verb::Req(arguments) => req::run(arguments).await,
-            Verb::Security(arguments) => security::run(arguments, &|| self.config()).await,
+            Verb::Cat(arguments) => Box::pin(cat::run(arguments, output)).await,
+            Verb::Certs(arguments) => Box::pin(certs::run(arguments, &config, output)).await,
+            Verb::Completions { shell } => Ok(manual::completions(*shell, output)),
+            Verb::Config => config().map(|config| config::run(&config, output)),
+            Verb::Demo(arguments) => Box::pin(demo::run(arguments, &self.node, output)).await,
+            Verb::Doctor(arguments) => Box::pin(doctor::run(arguments, output)).await,
+            Verb::Health(arguments) => Box::pin(health::run(arguments, output)).await,
+            Verb::Man { folder } => manual::man(folder.as_deref(), output),
+            Verb::Remote(arguments) => Box::pin(remote::run(arguments, output)).await,
+            Verb::Replication(arguments) => Box::pin(replication::run(arguments, output)).await,
+            Verb::Req(arguments) => Box::pin(req::run(arguments, output)).await,
+            Verb::Security(arguments) => Box::pin(security::run(arguments, &config, output)).await,
+            Verb::Snapshot(arguments) => Box::pin(snapshot::run(arguments, output)).await,
+            Verb::Status(arguments) => Box::pin(status::run(arguments, output)).await,
         };
         outcome.unwrap_or_else(|error| {
             complain(&error.to_string());
-            ExitCode::FAILURE
+            if output == Output::Json {
+                output::print_json(&error_json(&error));
+            }
+            if error.type_name() == plan::NOT_CONFIRMED { ExitCode::from(output::NOT_CONFIRMED) } else { ExitCode::FAILURE }
         })
     }
+}
+
+/// An error in the form that the REST API has for it.
+fn error_json(error: &Error) -> serde_json::Value {
+    serde_json::json!({"error": {"type": error.type_name(), "reason": error.to_string()}})
 }
 
 /// The environment as the only source of settings.
@@ -110,15 +184,18 @@ fn environment() -> ConfigSources {
     ConfigSources { environment: variables.collect(), ..ConfigSources::default() }
 }
 
-/// Writes to standard output. A closed pipe is not an error.
+/// Writes to standard output; for a terminal, with control characters escaped. A closed pipe is not an error.
 pub fn say(bytes: &[u8]) {
-    let mut out = std::io::stdout().lock();
-    let _ = out.write_all(bytes).and_then(|()| out.flush());
+    if std::io::stdout().is_terminal() {
+        output::write(output::escaped(&String::from_utf8_lossy(bytes), &['\n', '\t']).as_bytes());
+    } else {
+        output::write(bytes);
+    }
 }
 
-/// Writes one line to standard error.
+/// Writes one line to standard error, with control characters escaped.
 pub fn complain(text: &str) {
-    let _ = writeln!(std::io::stderr().lock(), "tandem: {text}");
+    let _ = writeln!(std::io::stderr().lock(), "tandem: {}", output::escaped(text, &['\n', '\t']));
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! `tandem req`: one request, its answer on standard output.
 
 use super::client::Request;
+use super::output::Output;
 use super::target::Target;
 use super::{complain, say, stdin};
 use flate2::read::MultiGzDecoder;
@@ -64,13 +65,14 @@ impl Arguments {
 }
 
 /// Sends the request.
-pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode> {
+pub(super) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     let default_type = if arguments.takes_lines() { "application/x-ndjson" } else { "application/json" };
     let request = Request {
         method: arguments.method.to_ascii_uppercase(),
         path: arguments.path.clone(),
         body: body(arguments).await?,
         content_type: arguments.content_type.clone().unwrap_or_else(|| default_type.to_owned()),
+        accepts_json: output == Output::Json,
         ..Request::default()
     };
     let response = arguments.target.send(request, ANSWER_WAIT_MAX).await?;

@@ -2,7 +2,9 @@
 //!
 //! On the machine of a secured node nothing has to be typed: its data directory has the authority and the first password.
 
+use super::api::Api;
 use super::client::{Access, Request, Response, send, split_url};
+use super::output::escaped;
 use base64::Engine as _;
 use serde_json::Value;
 use std::net::IpAddr;
@@ -16,31 +18,84 @@ use tandem_common::{Error, Result};
 
 /// The longest wait for the answer to [`Target::json`].
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(120);
+const HEADING: &str = "Connection";
+const LEADER_HEADING: &str = "Connection to the leader";
 
 /// The options of every command that calls a node.
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct Target {
     /// The URL of a node; default: $TANDEM_URL, or port 9200 of this machine
-    #[arg(long)]
+    #[arg(long, global = true, help_heading = HEADING)]
     url: Option<String>,
     /// The certificate authorities to trust, in PEM; default: $TANDEM_CACERT, the local node's, or the system's
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", global = true, help_heading = HEADING)]
     cacert: Option<PathBuf>,
     /// Who signs in; default: $TANDEM_USER, or admin. The password may also be in $TANDEM_PASSWORD
-    #[arg(long, short, value_name = "NAME[:PASSWORD]")]
+    #[arg(long, short, value_name = "NAME[:PASSWORD]", global = true, help_heading = HEADING)]
     user: Option<String>,
     /// A file with the password
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", global = true, help_heading = HEADING)]
     password_file: Option<PathBuf>,
     /// A client certificate, in PEM
-    #[arg(long, value_name = "FILE", requires = "key")]
+    #[arg(long, value_name = "FILE", requires = "key", global = true, help_heading = HEADING)]
     cert: Option<PathBuf>,
     /// Its key
-    #[arg(long, value_name = "FILE", requires = "cert")]
+    #[arg(long, value_name = "FILE", requires = "cert", global = true, help_heading = HEADING)]
     key: Option<PathBuf>,
     /// The data directory of a node on this machine, for its authority and first password; default: path.data
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "FOLDER", global = true, help_heading = HEADING)]
     data: Option<PathBuf>,
+}
+
+/// The options of a command that also calls the leader's cluster.
+#[derive(Debug, clap::Args)]
+pub(super) struct LeaderTarget {
+    /// The URL of a node of the cluster that leads now
+    #[arg(long, value_name = "URL", help_heading = LEADER_HEADING)]
+    leader_url: String,
+    /// As --cacert, which is the default
+    #[arg(long, value_name = "FILE", help_heading = LEADER_HEADING)]
+    leader_cacert: Option<PathBuf>,
+    /// As --user, which is the default
+    #[arg(long, value_name = "NAME[:PASSWORD]", help_heading = LEADER_HEADING)]
+    leader_user: Option<String>,
+    /// As --password-file, which is the default
+    #[arg(long, value_name = "FILE", help_heading = LEADER_HEADING)]
+    leader_password_file: Option<PathBuf>,
+    /// As --cert, which is the default
+    #[arg(long, value_name = "FILE", requires = "leader_key", help_heading = LEADER_HEADING)]
+    leader_cert: Option<PathBuf>,
+    /// Its key
+    #[arg(long, value_name = "FILE", requires = "leader_cert", help_heading = LEADER_HEADING)]
+    leader_key: Option<PathBuf>,
+    /// As --data
+    #[arg(long, value_name = "FOLDER", help_heading = LEADER_HEADING)]
+    leader_data: Option<PathBuf>,
+}
+
+impl LeaderTarget {
+    /// The API of the leader's cluster. Credentials are those of `own` unless any are given for the leader.
+    ///
+    /// # Errors
+    /// As [`Target::resolve`].
+    pub(super) fn api(&self, own: &Target) -> Result<Api> {
+        let mut target = Target {
+            url: Some(self.leader_url.clone()),
+            cacert: self.leader_cacert.clone().or_else(|| own.cacert.clone().filter(|_| self.leader_data.is_none())),
+            user: self.leader_user.clone(),
+            password_file: self.leader_password_file.clone(),
+            cert: self.leader_cert.clone(),
+            key: self.leader_key.clone(),
+            data: self.leader_data.clone(),
+        };
+        if target.password_file.is_some() && target.user.is_none() {
+            target.user = own.user.as_deref().and_then(|user| user.split(':').next()).map(str::to_owned);
+        } else if target.user.is_none() && target.cert.is_none() && target.data.is_none() {
+            (target.user, target.password_file) = (own.user.clone(), own.password_file.clone());
+            (target.cert, target.key) = (own.cert.clone(), own.key.clone());
+        }
+        target.api()
+    }
 }
 
 impl Target {
@@ -67,6 +122,15 @@ impl Target {
         // The first password goes only to a server that has proved to be of the cluster that it belongs to.
         let first_password = (is_own && certificate.is_none()).then(|| text(&folder.password_file()).ok()).flatten();
         Ok((url, Access { trusted, certificate, authorization: self.authorization(first_password)? }))
+    }
+
+    /// The API of the node.
+    ///
+    /// # Errors
+    /// As [`Self::resolve`].
+    pub(super) fn api(&self) -> Result<Api> {
+        let (url, access) = self.resolve()?;
+        Ok(if self.url.is_some() { Api::new(url, access) } else { Api::by_default(url, access) })
     }
 
     fn authorization(&self, first_password: Option<String>) -> Result<Option<String>> {
@@ -121,7 +185,8 @@ pub(super) fn succeeded((status, answer): (u16, Value)) -> Result<Value> {
         return Ok(answer);
     }
     let reason = [&answer["error"]["reason"], &answer["error"], &answer["message"], &answer].into_iter().find_map(Value::as_str);
-    Err(Error::illegal_argument(format!("status {status}: {}", reason.map_or_else(|| answer.to_string(), str::to_owned))))
+    let reason = escaped(&reason.map_or_else(|| answer.to_string(), str::to_owned), &[]);
+    Err(Error::named(answer["error"]["type"].as_str().unwrap_or("exception"), status, format!("status {status}: {reason}")))
 }
 
 fn is_loopback(authority: &str) -> bool {

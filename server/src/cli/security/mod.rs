@@ -4,6 +4,7 @@ mod password;
 mod security_admin;
 mod transfer;
 
+use super::output::Output;
 use std::process::ExitCode;
 use tandem_common::{Config, Result};
 
@@ -32,15 +33,15 @@ enum Verb {
 }
 
 /// Runs the command. `config` loads the configuration of the node on this machine.
-pub(super) async fn run(arguments: &Arguments, config: &(dyn Fn() -> Result<Config> + Sync)) -> Result<ExitCode> {
+pub(super) async fn run(arguments: &Arguments, config: &(dyn Fn() -> Result<Config> + Sync), output: Output) -> Result<ExitCode> {
     match &arguments.verb {
-        Verb::Import(import) => import.run().await,
-        Verb::Export(export) => export.run().await,
+        Verb::Import(import) => import.run(output).await,
+        Verb::Export(export) => export.run(output).await,
         Verb::Admin { options } => match security_admin::translate(options)? {
-            security_admin::Translated::Import(import) => import.run().await,
-            security_admin::Translated::Export(export) => export.run().await,
+            security_admin::Translated::Import(import) => import.run(output).await,
+            security_admin::Translated::Export(export) => export.run(output).await,
         },
-        Verb::Hash(hash) => hash.run(),
-        Verb::ResetPassword(reset) => reset.run(config).await,
+        Verb::Hash(hash) => hash.run(output),
+        Verb::ResetPassword(reset) => reset.run(config, output).await,
     }
 }

@@ -1,6 +1,8 @@
 //! `tandem security hash` and `reset-password`.
 
-use crate::cli::{complain, say};
+use crate::cli::complain;
+use crate::cli::output::Output;
+use serde_json::json;
 use std::io::IsTerminal as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -34,7 +36,7 @@ pub(super) struct Reset {
 }
 
 impl Hash {
-    pub(super) fn run(&self) -> Result<ExitCode> {
+    pub(super) fn run(&self, output: Output) -> Result<ExitCode> {
         let password = match (&self.password, &self.env) {
             (Some(password), _) => password.clone(),
             (None, Some(name)) => std::env::var(name).map_err(|_| Error::illegal_argument(format!("the variable {name} is not set")))?,
@@ -50,13 +52,14 @@ impl Hash {
         if password.is_empty() {
             return Err(Error::illegal_argument("the password is empty"));
         }
-        say(format!("{}\n", passwords::hash(&password)?).as_bytes());
+        let hash = passwords::hash(&password)?;
+        output.print_line(&json!({"hash": hash}), &hash);
         Ok(ExitCode::SUCCESS)
     }
 }
 
 impl Reset {
-    pub(super) async fn run(&self, config: &(dyn Fn() -> Result<Config> + Sync)) -> Result<ExitCode> {
+    pub(super) async fn run(&self, config: &(dyn Fn() -> Result<Config> + Sync), output: Output) -> Result<ExitCode> {
         let data = match &self.data {
             Some(data) => data.clone(),
             None => config()?.data_path(),
@@ -75,7 +78,7 @@ impl Reset {
             return Err(error.into());
         }
         write_secret(&data.join(PASSWORD_FILE), format!("{password}\n").as_bytes())?;
-        say(format!("{password}\n").as_bytes());
+        output.print_line(&json!({"password": password}), &password);
         let taken = async {
             while fs::exists(&request) {
                 clock::sleep(POLL_INTERVAL).await;

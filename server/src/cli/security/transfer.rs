@@ -1,8 +1,10 @@
 //! `tandem security import` and `export`.
 
+use crate::cli::answer::{items, text};
+use crate::cli::complain;
+use crate::cli::output::{Output, Page};
 use crate::cli::target::{Target, succeeded};
-use crate::cli::{complain, say};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::io::IsTerminal as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -62,7 +64,7 @@ impl Place {
 }
 
 impl Import {
-    pub(super) async fn run(&self) -> Result<ExitCode> {
+    pub(super) async fn run(&self, output: Output) -> Result<ExitCode> {
         let contents = match &self.place.file {
             Some(file) => files::read_file(file, self.place.kind.as_deref())?,
             None => files::read_folder(&self.place.folder())?,
@@ -72,25 +74,32 @@ impl Import {
         }
         let contents = Value::Object(contents);
         let plan = succeeded(self.target.json("POST", &format!("{IMPORT}?dry_run=true"), Some(&contents)).await?)?;
-        list(&plan["notes"]).iter().for_each(|note| complain(text(note)));
-        for change in list(&plan["changes"]) {
-            say(format!("{} {} {}\n", text(&change["operation"]).to_lowercase(), text(&change["type"]), text(&change["name"])).as_bytes());
+        items(&plan["notes"]).iter().for_each(|note| complain(text(note)));
+        let mut changes = Page::default();
+        for change in items(&plan["changes"]) {
+            changes.line(&format!("{} {} {}", text(&change["operation"]).to_lowercase(), text(&change["type"]), text(&change["name"])));
         }
-        if list(&plan["changes"]).is_empty() {
-            say(b"nothing to change\n");
-        } else if !self.dry_run {
+        if items(&plan["changes"]).is_empty() {
+            output.print_line(&plan, "nothing to change");
+        } else if self.dry_run {
+            output.print(&plan, &changes);
+        } else {
+            output.tell(&changes);
+            if !self.yes && output == Output::Json {
+                changes.plain().lines().for_each(complain);
+            }
             if !self.yes && !is_confirmed()? {
                 return Err(Error::illegal_argument("nothing was changed"));
             }
             let done = succeeded(self.target.json("POST", IMPORT, Some(&contents)).await?)?;
-            say(format!("changes applied: {}\n", list(&done["changes"]).len()).as_bytes());
+            output.print_line(&done, &format!("changes applied: {}", items(&done["changes"]).len()));
         }
         Ok(ExitCode::SUCCESS)
     }
 }
 
 impl Export {
-    pub(super) async fn run(&self) -> Result<ExitCode> {
+    pub(super) async fn run(&self, output: Output) -> Result<ExitCode> {
         let contents = succeeded(self.target.json("POST", EXPORT, None).await?)?;
         let exported = FILES.into_iter().filter(|(kind, _)| contents.get(*kind).is_some());
         let chosen: Vec<(&str, PathBuf)> = match &self.place.file {
@@ -103,10 +112,14 @@ impl Export {
         if chosen.is_empty() {
             return Err(Error::illegal_argument("--type must name what to export, such as internalusers or roles"));
         }
+        let (mut written, mut page) = (Vec::new(), Page::default());
         for (kind, path) in chosen {
             write_secret(&path, files::to_yaml(kind, &contents[kind])?.as_bytes())?;
-            say(format!("{}\n", path.display()).as_bytes());
+            let path = path.display().to_string();
+            page.line(&path);
+            written.push(path);
         }
+        output.print(&json!({"files": written}), &page);
         Ok(ExitCode::SUCCESS)
     }
 }
@@ -120,12 +133,4 @@ fn is_confirmed() -> Result<bool> {
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer)?;
     Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
-}
-
-fn list(value: &Value) -> &[Value] {
-    value.as_array().map(Vec::as_slice).unwrap_or_default()
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }

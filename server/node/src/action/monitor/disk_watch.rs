@@ -95,6 +95,11 @@ async fn release_blocks(services: &Services, context: &Context, disks: &BTreeMap
     Ok(())
 }
 
+/// Returns the highest watermark that a disk of `total` bytes has reached under these cluster settings.
+pub fn level(settings: &Settings, total: u64, available: u64) -> Option<DiskLevel> {
+    pressure(settings, &Disk { path: String::new(), total, available }).map(|pressure| pressure.level)
+}
+
 /// Returns the highest watermark that a disk has reached. Pure.
 fn pressure(settings: &impl SettingSource, disk: &Disk) -> Option<DiskPressure> {
     if disk.total == 0 {

@@ -2,7 +2,7 @@
 
 pub mod allocation_explain;
 pub mod cluster_state;
-pub(crate) mod disk_watch;
+pub mod disk_watch;
 pub mod health;
 pub mod hot_threads;
 pub mod listing;

@@ -58,6 +58,14 @@ pub struct RestoreInfo {
     pub failed_shards: u32,
 }
 
+/// Returns the name that `rename_pattern` and `rename_replacement` give an index or a data stream.
+///
+/// # Errors
+/// The pattern or the replacement is not valid.
+pub fn renamed(rule: Option<&(String, String)>, name: &str) -> Result<String> {
+    Renaming::new(rule)?.apply(name)
+}
+
 /// Starts a restore. Returns its outcome if the request waits for it, or if there is nothing to wait for.
 ///
 /// # Errors

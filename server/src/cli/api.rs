@@ -1,0 +1,132 @@
+//! The REST API of one node, in JSON. A status from 400 on is an error that keeps the server's type and status.
+
+use super::answer::{reason, text};
+use super::client::{Access, Request, Response, send};
+use super::output::escaped;
+use super::progress::POLL_INTERVAL;
+use super::words::quoted;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::Value;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Error, Result};
+
+/// The longest wait for an answer, unless [`Api::within`] says otherwise.
+const ANSWER_WAIT_MAX: Duration = Duration::from_secs(120);
+/// How long [`Api::poll`] bears with a node that does not answer, as during an election.
+const OUTAGE_MAX: Duration = Duration::from_secs(30);
+/// What is escaped in a part of a path. Lists and wildcards pass.
+const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'*').remove(b',');
+
+/// A node, and the credentials for it.
+#[derive(Clone)]
+pub(super) struct Api {
+    url: String,
+    access: Arc<Access>,
+    limit: Duration,
+    /// Whether an option has named the URL, so that a command to copy has to repeat it.
+    is_named: bool,
+}
+
+impl Api {
+    /// A node whose URL has to be named.
+    pub(super) fn new(url: String, access: Access) -> Self {
+        Self { url, access: Arc::new(access), limit: ANSWER_WAIT_MAX, is_named: true }
+    }
+
+    /// The node that commands call without `--url`.
+    pub(super) fn by_default(url: String, access: Access) -> Self {
+        Self { is_named: false, ..Self::new(url, access) }
+    }
+
+    /// The same node, with another limit on the wait for each answer.
+    pub(super) fn within(&self, limit: Duration) -> Self {
+        Self { limit, ..self.clone() }
+    }
+
+    /// The URL of the node.
+    pub(super) fn url(&self) -> &str {
+        &self.url
+    }
+
+    /// A command for this node, to be copied: `tandem WORDS --url URL`.
+    pub(super) fn command(&self, words: &str) -> String {
+        if self.is_named { format!("tandem {words} --url {}", quoted(&self.url)) } else { format!("tandem {words}") }
+    }
+
+    /// Sends a request, and returns a response below status 400.
+    pub(super) async fn send(&self, method: &str, path: &str, body: Vec<u8>) -> Result<Response> {
+        let request = Request {
+            method: method.to_owned(),
+            url: self.url.clone(),
+            path: path.to_owned(),
+            body,
+            content_type: "application/json".to_owned(),
+            ..Request::default()
+        };
+        let response = Box::pin(send(&request, &self.access, self.limit)).await.map_err(|error| match error {
+            Error::Timeout { reason } => Error::Timeout { reason: format!("{}: {reason}", self.url) },
+            other => other,
+        })?;
+        if response.status < 400 { Ok(response) } else { Err(refusal(response.status, &response.body)) }
+    }
+
+    /// Sends JSON or no body, and returns the answer.
+    pub(super) async fn call(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Value> {
+        let response = self.send(method, path, body.map(|body| body.to_string().into_bytes()).unwrap_or_default()).await?;
+        serde_json::from_slice(&response.body).map_err(|_| Error::parse(format!("the answer of {} is not JSON; is it a node?", self.url)))
+    }
+
+    /// `GET`.
+    pub(super) async fn get(&self, path: &str) -> Result<Value> {
+        self.call("GET", path, None).await
+    }
+
+    /// `GET` for a loop that waits for something: it outlasts a short outage.
+    pub(super) async fn poll(&self, path: &str) -> Result<Value> {
+        let deadline = clock::now() + OUTAGE_MAX;
+        loop {
+            match self.get(path).await {
+                Err(error) if matches!(error.status(), 429 | 500..) && clock::now() < deadline => clock::sleep(POLL_INTERVAL).await,
+                outcome => return outcome,
+            }
+        }
+    }
+}
+
+/// A name as a part of a path or of a query.
+pub(super) fn segment(name: &str) -> String {
+    utf8_percent_encode(name, SEGMENT).to_string()
+}
+
+fn refusal(status: u16, body: &[u8]) -> Error {
+    /// How much is shown of an answer that is not an error of ours, such as the page of a proxy.
+    const SHOWN_MAX: usize = 200;
+    let answer: Value = serde_json::from_slice(body).unwrap_or_default();
+    let mut why =
+        [reason(&answer["error"]), text(&answer["message"]).to_owned()].into_iter().find(|why| !why.is_empty()).unwrap_or_else(|| {
+            format!("status {status}: {}", String::from_utf8_lossy(body).trim().chars().take(SHOWN_MAX).collect::<String>())
+        });
+    if status == 401 {
+        why = "the node wants a user and password that it knows: see --user and --password-file".to_owned();
+    }
+    Error::named(answer["error"]["type"].as_str().unwrap_or("exception"), status, escaped(&why, &[]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_keeps_type_and_status() {
+        let error = refusal(404, br#"{"error": {"type": "index_not_found_exception", "reason": "no\nindex"}}"#);
+        assert_eq!((error.type_name(), error.status(), error.to_string().as_str()), ("index_not_found_exception", 404, "no\\u000aindex"));
+        assert_eq!(refusal(502, b"Bad Gateway\n").to_string(), "status 502: Bad Gateway");
+    }
+
+    #[test]
+    fn a_name_cannot_leave_its_place_in_a_path() {
+        assert_eq!(segment("a-*,b/../c?d#%"), "a-*,b%2F..%2Fc%3Fd%23%25");
+    }
+}

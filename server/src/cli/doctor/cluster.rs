@@ -1,0 +1,142 @@
+//! The checks of nodes: quorum, answers, disks, file limits, versions, certificates.
+
+use super::Severity::{Problem, Warning};
+use super::{Facts, Report};
+use crate::cli::answer::{entries, items, number, reason, text, texts};
+use crate::cli::words::{counted, grouped, listed};
+use std::collections::BTreeMap;
+use tandem_cluster::state::DiskLevel;
+use tandem_common::Settings;
+use tandem_common::settings::catalogue::{DISK_FLOOD, DISK_HIGH, DISK_LOW};
+use tandem_common::units::{format_bytes, iso_time};
+use tandem_node::action::monitor::disk_watch;
+
+/// A limit on open files below this is too low for more than a few shards and clients.
+const FILES_MIN: u64 = 4_096;
+/// The share of that limit in use from which it is a problem, in percent.
+const FILES_USED_MAX: u64 = 80;
+const DAY_MILLIS: i64 = 24 * 3_600_000;
+/// A certificate that expires within this many days is a warning, as in `_cluster/health`, or a problem.
+const CERTIFICATE_DAYS: (i64, i64) = (30, 7);
+
+pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
+    if let Some(why) = &facts.silence {
+        let message = format!("{} does not answer as a node: {why}", report.api.url());
+        report.add(Problem, "node_unreachable", message);
+        report.advise("Check that the node runs, and that this is its REST port (http.port, 9200), not its transport port (9300).");
+        report.advise("Its log says why it has ended. The other nodes may be well: ask one of them with --url.");
+    }
+    quorum(facts, report);
+    for failure in items(&facts.node_stats["_nodes"]["failures"]).iter().filter(|_| facts.no_manager.is_none()) {
+        let message = format!("the node {} does not answer: {}", name_of(facts, text(&failure["node_id"])), reason(&failure["caused_by"]));
+        report.add(Problem, "node_unreachable", message).advise("Check its load, its log and the network; restart it if it hangs.");
+    }
+    disks(facts, report);
+    files(facts, report);
+    versions(facts, report);
+    certificates(facts, report);
+}
+
+fn name_of<'a>(facts: &'a Facts, id: &'a str) -> &'a str {
+    facts.state["nodes"][id]["name"].as_str().unwrap_or(id)
+}
+
+fn quorum(facts: &Facts, report: &mut Report<'_>) {
+    let voters = texts(&facts.state["metadata"]["cluster_coordination"]["last_committed_config"]);
+    let absent: Vec<&str> = voters.iter().filter(|id| facts.node_stats["nodes"][**id].is_null()).map(|id| name_of(facts, id)).collect();
+    let needed = voters.len() / 2 + 1;
+    if let Some(why) = &facts.no_manager {
+        report.add(Problem, "no_quorum", format!("there is no cluster manager: {why}"));
+        if voters.is_empty() {
+            report.advise("This node has not joined a cluster. Start the nodes of cluster.initial_cluster_manager_nodes.");
+            report.advise("Check that discovery.seed_hosts names their transport ports, and that cluster.name is the same on all.");
+        } else {
+            report.advise(&format!("An election needs {needed} of {}.", counted(voters.len() as u64, "voting node")));
+            if !absent.is_empty() {
+                report.advise(&format!("Start these with their data, or mend the network to them: {}.", listed(&absent)));
+            }
+        }
+    } else if !facts.node_stats.is_null() && !absent.is_empty() {
+        let (present, all) = (voters.len() - absent.len(), voters.len());
+        report.add(Warning, "voting_node_missing", format!("only {present} of {all} voting nodes are there, and {needed} are needed"));
+        report.advise(&format!("Start the others again. Missing, by name or id: {}.", listed(&absent)));
+    }
+}
+
+fn disks(facts: &Facts, report: &mut Report<'_>) {
+    let mut watermarks = Settings::new();
+    for setting in [DISK_LOW, DISK_HIGH, DISK_FLOOD] {
+        // A default has a cap on large disks, so it must not count as set.
+        if let Some((value, _)) = facts.setting(setting.key).filter(|(value, kind)| *kind != "defaults" || *value != setting.default) {
+            watermarks.set(setting.key, value);
+        }
+    }
+    for (_, node) in entries(&facts.node_stats["nodes"]) {
+        let (total, available) = (number(&node["fs"]["total"]["total_in_bytes"]), number(&node["fs"]["total"]["available_in_bytes"]));
+        let (severity, effect) = match disk_watch::level(&watermarks, total, available) {
+            None => continue,
+            Some(DiskLevel::Low) => (Warning, "above the low watermark: it gets no more replicas"),
+            Some(DiskLevel::High) => (Problem, "above the high watermark: shards are moved away"),
+            Some(DiskLevel::Flood) => (Problem, "at the flood stage: indices with a copy on it take no writes"),
+        };
+        let (name, available, total) = (text(&node["name"]), format_bytes(available), format_bytes(total));
+        report.add(severity, "disk", format!("the disk of {name} has {available} of {total} free, {effect}"));
+        report.advise("Free or add space, add a node, or delete indices. History that is retained for absent followers takes space too.");
+        report.command("cat indices --sort store.size:desc");
+    }
+}
+
+fn files(facts: &Facts, report: &mut Report<'_>) {
+    for (_, node) in entries(&facts.node_stats["nodes"]) {
+        let (open, limit) = (number(&node["process"]["open_file_descriptors"]), number(&node["process"]["max_file_descriptors"]));
+        let is_near = open.saturating_mul(100) >= limit.saturating_mul(FILES_USED_MAX);
+        if limit > 0 && (is_near || limit < FILES_MIN) {
+            let message = format!("{} has {} files open, and may open only {}", text(&node["name"]), grouped(open), grouped(limit));
+            report.add(if is_near { Problem } else { Warning }, "file_limit", message);
+            report
+                .advise("Raise the limit to 65535 and restart the node: LimitNOFILE in systemd, --ulimit nofile in Docker, or ulimit -n.");
+        }
+    }
+}
+
+fn versions(facts: &Facts, report: &mut Report<'_>) {
+    let mut by_version: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (_, node) in entries(&facts.node_info["nodes"]) {
+        by_version.entry(text(&node["build_hash"])).or_default().push(text(&node["name"]));
+    }
+    if by_version.len() > 1 {
+        let each: Vec<String> = by_version.iter().map(|(version, names)| format!("{version} on {}", listed(names))).collect();
+        report.add(Warning, "mixed_versions", format!("the nodes run different versions: {}", each.join("; ")));
+        report.advise("Finish the upgrade, one node at a time. New features are refused until the last node has it.");
+    }
+}
+
+fn certificates(facts: &Facts, report: &mut Report<'_>) {
+    // Times in this form compare as text.
+    let in_days = |days: i64| iso_time(facts.now_millis + days * DAY_MILLIS);
+    let (now, warning, problem) = (in_days(0), in_days(CERTIFICATE_DAYS.0), in_days(CERTIFICATE_DAYS.1));
+    // Nodes share their authority, so a certificate is named once.
+    let mut expiring: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
+    for (_, node) in entries(&facts.certificates["nodes"]) {
+        for one in entries(&node["certificates"]).flat_map(|(_, chain)| items(chain)) {
+            let (until, subject) = (text(&one["not_after"]), text(&one["subject_dn"]));
+            // A node renews what it has issued itself, however short its lifetime.
+            let renews_itself = one["has_private_key"] == true && text(&one["issuer_dn"]).contains("O=Tandem");
+            if until < if renews_itself { now.as_str() } else { warning.as_str() } {
+                let names = expiring.entry((until, subject)).or_default();
+                names.push(text(&node["name"]));
+                names.dedup();
+            }
+        }
+    }
+    for ((until, subject), names) in &expiring {
+        let verb = if *until < now.as_str() { "has expired" } else { "expires" };
+        let message = format!("the certificate [{subject}] of {} {verb} at {until}", listed(names));
+        report.add(if *until < problem.as_str() { Problem } else { Warning }, "certificate", message);
+        report.advise("Replace its PEM files. A node reads them again by itself, or at once with:").command("certs renew");
+    }
+    let is_told = |warning: &&str| !facts.certificates.is_null() && warning.contains("is valid only until");
+    for warning in texts(&facts.health["tls"]["warnings"]).into_iter().filter(|warning| !is_told(warning)) {
+        report.add(Warning, "certificate", warning.to_owned());
+    }
+}

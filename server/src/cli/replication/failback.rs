@@ -1,0 +1,405 @@
+//! `tandem replication failback`: makes the cluster at `--url` the leader again, without losing a write of the present one.
+//!
+//! The present leader is fenced by a write block before the promotion, so whatever it has acknowledged arrives first. The block is not
+//! replicated, and goes when its index becomes a follower. Until the promotion any failure lifts it again; after it, it has to stay.
+
+use super::change::Outcomes;
+use super::wait::{self, Goal};
+use super::{API, Follower, Roles, Rule, Selection, follower, matches, one_selection, open_indices, promote};
+use crate::cli::answer::{entries, items, number, text};
+use crate::cli::api::{Api, segment};
+use crate::cli::output::{Output, Page, Tone};
+use crate::cli::plan::{Consent, Plan};
+use crate::cli::target::{LeaderTarget, Target};
+use crate::cli::words::{self, listed, quoted};
+use crate::cli::{complain, remote};
+use serde_json::{Value, json};
+use std::process::ExitCode;
+use std::time::Duration;
+use tandem_common::{Error, Result};
+use tokio::signal::unix::{SignalKind, signal};
+
+/// Writes are blocked once no follower lacks more operations than this.
+const BEHIND_MAX: u64 = 10_000;
+/// How long writes may be blocked while the followers take the rest.
+const DRAIN_MAX: Duration = Duration::from_secs(60);
+const WRITE_BLOCK: &str = "index.blocks.write";
+
+#[derive(Debug, clap::Args)]
+#[command(group = one_selection(&[]))]
+pub(super) struct Failback {
+    #[command(flatten)]
+    selection: Selection,
+    /// What this cluster calls the present leader; default: found by its name or addresses
+    #[arg(long, value_name = "ALIAS")]
+    from: Option<String>,
+    /// What the present leader calls this cluster; default: found in the same way
+    #[arg(long = "as", value_name = "ALIAS")]
+    known_as: Option<String>,
+    /// How long each copy may take
+    #[arg(long, default_value = "24h", value_name = "TIME", value_parser = words::parse_time)]
+    timeout: Duration,
+    #[command(flatten)]
+    roles: Roles,
+    #[command(flatten)]
+    consent: Consent,
+    #[command(flatten)]
+    leader: LeaderTarget,
+}
+
+/// One of the two clusters, as it was before any change.
+struct Side {
+    api: Api,
+    name: String,
+    uuid: String,
+    /// What it calls the other.
+    alias: String,
+    followers: Vec<Follower>,
+    indices: Vec<String>,
+    /// Its rules that follow the other.
+    rules: Vec<Rule>,
+}
+
+/// An index that changes hands.
+#[derive(Debug)]
+struct Pair {
+    /// Its name in the cluster that is to lead.
+    here: String,
+    /// Its name in the cluster that leads now.
+    there: String,
+    is_following: bool,
+}
+
+struct Switch<'a> {
+    options: &'a Failback,
+    here: Side,
+    there: Side,
+    pairs: Vec<Pair>,
+    output: Output,
+}
+
+impl Failback {
+    pub(super) async fn run(&self, api: &Api, target: &Target, output: Output) -> Result<ExitCode> {
+        let (mut here, mut there) = (Side::of(api.clone()).await?, Side::of(self.leader.api(target)?).await?);
+        if here.uuid == there.uuid {
+            return Err(Error::illegal_argument(format!("--url and --leader-url both name the cluster {}", here.name)));
+        }
+        here.connect(&there, self.from.as_deref(), "--from").await?;
+        there.connect(&here, self.known_as.as_deref(), "--as").await?;
+        let pairs = pairs(&self.selection.patterns(), &here, &there)?;
+        if pairs.is_empty() {
+            output.print_line(&json!({"indices": []}), &format!("{} leads already", here.name));
+            return Ok(ExitCode::SUCCESS);
+        }
+        if !self.selection.all {
+            (here.rules, there.rules) = (Vec::new(), Vec::new());
+        }
+        here.rules.retain(|rule| !rule.is_paused);
+        there.rules.retain(|rule| rule.is_paused);
+        let switch = Switch { options: self, here, there, pairs, output };
+        switch.refuse_blocked().await?;
+        if self.consent.is_given(&switch.plan(), output)? {
+            Box::pin(switch.carry_out()).await?;
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+impl Side {
+    async fn of(api: Api) -> Result<Side> {
+        let root = api.get("/").await?;
+        let (name, uuid) = (text(&root["cluster_name"]).to_owned(), text(&root["cluster_uuid"]).to_owned());
+        let (followers, indices, rules) = (Follower::all(&api).await?, open_indices(&api).await?, Rule::all(&api).await?);
+        Ok(Side { api, name, uuid, alias: String::new(), followers, indices, rules })
+    }
+
+    /// Finds the connection to the other cluster, which has to work.
+    async fn connect(&mut self, other: &Side, given: Option<&str>, option: &str) -> Result<()> {
+        let remotes = self.api.get("/_remote/info").await?;
+        let nodes = other.api.get("/_nodes/transport").await.unwrap_or_default();
+        let addresses: Vec<&str> = entries(&nodes["nodes"]).map(|(_, node)| text(&node["transport_address"])).collect();
+        let fits =
+            |(alias, remote): &(&str, &Value)| *alias == other.name || remote::addresses(remote).iter().any(|one| addresses.contains(one));
+        let found: Vec<&str> = entries(&remotes).filter(fits).map(|(alias, _)| alias).collect();
+        let in_use = found.iter().find(|alias| self.followers.iter().any(|follower| follower.alias() == **alias));
+        let Some(alias) = given.or(in_use.or(found.first()).copied()) else {
+            let add =
+                self.api.command(&format!("remote add {} {}", quoted(&other.name), quoted(addresses.first().unwrap_or(&"HOST:9300"))));
+            let reason = format!(
+                "{} has no connection that is known to lead to {}; name one with {option}, or make one: {add}",
+                self.name, other.name
+            );
+            return Err(Error::illegal_argument(reason));
+        };
+        match &remotes[alias] {
+            Value::Null => return Err(remote::unknown(alias, &remotes)),
+            remote if remote["connected"] != true => {
+                return Err(Error::unreachable(format!("{} cannot reach {alias}: {}", self.name, remote::failure(remote))));
+            }
+            _ => self.alias = alias.to_owned(),
+        }
+        self.rules.retain(|rule| rule.alias == alias);
+        Ok(())
+    }
+
+    /// Fails unless `follower` holds a retention lease on each of `indices`. That proves that its connection leads here.
+    async fn require_leases(&self, follower: &Side, indices: &[&str]) -> Result<()> {
+        let leases = self.api.get(&format!("{API}/_followers")).await?;
+        let is_held = |index: &str| items(&leases["indices"][index]).iter().any(|lease| lease["follower_cluster_uuid"] == follower.uuid);
+        match indices.iter().find(|index| !is_held(index)) {
+            Some(index) => Err(Error::illegal_argument(format!(
+                "{} does not follow [{index}] of {}; does its connection {} lead to another cluster?",
+                follower.name, self.name, follower.alias
+            ))),
+            None => Ok(()),
+        }
+    }
+}
+
+/// The indices that the present leader leads and that match. Empty if all that match are led here already.
+fn pairs(patterns: &[String], here: &Side, there: &Side) -> Result<Vec<Pair>> {
+    let mut pairs = Vec::new();
+    for index in there.indices.iter().filter(|index| !there.followers.iter().any(|follower| follower.index == **index)) {
+        let follower = here.followers.iter().find(|follower| follower.alias() == here.alias && follower.leader_index() == index.as_str());
+        let name = follower.map_or(index, |follower| &follower.index);
+        if !patterns.iter().any(|pattern| matches(pattern, name)) {
+            continue;
+        }
+        if let Some(halted) = follower.filter(|follower| follower.is_halted()) {
+            let state = halted.state().to_lowercase();
+            return Err(Error::illegal_argument(format!("[{name}] is {state} in {}: {}; get it going first", here.name, halted.reason())));
+        }
+        if follower.is_none() && here.followers.iter().any(|follower| follower.index == *name) {
+            return Err(Error::illegal_argument(format!("[{name}] in {} follows another index than that of {}", here.name, there.name)));
+        }
+        pairs.push(Pair { here: name.clone(), there: index.clone(), is_following: follower.is_some() });
+    }
+    let led_here = there.followers.iter().filter(|follower| follower.alias() == there.alias).map(Follower::leader_index);
+    let known: Vec<&str> = pairs.iter().map(|pair| pair.here.as_str()).chain(led_here).collect();
+    match patterns.iter().find(|pattern| !known.iter().any(|index| matches(pattern, index))) {
+        Some(pattern) => Err(Error::ResourceNotFound { reason: format!("[{pattern}] matches no index that {} leads", there.name) }),
+        None => Ok(pairs),
+    }
+}
+
+impl Switch<'_> {
+    fn names_here(&self) -> Vec<&str> {
+        self.pairs.iter().map(|pair| pair.here.as_str()).collect()
+    }
+
+    fn names_there(&self) -> Vec<&str> {
+        self.pairs.iter().map(|pair| pair.there.as_str()).collect()
+    }
+
+    /// The command that makes the old leader follow, for a failback that has ended after the promotion.
+    fn way_on(&self) -> String {
+        self.there.api.command(&format!("replication start INDEX --from {}", quoted(&self.there.alias)))
+    }
+
+    /// A write block may be left from a failback that got as far as the promotion. Following that index would drop the newer writes here.
+    async fn refuse_blocked(&self) -> Result<()> {
+        let settings = self.there.api.get(&format!("/*/_settings/{WRITE_BLOCK}?flat_settings=true&expand_wildcards=open,hidden")).await?;
+        let Some(pair) = self.pairs.iter().find(|pair| settings[&pair.there]["settings"][WRITE_BLOCK] == "true" && !pair.is_following)
+        else {
+            return Ok(());
+        };
+        Err(Error::illegal_argument(format!(
+            "[{}] has a write block in {}. If an earlier failback was interrupted, {} leads already; finish with: {}. Otherwise remove {WRITE_BLOCK}",
+            pair.there,
+            self.there.name,
+            self.here.name,
+            self.way_on()
+        )))
+    }
+
+    fn plan(&self) -> Plan {
+        let (here, there) = (&self.here.name, &self.there.name);
+        let new = self.pairs.iter().filter(|pair| !pair.is_following).map(|pair| pair.here.as_str());
+        let (existing, copied): (Vec<&str>, Vec<&str>) = new.partition(|name| self.here.indices.iter().any(|index| index == name));
+        let mut plan =
+            Plan { fields: json!({"indices": self.names_here(), "delta_resync": existing, "bootstrap": copied}), ..Plan::default() };
+        plan.subject.line(&format!("{here} takes over from {there}: {}", listed(&self.names_here())));
+        if !existing.is_empty() {
+            plan.steps.push(format!("{here} follows {there} by delta resync: {}.", listed(&existing)));
+            plan.warnings
+                .push(format!("Writes of {here} that never reached {there} are dropped, and saved in dropped/ of the data folder."));
+        }
+        plan.steps.extend((!copied.is_empty()).then(|| format!("{here} copies what only {there} has: {}.", listed(&copied))));
+        plan.steps.push(format!("Block writes in {there}, and wait until {here} has all of them."));
+        plan.steps.extend(self.here.rules.iter().map(|rule| format!("Pause the auto-follow rule {} in {here}.", rule.name)));
+        plan.steps.push(format!("Promote {here}, and give its aliases the write indices that they have in {there}."));
+        plan.steps.push(format!("{there} follows {here}."));
+        plan.steps.extend(self.there.rules.iter().map(|rule| format!("Resume the auto-follow rule {} in {there}.", rule.name)));
+        plan.warnings.push(format!("From the block on, writers get 403 from {there}. Point them at {here} then."));
+        plan
+    }
+
+    async fn carry_out(&self) -> Result<()> {
+        let (here, there, timeout) = (&self.here, &self.there, self.options.timeout);
+        let calls = self.pairs.iter().filter(|pair| !pair.is_following).map(|pair| (pair.here.as_str(), pair.there.as_str()));
+        self.follow(here, &calls.collect::<Vec<_>>()).await?;
+        running(wait::until(&here.api, &self.names_here(), Goal::Syncing, timeout).await?)?;
+        let resynced = running(wait::until(&here.api, &self.names_here(), Goal::Behind(BEHIND_MAX), timeout).await?)?;
+        self.output.tell(&following(here, there, &resynced));
+        there.require_leases(here, &self.names_there()).await?;
+        let aliases = self.write_aliases().await?;
+
+        // From here on a signal must not end the process between two steps.
+        let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        let mut interrupted = async || {
+            tokio::select! { _ = interrupt.recv() => {}, _ = terminate.recv() => {} }
+            Error::illegal_argument("interrupted")
+        };
+        let mut blocked = Vec::new();
+        let drained = match self.block(&mut blocked).await {
+            Ok(()) => tokio::select! {
+                drained = Box::pin(self.drain()) => drained,
+                error = interrupted() => Err(error),
+            },
+            Err(error) => Err(error),
+        };
+        if let Err(error) = drained {
+            self.unblock(&blocked).await;
+            return Err(Error::illegal_argument(format!("{error}; {} still leads", there.name)));
+        }
+        let mut page = Page::default();
+        page.line(&format!("{} takes no more writes, and {} has all of them", there.name, here.name));
+        self.output.tell(&page);
+        let promotion = Box::pin(self.hand_over(&blocked, &aliases)).await?;
+        let names = self.names_there();
+        let followers = tokio::select! {
+            followers = Box::pin(wait::until(&there.api, &names, Goal::Syncing, timeout)) => running(followers?)?,
+            error = interrupted() => return Err(Error::illegal_argument(format!("{error}; {} leads, and the rest goes on", here.name))),
+        };
+        let (resynced, reversed) = (follower::to_json(&resynced), follower::to_json(&followers));
+        let json = json!({"indices": self.names_here(), "resync": resynced, "promotion": promotion, "followers": reversed});
+        self.output.print(&json, &following(there, here, &followers));
+        Ok(())
+    }
+
+    /// Promotes, and makes the old leader follow what was promoted. Returns the answer of `_promote`.
+    async fn hand_over(&self, blocked: &[&str], aliases: &[(&str, Value)]) -> Result<Value> {
+        let (here, there) = (&self.here, &self.there);
+        for rule in &here.rules {
+            rule.change(&here.api, "_pause").await;
+        }
+        let promotion = match promote::call(&here.api, &self.names_here(), DRAIN_MAX).await {
+            Ok(promotion) => promotion,
+            Err(error) if error.status() < 500 => {
+                self.unblock(blocked).await;
+                return Err(Error::illegal_argument(format!("{error}; {} still leads", there.name)));
+            }
+            Err(error) => return Err(self.unfinished(&error.to_string())),
+        };
+        let promoted: Vec<&Pair> = self.pairs.iter().filter(|pair| promotion["indices"][&pair.here]["promoted"] == true).collect();
+        let actions: Vec<&Value> =
+            aliases.iter().filter(|(index, _)| promoted.iter().any(|pair| pair.here == *index)).map(|(_, action)| action).collect();
+        if !actions.is_empty()
+            && let Err(error) = here.api.call("POST", "/_aliases", Some(&json!({"actions": actions}))).await
+        {
+            complain(&format!("set is_write_index of the aliases in {} by hand: {error}", here.name));
+        }
+        let is_complete = number(&promotion["failed"]) == 0;
+        let mut page = Page::default();
+        if is_complete {
+            page.toned(Tone::Good, &format!("{} leads: point the writers at it", here.name));
+        } else {
+            promote::add_report(&mut page, &promotion);
+        }
+        self.output.tell(&page);
+        let calls: Vec<(&str, &str)> = promoted.iter().map(|pair| (pair.there.as_str(), pair.here.as_str())).collect();
+        self.follow(there, &calls).await.map_err(|error| self.unfinished(&error.to_string()))?;
+        if !is_complete {
+            return Err(self.unfinished("not every index was promoted"));
+        }
+        for rule in &there.rules {
+            rule.change(&there.api, "_resume").await;
+        }
+        Ok(promotion)
+    }
+
+    fn unfinished(&self, why: &str) -> Error {
+        let (here, there, way_on) = (&self.here.name, &self.there.name, self.way_on());
+        Error::illegal_argument(format!(
+            "{why}. Writes stay blocked in {there}. For indices that still follow in {here}, run this command again; for the others: {way_on}"
+        ))
+    }
+
+    /// Makes each index of `side` follow the index that is paired with it.
+    async fn follow(&self, side: &Side, pairs: &[(&str, &str)]) -> Result<()> {
+        let body = |leader_index: &str| {
+            let mut body = self.options.roles.body(&side.alias);
+            body["leader_index"] = leader_index.into();
+            body
+        };
+        let calls: Vec<(&str, Value)> = pairs.iter().map(|(index, leader_index)| (*index, body(leader_index))).collect();
+        let mut outcomes = Outcomes::default();
+        outcomes.call(&side.api, "PUT", "_start", &calls, "follows").await;
+        match outcomes.failures().as_slice() {
+            [] => Ok(()),
+            failures => Err(Error::illegal_argument(format!("{} cannot follow {}", side.name, failures.join("; ")))),
+        }
+    }
+
+    /// The actions that give the aliases here the write indices of the present leader, each with its index.
+    async fn write_aliases(&self) -> Result<Vec<(&str, Value)>> {
+        let (all, mut actions) = (self.there.api.get("/_alias?expand_wildcards=open,hidden").await?, Vec::new());
+        for pair in &self.pairs {
+            // A follower has `false` for every alias, also where its leader has no flag.
+            for (alias, definition) in entries(&all[&pair.there]["aliases"]).filter(|(_, definition)| definition["is_write_index"] != false)
+            {
+                let mut add = json!({"index": pair.here, "alias": alias});
+                entries(definition).for_each(|(key, value)| add[key] = value.clone());
+                actions.push((pair.here.as_str(), json!({"add": add})));
+            }
+        }
+        Ok(actions)
+    }
+
+    /// Blocks writes at the present leader. Notes in `blocked` the indices that had no block before.
+    async fn block<'s>(&'s self, blocked: &mut Vec<&'s str>) -> Result<()> {
+        for pair in &self.pairs {
+            let index = segment(&pair.there);
+            let settings = self.there.api.get(&format!("/{index}/_settings/{WRITE_BLOCK}?flat_settings=true")).await?;
+            if settings[&pair.there]["settings"][WRITE_BLOCK] != "true" {
+                blocked.push(&pair.there);
+            }
+            let answer = self.there.api.call("PUT", &format!("/{index}/_block/write"), None).await?;
+            if answer["acknowledged"] != true || answer["shards_acknowledged"] == false {
+                return Err(Error::Timeout { reason: format!("not every node has confirmed the write block of [{}]", pair.there) });
+            }
+        }
+        Ok(())
+    }
+
+    async fn drain(&self) -> Result<()> {
+        running(wait::until(&self.here.api, &self.names_here(), Goal::Behind(0), DRAIN_MAX).await?).map(drop)
+    }
+
+    async fn unblock(&self, blocked: &[&str]) {
+        for index in blocked {
+            let path = format!("/{}/_settings", segment(index));
+            if let Err(error) = self.there.api.call("PUT", &path, Some(&json!({WRITE_BLOCK: null}))).await {
+                complain(&format!("[{index}] in {} still has {WRITE_BLOCK}: {error}", self.there.name));
+            }
+        }
+    }
+}
+
+/// Tells that `side` follows, and what it has dropped for that.
+fn following(side: &Side, leader: &Side, followers: &[Follower]) -> Page {
+    let mut page = Page::default();
+    page.line(&format!("{} follows {}", side.name, leader.name));
+    followers.iter().for_each(|follower| follower.add_dropped(&mut page));
+    page
+}
+
+/// Fails if one of the followers is paused or has failed.
+fn running(followers: Vec<Follower>) -> Result<Vec<Follower>> {
+    match followers.iter().find(|follower| follower.is_halted()) {
+        Some(halted) => {
+            Err(Error::illegal_argument(format!("[{}] is {}: {}", halted.index, halted.state().to_lowercase(), halted.reason())))
+        }
+        None => Ok(followers),
+    }
+}

@@ -1,0 +1,155 @@
+//! A follower index, as `_status` tells of it.
+
+use super::API;
+use crate::cli::answer::{entries, items, number, reason, text};
+use crate::cli::api::Api;
+use crate::cli::output::{Page, Tone};
+use crate::cli::progress::{Unit, figures};
+use crate::cli::words::{counted, grouped, seconds};
+use serde_json::Value;
+use tandem_common::Result;
+use tandem_common::units::format_bytes;
+
+/// One entry of `_status`.
+#[derive(Clone, Debug)]
+pub(in crate::cli) struct Follower {
+    pub(in crate::cli) index: String,
+    pub(in crate::cli) status: Value,
+}
+
+impl Follower {
+    /// The followers of a cluster.
+    pub(in crate::cli) async fn all(api: &Api) -> Result<Vec<Follower>> {
+        Ok(Self::list(&api.get(&format!("{API}/_status")).await?))
+    }
+
+    /// The followers in an answer of `_status`.
+    pub(in crate::cli) fn list(answer: &Value) -> Vec<Follower> {
+        entries(&answer["indices"]).map(|(index, status)| Follower { index: index.to_owned(), status: status.clone() }).collect()
+    }
+
+    /// `SYNCING`, `BOOTSTRAPPING`, `PAUSED`, `FAILED`, or `RUNNING` while no shard answers.
+    pub(in crate::cli) fn state(&self) -> &str {
+        text(&self.status["status"])
+    }
+
+    pub(in crate::cli) fn alias(&self) -> &str {
+        text(&self.status["leader_alias"])
+    }
+
+    pub(in crate::cli) fn leader_index(&self) -> &str {
+        text(&self.status["leader_index"])
+    }
+
+    /// Why it is paused or has failed.
+    pub(in crate::cli) fn reason(&self) -> &str {
+        text(&self.status["reason"])
+    }
+
+    /// Whether it is paused or has failed, so that only a person gets it going again.
+    pub(in crate::cli) fn is_halted(&self) -> bool {
+        matches!(self.state(), "PAUSED" | "FAILED")
+    }
+
+    /// Whether its leader does not answer.
+    pub(in crate::cli) fn is_cut_off(&self) -> bool {
+        self.status["tandem"]["leader"] == "unreachable"
+    }
+
+    /// The error that interrupts it, or nothing.
+    pub(in crate::cli) fn failure(&self) -> String {
+        reason(&self.status["tandem"]["last_failure"])
+    }
+
+    /// The operations and the seconds that it is behind, if it is syncing.
+    pub(in crate::cli) fn lag(&self) -> Option<(u64, f64)> {
+        let lag = &self.status["tandem"]["lag"];
+        Some((lag["operations"].as_u64()?, lag["seconds"].as_f64()?))
+    }
+
+    /// The sum of the checkpoints of its shards, which rises by one with each operation.
+    pub(super) fn checkpoint(&self) -> Option<i64> {
+        self.status["syncing_details"]["follower_checkpoint"].as_i64()
+    }
+
+    /// The bytes that its bootstrap has copied, and has to copy.
+    pub(super) fn copied(&self) -> (u64, u64) {
+        let details = &self.status["bootstrap_details"];
+        (number(&details["bytes_recovered"]), number(&details["bytes_total"]))
+    }
+
+    /// Whether the bootstrap or delta resync of every shard is complete.
+    pub(super) fn is_syncing(&self) -> bool {
+        let is_copying = |shard: &Value| !shard["bootstrap_task_details"].is_null();
+        self.state() == "SYNCING"
+            && self.status["tandem"]["delta"]["state"] != "running"
+            && !items(&self.status["shard_replication_details"]).iter().any(is_copying)
+    }
+
+    fn tone(&self) -> Tone {
+        match self.state() {
+            "FAILED" => Tone::Bad,
+            _ if self.is_cut_off() => Tone::Bad,
+            "PAUSED" | "RUNNING" => Tone::Warning,
+            _ => Tone::Plain,
+        }
+    }
+
+    /// What does not fit in a row.
+    fn note(&self) -> Option<String> {
+        let (index, failure) = (&self.index, self.failure());
+        let why = if failure.is_empty() { String::new() } else { format!(": {failure}") };
+        match self.state() {
+            "PAUSED" => Some(format!("{index} is paused: {}", self.reason())),
+            "FAILED" => Some(format!("{index} has failed: {}", self.reason())),
+            _ if self.is_cut_off() => Some(format!("{index} cannot reach {}{why}", self.alias())),
+            _ if !why.is_empty() => Some(format!("{index} is interrupted{why}")),
+            "BOOTSTRAPPING" if self.copied().1 > 0 => {
+                let ((done, total), rate) = (self.copied(), self.status["tandem"]["bootstrap"]["bytes_per_second"].as_f64());
+                Some(format!("{index} has copied {}", figures(Unit::Bytes, done, total, rate)))
+            }
+            _ => None,
+        }
+    }
+
+    /// Adds what its delta resync has given up, and where that is saved.
+    pub(super) fn add_dropped(&self, page: &mut Page) {
+        for shard in items(&self.status["tandem"]["delta"]["shards"]).iter().filter(|shard| shard["saved"].is_string()) {
+            let [dropped, brought_back] = ["dropped", "brought_back"].map(|kind| number(&shard["documents"][kind]));
+            let (index, dropped, node, file) = (&self.index, counted(dropped, "document"), text(&shard["node"]), text(&shard["saved"]));
+            page.toned(
+                Tone::Warning,
+                &format!("{index}[{}]: {dropped} dropped, {brought_back} brought back; saved on {node} in {file}", shard["shard"]),
+            );
+        }
+    }
+}
+
+/// Adds the table of followers. `rates` has the operations per second of each follower, or is empty.
+pub(super) fn add_table(page: &mut Page, followers: &[Follower], rates: &[Option<f64>]) {
+    let mut headings = vec!["FOLLOWER", "LEADER", "STATE", ">LAG", ">OPERATIONS", ">BYTES"];
+    headings.extend((!rates.is_empty()).then_some(">OPS/S"));
+    let row = |(at, follower): (usize, &Follower)| {
+        let state = if follower.is_cut_off() { "cut-off".to_owned() } else { follower.state().to_lowercase() };
+        let mut cells = vec![follower.index.clone(), format!("{}:{}", follower.alias(), follower.leader_index()), state];
+        let bytes = number(&follower.status["tandem"]["lag"]["bytes"]);
+        cells.extend(
+            follower.lag().map(|(operations, behind)| [seconds(behind), grouped(operations), format_bytes(bytes)]).unwrap_or_default(),
+        );
+        cells.extend(rates.get(at).map(|rate| rate.map(|rate| grouped(rate.round() as u64)).unwrap_or_default()));
+        (follower.tone(), cells)
+    };
+    page.table(&headings, &followers.iter().enumerate().map(row).collect::<Vec<_>>());
+    let notes: Vec<(Tone, String)> = followers.iter().filter_map(|follower| Some((follower.tone(), follower.note()?))).collect();
+    if !notes.is_empty() {
+        page.gap();
+    }
+    for (tone, note) in notes {
+        page.toned(tone, &note);
+    }
+}
+
+/// The followers as `_status` has them under `indices`.
+pub(super) fn to_json(followers: &[Follower]) -> Value {
+    Value::Object(followers.iter().map(|follower| (follower.index.clone(), follower.status.clone())).collect())
+}

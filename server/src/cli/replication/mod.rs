@@ -1,0 +1,185 @@
+//! `tandem replication`: the life of followers, and the runbook of docs/failover.md.
+
+mod change;
+mod failback;
+mod follower;
+mod overview;
+mod promote;
+mod start;
+mod wait;
+mod watch;
+
+pub(super) use follower::Follower;
+pub(super) use overview::Overview;
+
+use super::answer::{items, text};
+use super::api::{Api, segment};
+use super::output::Output;
+use super::target::Target;
+use super::words;
+use serde_json::{Value, json};
+use std::process::ExitCode;
+use tandem_cluster::state::streams::split_backing_name;
+use tandem_common::{Error, Result, pattern};
+
+/// Where the replication API begins.
+const API: &str = "/_plugins/_replication";
+/// The auto-follow rules.
+pub(super) const RULES: &str = "/_plugins/_replication/_autofollow";
+
+#[derive(Debug, clap::Args)]
+pub struct Arguments {
+    #[command(subcommand)]
+    verb: Verb,
+    #[command(flatten)]
+    target: Target,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Verb {
+    /// Shows followers with their lag, and who follows this cluster; exit code 3 if one is paused, has failed or is cut off
+    Status(watch::Status),
+    /// Makes this cluster follow indices of another, and waits until they are copied
+    Start(start::Start),
+    /// Pauses followers; their leader retains the history that they need
+    Pause(change::Pause),
+    /// Resumes paused followers
+    Resume(change::Resume),
+    /// Ends replication at once; the followers become regular indices
+    Stop(change::Stop),
+    /// Fails over: followers take what their leader still has, and open for writes
+    Promote(promote::Promote),
+    /// Makes this cluster the leader again: it catches up, is promoted, and the other cluster follows
+    Failback(Box<failback::Failback>),
+}
+
+/// Runs the command.
+pub(super) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
+    let api = arguments.target.api()?;
+    match &arguments.verb {
+        Verb::Status(status) => Box::pin(status.run(&api, output)).await,
+        Verb::Start(start) => Box::pin(start.run(&api, output)).await,
+        Verb::Pause(pause) => Box::pin(pause.run(&api, output)).await,
+        Verb::Resume(resume) => Box::pin(resume.run(&api, output)).await,
+        Verb::Stop(stop) => Box::pin(stop.run(&api, output)).await,
+        Verb::Promote(promote) => Box::pin(promote.run(&api, output)).await,
+        Verb::Failback(failback) => Box::pin(failback.run(&api, &arguments.target, output)).await,
+    }
+}
+
+/// The indices that a command acts on.
+#[derive(Debug, clap::Args)]
+struct Selection {
+    /// Indices, data streams or patterns such as 'logs-*'
+    #[arg(value_name = "INDEX", value_parser = words::parse_name)]
+    indices: Vec<String>,
+    /// All indices
+    #[arg(long)]
+    all: bool,
+}
+
+impl Selection {
+    fn patterns(&self) -> Vec<String> {
+        if self.all { vec!["*".to_owned()] } else { self.indices.clone() }
+    }
+
+    /// The followers that are meant.
+    ///
+    /// # Errors
+    /// A name or pattern matches no follower.
+    async fn followers(&self, api: &Api) -> Result<Vec<Follower>> {
+        let (mut followers, patterns) = (Follower::all(api).await?, self.patterns());
+        require_each(&patterns, &followers)?;
+        followers.retain(|follower| patterns.iter().any(|pattern| matches(pattern, &follower.index)));
+        Ok(followers)
+    }
+}
+
+/// Requires indices or `--all`, or else one of the `other` options.
+fn one_selection(other: &[&'static str]) -> clap::ArgGroup {
+    clap::ArgGroup::new("selection").args(["indices", "all"]).args(other.iter().copied()).required(true)
+}
+
+fn require_each(patterns: &[String], followers: &[Follower]) -> Result<()> {
+    let Some(pattern) = patterns.iter().find(|pattern| !followers.iter().any(|follower| matches(pattern, &follower.index))) else {
+        return Ok(());
+    };
+    let reason = if followers.is_empty() {
+        "this cluster has no follower indices; is --url that of the follower cluster?".to_owned()
+    } else {
+        format!("[{pattern}] matches no follower index; there are {}", words::listed(&names(followers)))
+    };
+    Err(Error::ResourceNotFound { reason })
+}
+
+fn names(followers: &[Follower]) -> Vec<&str> {
+    followers.iter().map(|follower| follower.index.as_str()).collect()
+}
+
+/// As in the API, a backing index also matches by the name of its data stream.
+fn matches(pattern: &str, index: &str) -> bool {
+    pattern::matches(pattern, index) || split_backing_name(index).is_some_and(|(stream, _)| pattern::matches(pattern, stream))
+}
+
+/// The path of a verb of one index, such as `_pause`.
+fn path_of(index: &str, verb: &str) -> String {
+    format!("{API}/{}/{verb}", segment(index))
+}
+
+/// The open indices and backing indices that `*` stands for.
+async fn open_indices(api: &Api) -> Result<Vec<String>> {
+    let found = api.get("/_resolve/index/*").await?;
+    let backing = items(&found["data_streams"]).iter().flat_map(|stream| items(&stream["backing_indices"])).map(text);
+    let plain = items(&found["indices"]).iter().map(|index| text(&index["name"])).filter(|name| !name.starts_with('.'));
+    Ok(plain.chain(backing).map(str::to_owned).collect())
+}
+
+/// The roles that a new replication runs under. A cluster without security ignores them.
+#[derive(Debug, clap::Args)]
+struct Roles {
+    /// The role in the leader cluster, if that is secured
+    #[arg(long, value_name = "ROLE", default_value = "cross_cluster_replication_leader_full_access")]
+    leader_role: String,
+    /// The role in the follower cluster, if that is secured
+    #[arg(long, value_name = "ROLE", default_value = "cross_cluster_replication_follower_full_access")]
+    follower_role: String,
+}
+
+impl Roles {
+    /// What the bodies of `_start` and `_bulk_start` have in common.
+    fn body(&self, alias: &str) -> Value {
+        json!({"leader_alias": alias, "use_roles": {"leader_cluster_role": self.leader_role, "follower_cluster_role": self.follower_role}})
+    }
+}
+
+/// An auto-follow rule, by what identifies it.
+#[derive(Clone, Debug)]
+struct Rule {
+    name: String,
+    alias: String,
+    is_paused: bool,
+}
+
+impl Rule {
+    /// The rules of a cluster. A user who may not see them has none to change.
+    async fn all(api: &Api) -> Result<Vec<Rule>> {
+        let listed = match api.get(RULES).await {
+            Err(error) if error.status() == 403 => return Ok(Vec::new()),
+            other => other?,
+        };
+        let rule = |rule: &Value| Rule {
+            name: text(&rule["name"]).to_owned(),
+            alias: text(&rule["leader_alias"]).to_owned(),
+            is_paused: rule["paused"] == true,
+        };
+        Ok(items(&listed["rules"]).iter().map(rule).collect())
+    }
+
+    /// `_pause` or `_resume`. A failure is told and ends nothing: the indices matter more.
+    async fn change(&self, api: &Api, verb: &str) {
+        let body = json!({"leader_alias": self.alias, "name": self.name});
+        if let Err(error) = api.call("POST", &format!("{RULES}/{verb}"), Some(&body)).await {
+            super::complain(&format!("{verb} of the auto-follow rule {} has failed: {error}", self.name));
+        }
+    }
+}

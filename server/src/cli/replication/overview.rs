@@ -1,0 +1,73 @@
+//! Replication as one cluster sees it: what it follows, and who follows it.
+
+use super::follower::{self, Follower};
+use super::{API, matches};
+use crate::cli::answer::{entries, items, number, text};
+use crate::cli::api::Api;
+use crate::cli::output::{Page, Tone};
+use crate::cli::words::{grouped, millis};
+use serde_json::{Map, Value, json};
+use tandem_common::Result;
+use tandem_common::units::format_bytes;
+
+/// The replication of a cluster.
+#[derive(Debug, Default)]
+pub(in crate::cli) struct Overview {
+    /// Its follower indices.
+    pub(in crate::cli) followers: Vec<Follower>,
+    /// The followers of each of its leader indices, from `_followers`.
+    pub(in crate::cli) followed: Map<String, Value>,
+}
+
+impl Overview {
+    /// Asks about the indices that match `patterns`, or about all if there are none.
+    pub(in crate::cli) async fn of(api: &Api, patterns: &[String]) -> Result<Self> {
+        let path = format!("{API}/_followers");
+        let (followers, followed) = tokio::join!(Follower::all(api), api.get(&path));
+        // The built-in role of a follower cluster may not see the leader's side.
+        let followed = followed.or_else(|error| if error.status() == 403 { Ok(Value::Null) } else { Err(error) })?;
+        let is_meant = |index: &str| patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, index));
+        let followed = entries(&followed["indices"]).filter(|(index, list)| is_meant(index) && !items(list).is_empty());
+        Ok(Self {
+            followers: followers?.into_iter().filter(|follower| is_meant(&follower.index)).collect(),
+            followed: followed.map(|(index, list)| (index.to_owned(), list.clone())).collect(),
+        })
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.followers.is_empty() && self.followed.is_empty()
+    }
+
+    /// Whether no follower is paused, has failed or is cut off.
+    pub(in crate::cli) fn is_healthy(&self) -> bool {
+        !self.followers.iter().any(|follower| follower.is_halted() || follower.is_cut_off())
+    }
+
+    /// Each leader index with each of its followers.
+    pub(in crate::cli) fn leases(&self) -> impl Iterator<Item = (&str, &Value)> {
+        self.followed.iter().flat_map(|(index, list)| items(list).iter().map(move |follower| (index.as_str(), follower)))
+    }
+
+    /// The milliseconds until the first retention lease of an entry of `_followers` expires, and since it was renewed.
+    pub(in crate::cli) fn lease_times(follower: &Value) -> (u64, u64) {
+        let times =
+            items(&follower["shards"]).iter().map(|shard| (number(&shard["expires_in_millis"]), number(&shard["renewed_millis_ago"])));
+        times.min().unwrap_or_default()
+    }
+
+    /// Adds the tables. `rates` is as for [`follower::add_table`].
+    pub(in crate::cli) fn add_to(&self, page: &mut Page, rates: &[Option<f64>]) {
+        follower::add_table(page, &self.followers, rates);
+        let row = |(index, follower): (&str, &Value)| {
+            let name = format!("{}:{}", text(&follower["follower_cluster"]), text(&follower["follower_index"]));
+            let (operations, bytes) =
+                (grouped(number(&follower["retained_operations"])), format_bytes(number(&follower["retained_bytes"])));
+            (Tone::Plain, vec![index.to_owned(), name, operations, bytes, millis(Self::lease_times(follower).0)])
+        };
+        page.table(&["LEADER", "FOLLOWER", ">RETAINED OPS", ">BYTES", ">LEASE LEFT"], &self.leases().map(row).collect::<Vec<_>>());
+    }
+
+    pub(in crate::cli) fn to_json(&self) -> Value {
+        json!({"healthy": self.is_healthy(), "followers": follower::to_json(&self.followers), "leaders": self.followed})
+    }
+}

@@ -1,0 +1,75 @@
+//! Waits for followers, and shows how far they are.
+
+use super::{API, Follower};
+use crate::cli::api::Api;
+use crate::cli::progress::{POLL_INTERVAL, Progress, Unit};
+use crate::cli::words::{self, counted, listed};
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Error, Result};
+
+/// The options of a command that starts a bootstrap or a delta resync.
+#[derive(Debug, clap::Args)]
+pub(super) struct Patience {
+    /// Return at once, without waiting until the indices are syncing
+    #[arg(long)]
+    pub(super) no_wait: bool,
+    /// How long to wait; the copy goes on after that
+    #[arg(long, default_value = "24h", value_name = "TIME", value_parser = words::parse_time, conflicts_with = "no_wait")]
+    pub(super) timeout: Duration,
+}
+
+/// What to wait for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Goal {
+    /// The bootstrap or delta resync is complete.
+    Syncing,
+    /// The leader answers, and has at most this many operations that a follower lacks.
+    Behind(u64),
+}
+
+impl Goal {
+    fn is_reached(self, follower: &Follower) -> bool {
+        follower.is_syncing()
+            && match self {
+                Goal::Syncing => true,
+                Goal::Behind(most) => !follower.is_cut_off() && follower.lag().is_some_and(|(operations, _)| operations <= most),
+            }
+    }
+}
+
+/// Waits until each of `indices` has reached the goal, is paused, or has failed. Returns their last status.
+///
+/// # Errors
+/// The time is up; an index does not follow any more.
+pub(super) async fn until(api: &Api, indices: &[&str], goal: Goal, timeout: Duration) -> Result<Vec<Follower>> {
+    let subject = if let [index] = indices { (*index).to_owned() } else { counted(indices.len() as u64, "index") };
+    let mut progress = Progress::new(&format!("{} {subject}", if goal == Goal::Syncing { "copying" } else { "catching up on" }));
+    let (deadline, mut backlog) = (clock::now() + timeout, 0);
+    loop {
+        let mut followers = Follower::list(&api.poll(&format!("{API}/_status?verbose=true")).await?);
+        followers.retain(|follower| indices.contains(&follower.index.as_str()));
+        if let Some(gone) = indices.iter().find(|index| !followers.iter().any(|follower| follower.index == **index)) {
+            return Err(Error::ResourceNotFound { reason: format!("[{gone}] does not follow any more") });
+        }
+        let open: Vec<&Follower> = followers.iter().filter(|follower| !follower.is_halted() && !goal.is_reached(follower)).collect();
+        if open.is_empty() {
+            return Ok(followers);
+        }
+        if clock::now() >= deadline {
+            let names: Vec<&str> = open.iter().map(|follower| follower.index.as_str()).collect();
+            let why = open.iter().map(|follower| follower.failure()).find(|why| !why.is_empty()).map(|why| format!(" ({why})"));
+            let reason = format!("the time is up while [{}] is behind{}; replication goes on", listed(&names), why.unwrap_or_default());
+            return Err(Error::Timeout { reason });
+        }
+        let sum = |figure: fn(&Follower) -> u64| followers.iter().map(figure).fold(0, u64::saturating_add);
+        if open.iter().all(|follower| follower.is_syncing()) {
+            let behind = sum(|follower| follower.lag().map_or(0, |lag| lag.0));
+            backlog = behind.max(backlog);
+            progress.update(Unit::Things("operations"), backlog - behind, backlog);
+        } else {
+            progress.update(Unit::Bytes, sum(|follower| follower.copied().0), sum(|follower| follower.copied().1));
+        }
+        clock::sleep(POLL_INTERVAL).await;
+    }
+}

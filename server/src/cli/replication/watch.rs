@@ -1,0 +1,102 @@
+//! `tandem replication status`, once or again and again.
+
+use super::{Follower, Overview};
+use crate::cli::api::Api;
+use crate::cli::output::{Output, Page, Tone, escaped, trouble_if, write};
+use crate::cli::{error_json, words};
+use console::Term;
+use serde_json::Value;
+use std::process::ExitCode;
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::{Error, Result, units};
+
+/// The shortest pause between two looks.
+const INTERVAL_MIN: Duration = Duration::from_millis(100);
+/// The longest wait for one look. Old figures must not stay on the screen as if they were new.
+const LOOK_WAIT_MAX: Duration = Duration::from_secs(15);
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Status {
+    /// Only these indices, data streams or patterns
+    #[arg(value_name = "INDEX", value_parser = words::parse_name)]
+    indices: Vec<String>,
+    /// Go on until Ctrl-C; with --json, one line for each look
+    #[arg(long, short)]
+    watch: bool,
+    /// The pause between two looks, at least 100ms
+    #[arg(long, default_value = "1s", value_name = "TIME", value_parser = words::parse_time, requires = "watch")]
+    interval: Duration,
+}
+
+impl Status {
+    pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
+        if self.watch {
+            self.watch(&api.within(LOOK_WAIT_MAX), output).await?;
+            return Ok(ExitCode::SUCCESS);
+        }
+        let overview = Overview::of(api, &self.indices).await?;
+        if overview.is_empty() && !self.indices.is_empty() {
+            return Err(Error::ResourceNotFound { reason: format!("[{}] neither follows nor is followed", self.indices.join(", ")) });
+        }
+        output.print(&overview.to_json(), &page(&overview, &[]));
+        Ok(trouble_if(!overview.is_healthy()))
+    }
+
+    /// Ends when nobody reads the output any more. Once the node has answered, an outage is shown and outlasted.
+    async fn watch(&self, api: &Api, output: Output) -> Result<()> {
+        let (terminal, mut drawn) = (Term::stdout(), 0);
+        let mut before: Option<(Instant, Vec<Follower>)> = None;
+        loop {
+            let found = Overview::of(api, &self.indices).await;
+            let (now, time) = (clock::now(), units::iso_time(clock::wall_millis()));
+            let mut screen = Page::default();
+            screen.line(&format!("{time}  {}", api.url()));
+            screen.gap();
+            let mut json: Value = match found {
+                Ok(overview) => {
+                    let rates: Vec<Option<f64>> = overview.followers.iter().map(|follower| rate(follower, now, before.as_ref()?)).collect();
+                    screen.append(&page(&overview, &rates));
+                    let json = overview.to_json();
+                    before = Some((now, overview.followers));
+                    json
+                }
+                Err(error) if before.is_none() => return Err(error),
+                Err(error) => {
+                    screen.toned(Tone::Bad, &error.to_string());
+                    error_json(&error)
+                }
+            };
+            json["time"] = time.into();
+            let text = match output {
+                Output::Json => escaped(&json.to_string(), &[]) + "\n",
+                Output::Text if terminal.is_term() && !console::is_dumb() => {
+                    let (height, width) = terminal.size();
+                    let lines = screen.fitted(height.into(), width.into());
+                    terminal.clear_last_lines(std::mem::replace(&mut drawn, lines.len()))?;
+                    lines.join("\n") + "\n"
+                }
+                Output::Text => screen.plain() + "\n",
+            };
+            if !write(text.as_bytes()) {
+                return Ok(());
+            }
+            clock::sleep(self.interval.max(INTERVAL_MIN)).await;
+        }
+    }
+}
+
+fn page(overview: &Overview, rates: &[Option<f64>]) -> Page {
+    let mut page = Page::default();
+    overview.add_to(&mut page, rates);
+    if overview.is_empty() {
+        page.line("No index follows or is followed. To begin: tandem replication start INDEX --from ALIAS");
+    }
+    page
+}
+
+/// The operations per second that a follower has applied since the look before.
+fn rate(follower: &Follower, now: Instant, (then, before): &(Instant, Vec<Follower>)) -> Option<f64> {
+    let earlier = before.iter().find(|earlier| earlier.index == follower.index).filter(|earlier| earlier.is_syncing())?;
+    Some(follower.checkpoint()?.saturating_sub(earlier.checkpoint()?).max(0) as f64 / (now - *then).as_secs_f64())
+}
