@@ -28,6 +28,7 @@ mod snapshot;
 mod status;
 mod stdin;
 mod target;
+mod witness;
 mod words;
 
 use clap::{Args, Parser, Subcommand};
@@ -106,6 +107,8 @@ pub enum Verb {
     Certs(certs::Arguments),
     /// Imports and exports users and roles, hashes and resets passwords
     Security(security::Arguments),
+    /// Runs a node without data that only votes on automatic failover
+    Witness,
     /// Shows every setting, its value and where it comes from
     Config,
     /// Prints the script that completes these commands in a shell
@@ -126,11 +129,12 @@ impl Arguments {
     /// # Errors
     /// As [`Config::load`].
     pub fn config(&self) -> Result<Config> {
-        if self.json && self.verb.is_none() {
+        if self.json && self.command_verb().is_none() {
             return Err(Error::illegal_argument("--json is for commands; a node logs in JSON with -E log.format=json"));
         }
         let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-        let mut config = Config::load(&ConfigSources {
+        let load = if matches!(self.verb, Some(Verb::Witness)) { witness::load } else { Config::load };
+        let mut config = load(&ConfigSources {
             file: self.node.config.clone().or_else(|| variable("TANDEM_CONFIG").map(PathBuf::from)),
             overrides: self.node.set.clone(),
             insecure: self.node.insecure || variable("TANDEM_INSECURE").is_some_and(|value| value == "true" || value == "1"),
@@ -140,6 +144,11 @@ impl Arguments {
             config.join_token = Some(JoinToken::parse(token)?);
         }
         Ok(config)
+    }
+
+    /// The command to run instead of a node, if any.
+    pub fn command_verb(&self) -> Option<&Verb> {
+        self.verb.as_ref().filter(|verb| !matches!(verb, Verb::Witness))
     }
 
     /// Runs a verb.
@@ -162,6 +171,7 @@ impl Arguments {
             Verb::Security(arguments) => Box::pin(security::run(arguments, &config, output)).await,
             Verb::Snapshot(arguments) => Box::pin(snapshot::run(arguments, output)).await,
             Verb::Status(arguments) => Box::pin(status::run(arguments, output)).await,
+            Verb::Witness => Err(Error::internal("a witness is run as a node")),
         };
         outcome.unwrap_or_else(|error| {
             complain(&error.to_string());

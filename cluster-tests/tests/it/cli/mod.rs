@@ -1,1 +1,73 @@
-//! The command line.
+//! The command line, run as a user runs it.
+
+mod demo;
+mod failover;
+mod looking;
+mod snapshots;
+
+use crate::NODE;
+use serde_json::Value;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+use tandem_cluster_tests::process::{ADMIN_PASSWORD, TestNode};
+
+/// How long a test waits for a condition.
+const LIMIT: Duration = Duration::from_secs(90);
+
+/// What a command has done.
+#[derive(Debug)]
+struct Ran {
+    code: Option<i32>,
+    printed: String,
+    errors: String,
+}
+
+impl Ran {
+    #[track_caller]
+    fn ends_with(self, code: i32) -> Self {
+        assert_eq!(self.code, Some(code), "{}\n{}", self.printed, self.errors);
+        self
+    }
+
+    /// Asserts that standard output or error has each of `parts`.
+    #[track_caller]
+    fn says(&self, parts: &[&str]) {
+        for part in parts {
+            assert!(self.printed.contains(part) || self.errors.contains(part), "[{part}] is not in\n{}\n{}", self.printed, self.errors);
+        }
+    }
+
+    #[track_caller]
+    fn json(&self) -> Value {
+        serde_json::from_str(&self.printed).unwrap_or_else(|error| panic!("{error}: {}", self.printed))
+    }
+}
+
+/// `tandem` with these words, without a terminal.
+fn command(words: &str) -> Command {
+    let mut command = Command::new(NODE);
+    command.args(words.split_whitespace()).stdin(Stdio::null()).env_remove("BROWSER").env_remove("CLICOLOR_FORCE");
+    command
+}
+
+fn run(command: &mut Command) -> Ran {
+    let output = command.output().unwrap();
+    let [printed, errors] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    Ran { code: output.status.code(), printed, errors }
+}
+
+/// Runs a command against a node, as its administrator if it is secured.
+fn at(node: &TestNode, words: &str) -> Ran {
+    let mut command = command(words);
+    command.env("TANDEM_URL", node.url());
+    if node.url().starts_with("https://") {
+        command.env("TANDEM_CACERT", node.ca_file()).env("TANDEM_PASSWORD", ADMIN_PASSWORD);
+    }
+    run(&mut command)
+}
+
+/// The findings of the doctor's `check`.
+fn findings(node: &TestNode, check: &str) -> Vec<Value> {
+    let report = at(node, "doctor --json").json();
+    report["findings"].as_array().unwrap().iter().filter(|finding| finding["check"] == check).cloned().collect()
+}

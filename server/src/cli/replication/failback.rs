@@ -365,7 +365,7 @@ impl Switch<'_> {
                 blocked.push(&pair.there);
             }
             let answer = self.there.api.call("PUT", &format!("/{index}/_block/write"), None).await?;
-            if answer["acknowledged"] != true || answer["shards_acknowledged"] == false {
+            if answer["acknowledged"] != true {
                 return Err(Error::Timeout { reason: format!("not every node has confirmed the write block of [{}]", pair.there) });
             }
         }
