@@ -53,9 +53,9 @@ fn a_node_without_a_quorum_is_told_what_it_waits_for() {
 #[test]
 fn text_from_the_server_is_escaped_and_a_watch_ends_with_its_reader() {
     let node = TestNode::start(NODE, "escapes");
-    node.must(200, "PUT", "/_index_template/t", Some(&json!({"index_patterns": ["a\u{1b}[2J\u{9b}\nforged"]})));
+    node.must(200, "PUT", "/_index_template/t", Some(&json!({"index_patterns": ["a\u{1b}[2j\u{9b}\nforged"]})));
     let printed = at(&node, "cat templates t -c index_patterns").ends_with(0).printed;
-    assert_eq!(printed, "index_patterns\n[a\\u001b[2J\\u009b\\u000aforged]\n");
+    assert_eq!(printed, "index_patterns\n[a\\u001b[2j\\u009b\\u000aforged]\n");
 
     let mut watch = command(&format!("replication status --watch --interval 100ms --json --url {}", node.url()));
     let mut watch = watch.stdout(Stdio::piped()).spawn().unwrap();
