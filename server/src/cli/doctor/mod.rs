@@ -4,6 +4,7 @@
 
 mod cluster;
 mod facts;
+mod regions;
 mod replication;
 mod shards;
 
@@ -124,6 +125,7 @@ fn examine(api: &Api, facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     cluster::check(facts, &mut report);
     shards::check(facts, &mut report);
     replication::check(facts, lag_max, &mut report);
+    regions::check(facts, &mut report);
     report.findings.sort_by_key(|finding| finding.severity);
     report.findings
 }

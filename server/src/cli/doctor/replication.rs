@@ -28,7 +28,9 @@ const REMEDIES: [(&str, &str, &str); 8] = [
 
 pub(super) fn check(facts: &Facts, lag_max: Duration, report: &mut Report<'_>) {
     connections(facts, report);
-    for follower in &facts.replication.followers {
+    // A paused group is one finding.
+    let is_paused = |name: &str| facts.replication.groups.iter().any(|group| group.name == name && group.state() == "PAUSED");
+    for follower in facts.replication.followers.iter().filter(|follower| !follower.group().is_some_and(is_paused)) {
         // A cluster that does not answer is one finding, not one for each of its followers.
         if follower.is_halted() || facts.remotes[follower.alias()]["connected"] != false {
             one_follower(follower, lag_max, report);
@@ -47,20 +49,29 @@ fn connections(facts: &Facts, report: &mut Report<'_>) {
         if !followers.is_empty() {
             let names: Vec<&str> = followers.iter().map(|follower| follower.index.as_str()).collect();
             report.advise(&format!("Its followers get nothing, and go on by themselves when it is back: {}.", listed(&names)));
-            let chosen: Vec<String> = names.iter().map(|name| quoted(name)).collect();
+            // One command takes either indices or a group.
+            let chosen: Vec<String> = match followers.iter().find(|follower| follower.group().is_some()) {
+                Some(member) => vec![selection(member)],
+                None => followers.iter().map(|follower| selection(follower)).collect(),
+            };
             let chosen = if names.len() == facts.replication.followers.len() { "--all".to_owned() } else { chosen.join(" ") };
             report.advise("If it is lost, fail over; this shows the plan first:").command(&format!("replication promote {chosen}"));
         }
     }
 }
 
+/// How a command names a follower.
+fn selection(follower: &Follower) -> String {
+    follower.group().map_or_else(|| quoted(&follower.index), |group| format!("--group {}", quoted(group)))
+}
+
 fn one_follower(follower: &Follower, lag_max: Duration, report: &mut Report<'_>) {
-    let (index, word, why) = (&follower.index, quoted(&follower.index), follower.reason());
+    let (index, word, why) = (&follower.index, selection(follower), follower.reason());
     let failure = follower.failure();
     if follower.state() == "FAILED" {
         report.add(Problem, "follower_failed", format!("the replication of {index} has failed: {why}"));
         let leader = format!("--from {} --leader-index {}", quoted(follower.alias()), quoted(follower.leader_index()));
-        report.advise("Mend the cause, and start it again:").command(&format!("replication start {word} {leader}"));
+        report.advise("Mend the cause, and start it again:").command(&format!("replication start {} {leader}", quoted(index)));
     } else if follower.state() == "PAUSED" {
         let remedy = REMEDIES.iter().find(|(part, ..)| why.contains(part));
         let severity = if remedy.is_some() || why.starts_with("AutoPaused") { Problem } else { Warning };

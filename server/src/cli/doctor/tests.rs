@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::cli::client::Access;
-use crate::cli::replication::{Follower, Overview};
+use crate::cli::replication::{Follower, Group, Overview};
 
 /// Each finding as `severity check: message`, followed by its commands.
 fn found(facts: &Facts) -> Vec<String> {
@@ -87,7 +87,11 @@ fn followers_and_leases_get_the_remedy_of_the_runbook() {
     let lease =
         |age: u64, left: u64| json!([{"follower_cluster": "w", "shards": [{"renewed_millis_ago": age, "expires_in_millis": left}]}]);
     let followed = [("old".to_owned(), lease(40_000, 10_000)), ("fresh".to_owned(), lease(1_000, 49_000))].into_iter().collect();
-    let facts = Facts { replication: Overview { followers, followed }, remotes: json!({"east": {"connected": false}}), ..Facts::default() };
+    let facts = Facts {
+        replication: Overview { followers, followed, groups: Vec::new() },
+        remotes: json!({"east": {"connected": false}}),
+        ..Facts::default()
+    };
     let expected: [&[&str]; 4] = [
         &["problem remote_unreachable", "tandem replication promote cut"],
         &["problem follower_paused", "tandem replication resume 'a;b' --force"],
@@ -95,4 +99,14 @@ fn followers_and_leases_get_the_remedy_of_the_runbook() {
         &["warning follower_lag", "1.5m and 7 operations behind"],
     ];
     assert_finds(&facts, &expected);
+}
+
+#[test]
+fn a_leader_that_is_alone_and_a_lost_witness_are_problems() {
+    let alone = json!([{"follower_cluster": "west", "shards": [], "tandem": {"synchronous": {"state": "alone"}}}]);
+    let followed = [("a".to_owned(), alone.clone()), ("b".to_owned(), alone)].into_iter().collect();
+    let voters = json!([{"name": "east", "role": "leader"}, {"name": "w", "role": "witness", "reachable": false, "error": "refused"}]);
+    let groups = vec![Group { name: "shop".to_owned(), status: json!({"tandem": {"lead": {"state": "leading", "voters": voters}}}) }];
+    let facts = Facts { replication: Overview { followers: Vec::new(), followed, groups }, ..Facts::default() };
+    assert_finds(&facts, &[&["problem synchronous_alone", "west: a, b"], &["problem witness_lost", "w of the group shop"]]);
 }

@@ -2,35 +2,42 @@
 
 use super::follower::{self, Follower};
 use super::wait::{self, Goal, Patience};
-use super::{Selection, one_selection, path_of};
+use super::{Group, Selection, one_selection, path_of};
+use crate::cli::answer::texts;
 use crate::cli::api::Api;
 use crate::cli::output::{Output, Page, Tone, failure_if};
 use crate::cli::plan::{Consent, Plan};
 use crate::cli::progress::{Progress, Unit};
-use crate::cli::words::{counted, listed};
+use crate::cli::words::{counted, listed, parse_name, quoted};
 use futures::future::join_all;
 use serde_json::{Map, Value, json};
 use std::process::ExitCode;
-use tandem_common::Result;
+use tandem_common::{Error, Result};
 
 /// How many indices are changed at once.
 const AT_ONCE: usize = 8;
 
 #[derive(Debug, clap::Args)]
-#[command(group = one_selection(&[]))]
+#[command(group = one_selection(&["group"]))]
 pub(super) struct Pause {
     #[command(flatten)]
     selection: Selection,
+    /// A replication group instead
+    #[arg(long, value_name = "NAME", value_parser = parse_name, conflicts_with_all = ["indices", "all"])]
+    group: Option<String>,
     /// What the status shows as the reason
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
 }
 
 #[derive(Debug, clap::Args)]
-#[command(group = one_selection(&[]))]
+#[command(group = one_selection(&["group"]))]
 pub(super) struct Resume {
     #[command(flatten)]
     selection: Selection,
+    /// A replication group instead
+    #[arg(long, value_name = "NAME", value_parser = parse_name, conflicts_with_all = ["indices", "all"])]
+    group: Option<String>,
     /// Where the leader's history no longer fits, take over its state by delta resync
     #[arg(long)]
     force: bool,
@@ -51,32 +58,51 @@ pub(super) struct Stop {
 
 impl Pause {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let (mut outcomes, followers) = (Outcomes::default(), self.selection.followers(api).await?);
+        let (mut outcomes, (followers, groups)) = (Outcomes::default(), self.selection.choose(api, self.group.as_deref()).await?);
         let running = outcomes.skip(&followers, |follower| follower.state() == "PAUSED", "was paused already");
         let body = self.reason.as_ref().map_or_else(|| json!({}), |reason| json!({"reason": reason}));
         outcomes.call(api, "POST", "_pause", &same(&running, &body), "is paused").await;
+        for group in &groups {
+            if group.state() == "PAUSED" {
+                outcomes.unchanged(&key_of(group), "was paused already");
+            } else {
+                outcomes.call_group(api, group, "_pause", &body, "is paused").await;
+            }
+        }
         Ok(outcomes.print(output))
     }
 }
 
 impl Resume {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let (mut outcomes, followers) = (Outcomes::default(), self.selection.followers(api).await?);
+        let (mut outcomes, (followers, groups)) = (Outcomes::default(), self.selection.choose(api, self.group.as_deref()).await?);
         let paused = outcomes.skip(&followers, |follower| !follower.is_halted(), "was not paused");
-        let mut plan = Plan { fields: json!({"indices": paused}), ..Plan::default() };
-        plan.steps.push(if paused.is_empty() {
-            "Nothing: no follower is paused.".to_owned()
-        } else {
-            format!("Resume {}.", listed(&paused))
-        });
-        if self.force && !paused.is_empty() {
+        let is_halted = |group: &&Group| group.state() == "PAUSED" || group.followers().iter().any(Follower::is_halted);
+        let (groups, running): (Vec<&Group>, Vec<&Group>) = groups.iter().partition(is_halted);
+        running.iter().for_each(|group| outcomes.unchanged(&key_of(group), "was not paused"));
+        let group_names: Vec<&str> = groups.iter().map(|group| group.name.as_str()).collect();
+        let mut plan = Plan { fields: json!({"indices": paused, "groups": group_names}), ..Plan::default() };
+        plan.steps.extend((!paused.is_empty()).then(|| format!("Resume {}.", listed(&paused))));
+        plan.steps.extend(group_names.iter().map(|name| format!("Resume the group {name}.")));
+        if plan.steps.is_empty() {
+            plan.steps.push("Nothing: no follower is paused.".to_owned());
+        } else if self.force {
             plan.steps.push("Where the leader's history no longer fits, take over its state by delta resync.".to_owned());
             plan.warnings.push("Documents that the leader lacks are dropped here, and saved in dropped/ of the data folder.".to_owned());
         }
         if (self.consent.dry_run || !plan.warnings.is_empty()) && !self.consent.is_given(&plan, output)? {
             return Ok(ExitCode::SUCCESS);
         }
-        let resumed = outcomes.call(api, "POST", "_resume", &same(&paused, &json!({"force_resume": self.force})), "is resumed").await;
+        let (body, mut members) = (json!({"force_resume": self.force}), Vec::new());
+        for group in groups {
+            if let Some(answer) = outcomes.call_group(api, group, "_resume", &body, "is resumed").await {
+                let still_paused = texts(&answer["still_paused"]);
+                still_paused.iter().for_each(|index| outcomes.failed(index, "still paused; `tandem doctor` says why"));
+                members.extend(group.followers().into_iter().filter(|member| !still_paused.contains(&member.index.as_str())));
+            }
+        }
+        let mut resumed = outcomes.call(api, "POST", "_resume", &same(&paused, &body), "is resumed").await;
+        resumed.extend(super::names(&members));
         if !self.patience.no_wait {
             let followers = wait::until(api, &resumed, Goal::Syncing, self.patience.timeout).await?;
             outcomes.settle(&followers);
@@ -90,7 +116,11 @@ impl Resume {
 
 impl Stop {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let followers = self.selection.followers(api).await?;
+        let (followers, groups) = self.selection.choose(api, None).await?;
+        if let Some(group) = groups.first() {
+            let promote = api.command(&format!("replication promote --group {}", quoted(&group.name)));
+            return Err(Error::illegal_argument(format!("the replication of a group is ended by its promotion: {promote}")));
+        }
         let mut plan = Plan { fields: json!({"indices": follower::to_json(&followers)}), ..Plan::default() };
         follower::add_table(&mut plan.subject, &followers, &[]);
         plan.steps.push(format!("End the replication of {}, and open for writes.", counted(followers.len() as u64, "index")));
@@ -102,6 +132,11 @@ impl Stop {
         outcomes.call(api, "POST", "_stop", &same(&super::names(&followers), &json!({})), "follows no more and takes writes").await;
         Ok(outcomes.print(output))
     }
+}
+
+/// How a group is named among the outcomes. No index has a space in its name.
+fn key_of(group: &Group) -> String {
+    format!("group {}", group.name)
 }
 
 fn same<'a>(indices: &[&'a str], body: &Value) -> Vec<(&'a str, Value)> {
@@ -153,6 +188,16 @@ impl Outcomes {
             }
         }
         succeeded
+    }
+
+    /// Calls `verb` for a group. Returns the answer if that has succeeded.
+    async fn call_group(&mut self, api: &Api, group: &Group, verb: &str, body: &Value, result: &str) -> Option<Value> {
+        let answer = api.call("POST", &Group::path(&group.name, verb), Some(body)).await;
+        match &answer {
+            Ok(_) => self.changed(&key_of(group), result),
+            Err(error) => self.failed(&key_of(group), &error.to_string()),
+        }
+        answer.ok()
     }
 
     /// Notes how the wait for followers has ended.

@@ -5,7 +5,7 @@
 
 use super::change::Outcomes;
 use super::wait::{self, Goal};
-use super::{API, Follower, Roles, Rule, Selection, follower, matches, one_selection, open_indices, promote};
+use super::{API, Follower, Group, Roles, Rule, Selection, follower, matches, one_selection, open_indices, promote};
 use crate::cli::answer::{entries, items, number, text};
 use crate::cli::api::{Api, segment};
 use crate::cli::output::{Output, Page, Tone};
@@ -97,6 +97,7 @@ impl Failback {
         here.rules.retain(|rule| !rule.is_paused);
         there.rules.retain(|rule| rule.is_paused);
         let switch = Switch { options: self, here, there, pairs, output };
+        switch.refuse_groups().await?;
         switch.refuse_blocked().await?;
         if self.consent.is_given(&switch.plan(), output)? {
             Box::pin(switch.carry_out()).await?;
@@ -194,6 +195,22 @@ impl Switch<'_> {
     /// The command that makes the old leader follow, for a failback that has ended after the promotion.
     fn way_on(&self) -> String {
         self.there.api.command(&format!("replication start INDEX --from {}", quoted(&self.there.alias)))
+    }
+
+    /// The indices of a group change hands together, by the group's own verbs.
+    async fn refuse_groups(&self) -> Result<()> {
+        for (side, indices) in [(&self.here, self.names_here()), (&self.there, self.names_there())] {
+            for group in Group::all(&side.api).await? {
+                if let Some(index) = indices.iter().find(|index| group.has(index)) {
+                    let (name, here) = (quoted(&group.name), &self.here.name);
+                    let promote = self.here.api.command(&format!("replication promote --group {name}"));
+                    return Err(Error::illegal_argument(format!(
+                        "[{index}] belongs to the group {name}. Name only indices outside of groups; once {here} follows the group: {promote}"
+                    )));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// A write block may be left from a failback that got as far as the promotion. Following that index would drop the newer writes here.

@@ -41,6 +41,11 @@ impl Follower {
         text(&self.status["leader_index"])
     }
 
+    /// The replication group that it belongs to.
+    pub(in crate::cli) fn group(&self) -> Option<&str> {
+        self.status["tandem"]["group"]["name"].as_str()
+    }
+
     /// Why it is paused or has failed.
     pub(in crate::cli) fn reason(&self) -> &str {
         text(&self.status["reason"])

@@ -3,6 +3,7 @@
 mod change;
 mod failback;
 mod follower;
+mod group;
 mod overview;
 mod promote;
 mod start;
@@ -10,6 +11,7 @@ mod wait;
 mod watch;
 
 pub(super) use follower::Follower;
+pub(super) use group::Group;
 pub(super) use overview::Overview;
 
 use super::answer::{items, text};
@@ -74,7 +76,7 @@ struct Selection {
     #[arg(value_name = "INDEX", value_parser = words::parse_name)]
     indices: Vec<String>,
     /// All indices
-    #[arg(long)]
+    #[arg(long, conflicts_with = "indices")]
     all: bool,
 }
 
@@ -83,21 +85,41 @@ impl Selection {
         if self.all { vec!["*".to_owned()] } else { self.indices.clone() }
     }
 
-    /// The followers that are meant.
+    /// The followers that are meant and belong to no group, and the groups that are meant: that of `--group`, or all with `--all`.
     ///
     /// # Errors
-    /// A name or pattern matches no follower.
-    async fn followers(&self, api: &Api) -> Result<Vec<Follower>> {
+    /// A name or pattern matches no follower, or a member of a group; the group is not followed here.
+    async fn choose(&self, api: &Api, group: Option<&str>) -> Result<(Vec<Follower>, Vec<Group>)> {
+        if let Some(name) = group {
+            let group = Group::named(api, name).await?;
+            if !group.is_followed() {
+                return Err(Error::illegal_argument(format!(
+                    "this cluster leads the group [{name}]; is --url that of the follower cluster?"
+                )));
+            }
+            return Ok((Vec::new(), vec![group]));
+        }
         let (mut followers, patterns) = (Follower::all(api).await?, self.patterns());
-        require_each(&patterns, &followers)?;
+        let groups: Vec<Group> =
+            if self.all { Group::all(api).await?.into_iter().filter(Group::is_followed).collect() } else { Vec::new() };
+        if groups.is_empty() {
+            require_each(&patterns, &followers)?;
+        }
         followers.retain(|follower| patterns.iter().any(|pattern| matches(pattern, &follower.index)));
-        Ok(followers)
+        followers.retain(|follower| !groups.iter().any(|group| follower.group() == Some(group.name.as_str())));
+        match followers.iter().find_map(|follower| Some((&follower.index, follower.group()?))) {
+            Some((index, group)) => Err(Error::illegal_argument(format!(
+                "[{index}] belongs to a group, which is paused, resumed and promoted as one: --group {}",
+                words::quoted(group)
+            ))),
+            None => Ok((followers, groups)),
+        }
     }
 }
 
 /// Requires indices or `--all`, or else one of the `other` options.
 fn one_selection(other: &[&'static str]) -> clap::ArgGroup {
-    clap::ArgGroup::new("selection").args(["indices", "all"]).args(other.iter().copied()).required(true)
+    clap::ArgGroup::new("selection").args(["indices", "all"]).args(other.iter().copied()).required(true).multiple(true)
 }
 
 fn require_each(patterns: &[String], followers: &[Follower]) -> Result<()> {

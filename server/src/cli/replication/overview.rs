@@ -1,6 +1,7 @@
 //! Replication as one cluster sees it: what it follows, and who follows it.
 
 use super::follower::{self, Follower};
+use super::group::{self, Group};
 use super::{API, matches};
 use crate::cli::answer::{entries, items, number, text};
 use crate::cli::api::Api;
@@ -17,13 +18,15 @@ pub(in crate::cli) struct Overview {
     pub(in crate::cli) followers: Vec<Follower>,
     /// The followers of each of its leader indices, from `_followers`.
     pub(in crate::cli) followed: Map<String, Value>,
+    /// The groups that it follows or leads.
+    pub(in crate::cli) groups: Vec<Group>,
 }
 
 impl Overview {
     /// Asks about the indices that match `patterns`, or about all if there are none.
     pub(in crate::cli) async fn of(api: &Api, patterns: &[String]) -> Result<Self> {
         let path = format!("{API}/_followers");
-        let (followers, followed) = tokio::join!(Follower::all(api), api.get(&path));
+        let (followers, followed, groups) = tokio::join!(Follower::all(api), api.get(&path), Box::pin(Group::all(api)));
         // The built-in role of a follower cluster may not see the leader's side.
         let followed = followed.or_else(|error| if error.status() == 403 { Ok(Value::Null) } else { Err(error) })?;
         let is_meant = |index: &str| patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, index));
@@ -31,16 +34,25 @@ impl Overview {
         Ok(Self {
             followers: followers?.into_iter().filter(|follower| is_meant(&follower.index)).collect(),
             followed: followed.map(|(index, list)| (index.to_owned(), list.clone())).collect(),
+            groups: groups?.into_iter().filter(|_| patterns.is_empty()).collect(),
         })
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.followers.is_empty() && self.followed.is_empty()
+    /// Asks about one group and its indices.
+    pub(super) async fn of_group(api: &Api, name: &str) -> Result<Self> {
+        let group = Group::named(api, name).await?;
+        let mut followed = if group.is_followed() { Map::new() } else { Box::pin(Self::of(api, &[])).await?.followed };
+        followed.retain(|index, _| group.has(index));
+        Ok(Self { followers: group.followers(), followed, groups: vec![group] })
     }
 
-    /// Whether no follower is paused, has failed or is cut off.
+    pub(super) fn is_empty(&self) -> bool {
+        self.followers.is_empty() && self.followed.is_empty() && self.groups.is_empty()
+    }
+
+    /// Whether no follower is paused, has failed or is cut off, and every group is whole and led.
     pub(in crate::cli) fn is_healthy(&self) -> bool {
-        !self.followers.iter().any(|follower| follower.is_halted() || follower.is_cut_off())
+        !self.followers.iter().any(|follower| follower.is_halted() || follower.is_cut_off()) && self.groups.iter().all(Group::is_healthy)
     }
 
     /// Each leader index with each of its followers.
@@ -57,17 +69,27 @@ impl Overview {
 
     /// Adds the tables. `rates` is as for [`follower::add_table`].
     pub(in crate::cli) fn add_to(&self, page: &mut Page, rates: &[Option<f64>]) {
+        group::add_table(page, &self.groups);
         follower::add_table(page, &self.followers, rates);
+        let part = |follower: &Value| text(&follower["tandem"]["synchronous"]["state"]).to_owned();
+        let is_synchronous = self.leases().any(|(_, follower)| !part(follower).is_empty());
         let row = |(index, follower): (&str, &Value)| {
             let name = format!("{}:{}", text(&follower["follower_cluster"]), text(&follower["follower_index"]));
             let (operations, bytes) =
                 (grouped(number(&follower["retained_operations"])), format_bytes(number(&follower["retained_bytes"])));
-            (Tone::Plain, vec![index.to_owned(), name, operations, bytes, millis(Self::lease_times(follower).0)])
+            // A synchronous follower is listed before it has a lease.
+            let lease = if items(&follower["shards"]).is_empty() { String::new() } else { millis(Self::lease_times(follower).0) };
+            let mut cells = vec![index.to_owned(), name, operations, bytes, lease];
+            cells.extend(is_synchronous.then(|| part(follower)));
+            (if part(follower) == "alone" { Tone::Warning } else { Tone::Plain }, cells)
         };
-        page.table(&["LEADER", "FOLLOWER", ">RETAINED OPS", ">BYTES", ">LEASE LEFT"], &self.leases().map(row).collect::<Vec<_>>());
+        let mut headings = vec!["LEADER", "FOLLOWER", ">RETAINED OPS", ">BYTES", ">LEASE LEFT"];
+        headings.extend(is_synchronous.then_some("SYNCHRONOUS"));
+        page.table(&headings, &self.leases().map(row).collect::<Vec<_>>());
     }
 
     pub(in crate::cli) fn to_json(&self) -> Value {
-        json!({"healthy": self.is_healthy(), "followers": follower::to_json(&self.followers), "leaders": self.followed})
+        let (followers, groups) = (follower::to_json(&self.followers), group::to_json(&self.groups));
+        json!({"healthy": self.is_healthy(), "followers": followers, "leaders": self.followed, "groups": groups})
     }
 }

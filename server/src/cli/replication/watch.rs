@@ -21,6 +21,9 @@ pub(super) struct Status {
     /// Only these indices, data streams or patterns
     #[arg(value_name = "INDEX", value_parser = words::parse_name)]
     indices: Vec<String>,
+    /// Only this replication group and its indices
+    #[arg(long, value_name = "NAME", value_parser = words::parse_name, conflicts_with = "indices")]
+    group: Option<String>,
     /// Go on until Ctrl-C; with --json, one line for each look
     #[arg(long, short)]
     watch: bool,
@@ -35,7 +38,7 @@ impl Status {
             self.watch(&api.within(LOOK_WAIT_MAX), output).await?;
             return Ok(ExitCode::SUCCESS);
         }
-        let overview = Overview::of(api, &self.indices).await?;
+        let overview = self.look(api).await?;
         if overview.is_empty() && !self.indices.is_empty() {
             return Err(Error::ResourceNotFound { reason: format!("[{}] neither follows nor is followed", self.indices.join(", ")) });
         }
@@ -43,12 +46,19 @@ impl Status {
         Ok(trouble_if(!overview.is_healthy()))
     }
 
+    async fn look(&self, api: &Api) -> Result<Overview> {
+        match &self.group {
+            Some(name) => Overview::of_group(api, name).await,
+            None => Box::pin(Overview::of(api, &self.indices)).await,
+        }
+    }
+
     /// Ends when nobody reads the output any more. Once the node has answered, an outage is shown and outlasted.
     async fn watch(&self, api: &Api, output: Output) -> Result<()> {
         let (terminal, mut drawn) = (Term::stdout(), 0);
         let mut before: Option<(Instant, Vec<Follower>)> = None;
         loop {
-            let found = Overview::of(api, &self.indices).await;
+            let found = self.look(api).await;
             let (now, time) = (clock::now(), units::iso_time(clock::wall_millis()));
             let mut screen = Page::default();
             screen.line(&format!("{time}  {}", api.url()));

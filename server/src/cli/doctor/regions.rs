@@ -1,0 +1,86 @@
+//! The checks of synchronous followers, replication groups and automatic failover.
+
+use super::Severity::{Problem, Warning};
+use super::{Facts, Report};
+use crate::cli::answer::{items, text};
+use crate::cli::replication::Group;
+use crate::cli::words::{listed, quoted};
+use std::collections::BTreeMap;
+
+pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
+    synchronous(facts, report);
+    for group in &facts.replication.groups {
+        let name = &group.name;
+        if group.state() == "PAUSED" {
+            report.add(Warning, "group_paused", format!("the group {name} is paused: {}", text(&group.status["reason"])));
+            report.advise("Resume it before its retention leases at the leader expire:");
+            report.command(&format!("replication resume --group {}", quoted(name)));
+        }
+        for (index, why) in group.not_followed() {
+            report.add(Problem, "group_incomplete", format!("the group {name} does not follow {index}: {why}"));
+            report.advise("A promotion would lack that index. The group tries again by itself once the cause is gone.");
+        }
+        if !group.lead().is_null() {
+            failover(group, report);
+        }
+    }
+}
+
+fn synchronous(facts: &Facts, report: &mut Report<'_>) {
+    let here = text(&facts.health["cluster_name"]);
+    let led = facts.replication.leases().map(|(index, follower)| (index, text(&follower["follower_cluster"]), follower));
+    let followed = facts.replication.followers.iter().map(|follower| (follower.index.as_str(), here, &follower.status));
+    let mut alike: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
+    for (index, cluster, status) in led.chain(followed) {
+        alike.entry((text(&status["tandem"]["synchronous"]["state"]), cluster)).or_default().push(index);
+    }
+    for ((state, cluster), indices) in alike {
+        let indices = listed(&indices);
+        if state == "alone" {
+            report.add(
+                Problem,
+                "synchronous_alone",
+                format!("writes are acknowledged without the synchronous follower {cluster}: {indices}"),
+            );
+            report.advise("They are lost if the leader is lost now. Bring that follower back: it catches up, and then counts again.");
+        } else if state == "joining" {
+            report.add(Warning, "synchronous_joining", format!("the synchronous follower {cluster} does not count yet: {indices}"));
+            report.advise("It counts once it has caught up. If this stays, check that it follows these indices.");
+        }
+    }
+}
+
+fn failover(group: &Group, report: &mut Report<'_>) {
+    let (name, lead) = (&group.name, group.lead());
+    match text(&lead["state"]) {
+        "no_quorum" => {
+            report.add(Problem, "lead_lost", format!("the group {name} takes no writes, because no other voter renews its lead"));
+            report
+                .advise("Bring back the follower or the witness. Another cluster may lead by now: do not force this one before you know.");
+        }
+        "deposed" => {
+            report.add(
+                Problem,
+                "lead_lost",
+                format!("the group {name} is led by {}, and this cluster does not follow", text(&lead["leader"])),
+            );
+            report.advise("With failover.rejoin it follows by itself once it reaches the new leader. Otherwise put the group here again.");
+        }
+        _ => {}
+    }
+    for voter in items(&lead["voters"]).iter().filter(|voter| voter["reachable"] == false) {
+        let (role, why) = (text(&voter["role"]), text(&voter["error"]));
+        let message = format!("the {role} {} of the group {name} does not answer: {why}", text(&voter["name"]));
+        if role == "witness" {
+            report.add(Problem, "witness_lost", message);
+            report
+                .advise("Without it no cluster can take over, and writes stop if the follower is lost too. Start it again with its data.");
+        } else {
+            report.add(Warning, "voter_unreachable", message).advise("Check that it runs, and the network to it.");
+        }
+    }
+    if lead["takeover"]["eligible"] == false {
+        let message = format!("this cluster would not take over the group {name}: {}", text(&lead["takeover"]["reason"]));
+        report.add(Warning, "no_takeover", message).advise("If the leader is lost now, a person has to promote it.");
+    }
+}
