@@ -32,7 +32,9 @@ fn synchronous(facts: &Facts, report: &mut Report<'_>) {
     let followed = facts.replication.followers.iter().map(|follower| (follower.index.as_str(), here, &follower.status));
     let mut alike: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
     for (index, cluster, status) in led.chain(followed) {
-        alike.entry((text(&status["tandem"]["synchronous"]["state"]), cluster)).or_default().push(index);
+        let part = &status["tandem"]["synchronous"];
+        let is_missed = part["state"] == "complete" && part["connected"] == false && part["alone_after"] == "-1";
+        alike.entry((if is_missed { "missed" } else { text(&part["state"]) }, cluster)).or_default().push(index);
     }
     for ((state, cluster), indices) in alike {
         let indices = listed(&indices);
@@ -43,6 +45,10 @@ fn synchronous(facts: &Facts, report: &mut Report<'_>) {
                 format!("writes are acknowledged without the synchronous follower {cluster}: {indices}"),
             );
             report.advise("They are lost if the leader is lost now. Bring that follower back: it catches up, and then counts again.");
+        } else if state == "missed" {
+            report.add(Problem, "synchronous_missing", format!("writes are refused, because the follower {cluster} is away: {indices}"));
+            report.advise("Bring it back. To go on without it, first make sure that it was not promoted.");
+            report.advise("Then remove it from index.plugins.replication.leader.synchronous_followers, with accept_data_loss.");
         } else if state == "joining" {
             report.add(Warning, "synchronous_joining", format!("the synchronous follower {cluster} does not count yet: {indices}"));
             report.advise("It counts once it has caught up. If this stays, check that it follows these indices.");
