@@ -3,9 +3,12 @@
 use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
 use crate::cli::answer::{items, text};
+use crate::cli::api::segment;
 use crate::cli::replication::Group;
 use crate::cli::words::{listed, quoted};
+use serde_json::json;
 use std::collections::BTreeMap;
+use tandem_common::settings::catalogue::ALONE_AFTER;
 
 pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
     synchronous(facts, report);
@@ -37,7 +40,7 @@ fn synchronous(facts: &Facts, report: &mut Report<'_>) {
         alike.entry((if is_missed { "missed" } else { text(&part["state"]) }, cluster)).or_default().push(index);
     }
     for ((state, cluster), indices) in alike {
-        let indices = listed(&indices);
+        let (path, indices) = (format!("/{}/_settings?accept_data_loss=true", segment(&indices.join(","))), listed(&indices));
         if state == "alone" {
             report.add(
                 Problem,
@@ -47,8 +50,8 @@ fn synchronous(facts: &Facts, report: &mut Report<'_>) {
             report.advise("They are lost if the leader is lost now. Bring that follower back: it catches up, and then counts again.");
         } else if state == "missed" {
             report.add(Problem, "synchronous_missing", format!("writes are refused, because the follower {cluster} is away: {indices}"));
-            report.advise("Bring it back. To go on without it, first make sure that it was not promoted.");
-            report.advise("Then remove it from index.plugins.replication.leader.synchronous_followers, with accept_data_loss.");
+            report.advise("Bring it back, or resume it. To go on without it, make sure that it was not promoted, then:");
+            report.request("PUT", &path, &json!({ALONE_AFTER.key: "1s"}));
         } else if state == "joining" {
             report.add(Warning, "synchronous_joining", format!("the synchronous follower {cluster} does not count yet: {indices}"));
             report.advise("It counts once it has caught up. If this stays, check that it follows these indices.");
