@@ -65,10 +65,16 @@ impl Api {
             content_type: "application/json".to_owned(),
             ..Request::default()
         };
+        // A command may call two clusters, so these errors say which.
         let response = Box::pin(send(&request, &self.access, self.limit)).await.map_err(|error| match error {
             Error::Timeout { reason } => Error::Timeout { reason: format!("{}: {reason}", self.url) },
-            other => other,
+            other if other.to_string().starts_with("cannot connect to") => other,
+            other => Error::unreachable(format!("{}: {other}", self.url)),
         })?;
+        if response.status == 401 {
+            let reason = format!("{} wants a user and password that it knows: see --user and --password-file", self.url);
+            return Err(Error::named("security_exception", 401, reason));
+        }
         if response.status < 400 { Ok(response) } else { Err(refusal(response.status, &response.body)) }
     }
 
@@ -104,13 +110,10 @@ fn refusal(status: u16, body: &[u8]) -> Error {
     /// How much is shown of an answer that is not an error of ours, such as the page of a proxy.
     const SHOWN_MAX: usize = 200;
     let answer: Value = serde_json::from_slice(body).unwrap_or_default();
-    let mut why =
+    let why =
         [reason(&answer["error"]), text(&answer["message"]).to_owned()].into_iter().find(|why| !why.is_empty()).unwrap_or_else(|| {
             format!("status {status}: {}", String::from_utf8_lossy(body).trim().chars().take(SHOWN_MAX).collect::<String>())
         });
-    if status == 401 {
-        why = "the node wants a user and password that it knows: see --user and --password-file".to_owned();
-    }
     Error::named(answer["error"]["type"].as_str().unwrap_or("exception"), status, escaped(&why, &[]))
 }
 

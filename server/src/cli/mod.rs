@@ -40,6 +40,8 @@ use tandem_common::config::{Config, ConfigSources};
 use tandem_common::tls::JoinToken;
 use tandem_common::{Error, Result};
 
+/// Where `--help` lists the options that most commands have no use for.
+const NODE_HEADING: &str = "Settings of a node";
 /// The end of `tandem --help`.
 const EXIT_CODES: &str = "\
 Exit codes:
@@ -59,7 +61,7 @@ pub struct Arguments {
     #[command(flatten)]
     node: NodeArguments,
     /// Print the result of a command as JSON
-    #[arg(long, global = true)]
+    #[arg(long, global = true, display_order = 100)]
     json: bool,
     /// What to do instead of running a node.
     #[command(subcommand)]
@@ -69,16 +71,16 @@ pub struct Arguments {
 #[derive(Debug, Args)]
 struct NodeArguments {
     /// The configuration file; default: opensearch.yml in the working directory, if it exists
-    #[arg(long, value_name = "FILE", global = true)]
+    #[arg(long, value_name = "FILE", global = true, help_heading = NODE_HEADING)]
     config: Option<PathBuf>,
     /// Sets one setting; may be given many times
-    #[arg(short = 'E', value_name = "KEY=VALUE", global = true)]
+    #[arg(short = 'E', value_name = "KEY=VALUE", global = true, help_heading = NODE_HEADING)]
     set: Vec<String>,
     /// Let a node without TLS and authentication listen beyond loopback
-    #[arg(long, global = true)]
+    #[arg(long, global = true, help_heading = NODE_HEADING)]
     insecure: bool,
     /// What `tandem certs token` has printed on a node of the secured cluster to join; also $TANDEM_JOIN_TOKEN
-    #[arg(long, value_name = "TOKEN")]
+    #[arg(long, value_name = "TOKEN", help_heading = NODE_HEADING)]
     join_token: Option<String>,
 }
 

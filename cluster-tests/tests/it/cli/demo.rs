@@ -51,12 +51,12 @@ fn count(cluster: &Client) -> u64 {
 #[test]
 fn the_demo_replicates_fails_over_goes_on_with_its_data_and_leaves_nothing() {
     let (place, port) = (Place(tempfile::tempdir().unwrap()), free_block());
-    let state = place.demo(&format!("--background --json --port {port}")).ends_with(0).json();
+    let state = place.demo(&format!("--background --json --orders 100 --port {port}")).ends_with(0).json();
     let (west_url, pids) = (state["clusters"][1]["url"].as_str().unwrap(), node_pids(&state));
     let (west, control) = (client(&state["clusters"][1]["url"]), client(&state["control"]));
     assert_eq!(state["console"], format!("{west_url}/_console"));
     assert_eq!(pids.iter().filter(|pid| is_running(pid)).count(), 6);
-    eventually(LIMIT, "the trickle arrives in west", || count(&west) > 5_000);
+    eventually(LIMIT, "the trickle arrives in west", || count(&west) > 100);
     place.demo("").ends_with(0).says(&["running already", west_url]);
 
     client(&state["control"]).with_header("Origin", "http://example.org").must(403, "POST", "/clusters/east/stop", None);
@@ -66,13 +66,13 @@ fn the_demo_replicates_fails_over_goes_on_with_its_data_and_leaves_nothing() {
     control.must(503, "POST", "/documents", None);
     run(&mut command(&format!("replication promote --all --yes --url {west_url}"))).ends_with(0).says(&["promoted", "unreachable"]);
     eventually(LIMIT, "the writes go to west", || control.json("POST", "/documents", None).unwrap().1["cluster"] == "west");
-    eventually(LIMIT, "they can be found", || count(&west) > 6_000);
+    eventually(LIMIT, "they can be found", || count(&west) > 1_100);
     assert_eq!(place.demo("--stop --json").ends_with(0).json()["stopped"], true);
     assert!(!pids.iter().any(is_running));
 
     let state = place.demo("--background --json").ends_with(0).json();
     assert_eq!(state["port"], port);
-    eventually(LIMIT, "west has its data", || count(&west) > 6_000);
+    eventually(LIMIT, "west has its data", || count(&west) > 1_100);
     eventually(LIMIT, "west still leads", || control.must(200, "GET", "/state", None)["writes"]["cluster"] == "west");
     assert!(Command::new("sh").args(["-c", &format!("kill -KILL {}", state["pid"])]).status().unwrap().success());
     eventually(LIMIT, "the nodes end with their supervisor", || !node_pids(&state).iter().any(is_running));

@@ -16,7 +16,7 @@ fn a_snapshot_is_taken_restored_and_deleted() {
     at(&node, "snapshot status backups one").ends_with(0).says(&["success", "(100%)"]);
     assert_eq!(at(&node, "snapshot list --json").ends_with(0).json()["backups"][0]["snapshot"], "one");
 
-    at(&node, "snapshot restore backups one").ends_with(1).says(&["[a] exists and is open"]);
+    at(&node, "snapshot restore backups one").ends_with(1).says(&["in the way: a."]);
     at(&node, "snapshot restore backups one --prefix old-").ends_with(0).says(&["1 index restored: old-a"]);
     node.must(200, "GET", "/old-a/_doc/1", None);
     node.must(200, "POST", "/old-a/_close", None);

@@ -32,8 +32,8 @@ use tandem_common::{Error, Result, blocking};
 use tokio::signal::unix::{SignalKind, signal};
 
 const DEFAULT_FOLDER: &str = "tandem-demo";
-/// The longest wait for the clusters to be ready.
-const START_MAX: Duration = Duration::from_secs(120);
+/// The longest wait for the clusters to be ready, with the largest sample on a slow machine.
+const START_MAX: Duration = Duration::from_secs(600);
 /// The longest wait for a supervisor to end. It kills its nodes well before that.
 const STOP_MAX: Duration = Duration::from_secs(60);
 /// The pause between two looks at processes that start or end.
@@ -47,6 +47,9 @@ pub struct Arguments {
     /// The first port: PORT to PORT+6 and PORT+100 to PORT+105 are used; default: 9200, or the next that are free
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=ports::FIRST_MAX))]
     port: Option<u16>,
+    /// How many sample orders the first start loads
+    #[arg(long, default_value_t = 5_000, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..=orders::SAMPLE_MAX))]
+    orders: u64,
     /// Return when all is ready, and leave the demo running
     #[arg(long, short)]
     background: bool,
@@ -54,10 +57,10 @@ pub struct Arguments {
     #[arg(long)]
     no_browser: bool,
     /// Stop the demo that runs in the folder
-    #[arg(long, conflicts_with_all = ["port", "background"])]
+    #[arg(long, conflicts_with_all = ["port", "orders", "background"])]
     stop: bool,
     /// Stop it, and remove what it has made
-    #[arg(long, conflicts_with_all = ["port", "background"])]
+    #[arg(long, conflicts_with_all = ["port", "orders", "background"])]
     clean: bool,
     /// Be the supervisor that `--background` leaves running.
     #[arg(long, hide = true)]
@@ -92,7 +95,7 @@ pub(super) async fn run(arguments: &Arguments, node: &NodeArguments, output: Out
             nix::unistd::setsid().map_err(std::io::Error::from)?;
         }
         let announce = |state: &Value| arguments.announce(state, "Two clusters of three nodes are running", output);
-        Box::pin(supervisor::run(folder, arguments.port, &node.set, &announce)).await?;
+        Box::pin(supervisor::run(folder, arguments, &node.set, &announce)).await?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -159,7 +162,7 @@ async fn state_of_running(folder: &Folder) -> Result<Option<Value>> {
 async fn start_in_background(arguments: &Arguments, folder: &Folder, settings: &[String]) -> Result<Value> {
     let stopped = stop_signal()?;
     let mut command = Command::new(std::env::current_exe()?);
-    command.args(["demo", "--detached", "--json", "--data"]).arg(folder.path());
+    command.args(["demo", "--detached", "--json", "--orders", &arguments.orders.to_string(), "--data"]).arg(folder.path());
     command.args(arguments.port.map(|port| format!("--port={port}"))).args(settings.iter().flat_map(|setting| ["-E", setting.as_str()]));
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
     let printed = child.stdout.take();

@@ -1,10 +1,13 @@
 //! The sample data: made-up orders of a shop.
 
 use serde_json::{Value, json};
+use std::ops::Range;
 use tandem_common::env::rng;
 use tandem_common::units::iso_time;
 
 pub(super) const INDEX: &str = "orders";
+/// The most orders that a first start loads.
+pub(super) const SAMPLE_MAX: u64 = 1_000_000;
 const HOUR_MILLIS: i64 = 3_600_000;
 
 /// The name, the category and the price in cents. In all of these lists, what comes first is chosen more often.
@@ -63,10 +66,10 @@ pub(super) fn definition() -> Value {
 }
 
 /// Bulk lines for orders of the last three days. They have ids, so that sending them twice adds nothing.
-pub(super) fn sample(count: u64, now_millis: i64) -> String {
+pub(super) fn sample(ids: Range<u64>, now_millis: i64) -> String {
     let times = std::iter::repeat_with(|| now_millis - rng::below(72 * HOUR_MILLIS as u64) as i64);
     let times = times.filter(|millis| rng::below(10) < BUSY[(millis / HOUR_MILLIS).rem_euclid(24) as usize]);
-    (1..=count).zip(times).map(|(id, millis)| format!("{{\"index\":{{\"_id\":\"{id}\"}}}}\n{}\n", order(millis, pick(&STATUSES)))).collect()
+    ids.zip(times).map(|(id, millis)| format!("{{\"index\":{{\"_id\":\"{id}\"}}}}\n{}\n", order(millis, pick(&STATUSES)))).collect()
 }
 
 /// Bulk lines for orders of this moment.

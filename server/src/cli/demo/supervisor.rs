@@ -5,7 +5,7 @@ use super::nodes::Nodes;
 use super::orders::{self, INDEX};
 use super::ports::{CLUSTERS, NODES, Ports, nodes_of};
 use super::writer::{self, Writer};
-use super::{LOOK_INTERVAL, START_MAX, control, stop_signal};
+use super::{Arguments, LOOK_INTERVAL, START_MAX, control, stop_signal};
 use crate::cli::api::Api;
 use crate::cli::client::Access;
 use crate::cli::progress::{self, POLL_INTERVAL};
@@ -16,8 +16,8 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 
-/// The orders that are there at the start.
-const SAMPLE_ORDERS: u64 = 5_000;
+/// The sample orders in one request.
+const BULK_ORDERS: u64 = 5_000;
 /// How long a second start waits for its indices. They may have been left red.
 const RECOVERY_WAIT: Duration = Duration::from_secs(10);
 
@@ -31,10 +31,10 @@ pub(super) struct Demo<'a> {
 }
 
 /// Runs the demo until a signal comes. `announce` gets its state when it is ready.
-pub(super) async fn run(folder: Folder, port: Option<u16>, settings: &[String], announce: &dyn Fn(&Value)) -> Result<()> {
+pub(super) async fn run(folder: Folder, arguments: &Arguments, settings: &[String], announce: &dyn Fn(&Value)) -> Result<()> {
     let stopped = stop_signal()?;
     // Before the folder is made, so that a refusal leaves nothing.
-    let (ports, listener) = Ports::choose(port, folder.ports()).await?;
+    let (ports, listener) = Ports::choose(arguments.port, folder.ports()).await?;
     let _lock = folder.claim()?;
     folder.note("started", json!({"pid": std::process::id(), "port": ports.0}))?;
     let nodes = Nodes::new(&folder, ports, settings)?;
@@ -42,7 +42,9 @@ pub(super) async fn run(folder: Folder, port: Option<u16>, settings: &[String], 
     let work = async {
         (0..NODES.len()).try_for_each(|node| demo.nodes.start(node))?;
         let slow = || Error::Timeout { reason: format!("the clusters are not ready; the logs are in {}", folder.path().display()) };
-        progress::during("starting six nodes", clock::timeout(START_MAX, Box::pin(demo.prepare()))).await.ok_or_else(slow)??;
+        progress::during("starting six nodes", clock::timeout(START_MAX, Box::pin(demo.prepare(arguments.orders))))
+            .await
+            .ok_or_else(slow)??;
         demo.is_ready.set(true);
         announce(&demo.state());
         demo.writer.trickle(&demo).await;
@@ -98,12 +100,12 @@ impl Demo<'_> {
 
     /// Waits for both clusters, and connects them. The first start also loads the sample data and starts the replication; a later one
     /// leaves everything as it finds it, a promotion included.
-    async fn prepare(&self) -> Result<()> {
+    async fn prepare(&self, sample: u64) -> Result<()> {
         let is_first = self.folder.notes()["loaded"] != true;
         let (east, west) = (self.api(0), self.api(1));
         let leader = async {
             self.wait_for_nodes(0).await;
-            if is_first { self.load(&east).await } else { Ok(()) }
+            if is_first { load(&east, sample).await } else { Ok(()) }
         };
         tokio::join!(leader, self.wait_for_nodes(1)).0?;
         // Each time, because the ports may have changed.
@@ -133,15 +135,19 @@ impl Demo<'_> {
             }
         }
     }
+}
 
-    /// Creates the index with the sample data. An interrupted start may have done a part of that.
-    async fn load(&self, east: &Api) -> Result<()> {
-        match east.call("PUT", &format!("/{INDEX}?wait_for_active_shards=all"), Some(&orders::definition())).await {
-            Err(error) if error.type_name() != "resource_already_exists_exception" => return Err(error),
-            Ok(_) | Err(_) => {}
-        }
-        writer::bulk(east, "?refresh=true", orders::sample(SAMPLE_ORDERS, clock::wall_millis())).await
+/// Creates the index with `count` sample orders. An interrupted start may have done a part of that.
+async fn load(east: &Api, count: u64) -> Result<()> {
+    match east.call("PUT", &format!("/{INDEX}?wait_for_active_shards=all"), Some(&orders::definition())).await {
+        Err(error) if error.type_name() != "resource_already_exists_exception" => return Err(error),
+        Ok(_) | Err(_) => {}
     }
+    for first in (1..=count).step_by(BULK_ORDERS as usize) {
+        let end = (first + BULK_ORDERS).min(count + 1);
+        writer::bulk(east, &format!("?refresh={}", end > count), orders::sample(first..end, clock::wall_millis())).await?;
+    }
+    Ok(())
 }
 
 /// Makes west follow east, and waits for the end of the bootstrap.

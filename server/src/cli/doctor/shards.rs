@@ -55,10 +55,10 @@ fn health(facts: &Facts, report: &mut Report<'_>) {
         alike.entry((text(&health["status"]), why)).or_insert((Vec::new(), explanation)).0.push(index);
     }
     for ((status, why), (indices, explanation)) in &alike {
-        let (severity, check, effect) =
-            if *status == "red" { (Problem, "red_index", "lacks a primary") } else { (Warning, "yellow_index", "lacks a replica") };
-        let subject = if let [index] = indices.as_slice() { (*index).to_owned() } else { format!("each of {}", listed(indices)) };
-        report.add(severity, check, format!("{subject} is {status} and {effect}: {why}"));
+        let (severity, check, copy) =
+            if *status == "red" { (Problem, "red_index", "primary") } else { (Warning, "yellow_index", "replica") };
+        let verbs = if indices.len() == 1 { format!("is {status} and lacks") } else { format!("are {status} and lack") };
+        report.add(severity, check, format!("{} {verbs} a {copy}: {why}", listed(indices)));
         match explanation {
             Some(explanation) => advise_on(explanation, indices, facts, report),
             None => _ = report.advise("To see the copies and their recoveries:").command("cat shards").command("cat recovery"),

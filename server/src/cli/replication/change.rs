@@ -10,7 +10,8 @@ use crate::cli::plan::{Consent, Plan};
 use crate::cli::progress::{Progress, Unit};
 use crate::cli::words::{counted, listed, parse_name, quoted};
 use futures::future::join_all;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::process::ExitCode;
 use tandem_common::{Error, Result};
 
@@ -146,7 +147,7 @@ fn same<'a>(indices: &[&'a str], body: &Value) -> Vec<(&'a str, Value)> {
 /// What has become of each index: `{"changed": …, "result": …}` or `{"error": …}`.
 #[derive(Debug, Default)]
 pub(super) struct Outcomes {
-    indices: Map<String, Value>,
+    indices: BTreeMap<String, Value>,
     /// What follows the lines of the indices.
     pub(super) notes: Page,
 }
@@ -162,6 +163,16 @@ impl Outcomes {
 
     pub(super) fn failed(&mut self, index: &str, reason: &str) {
         self.indices.insert(index.to_owned(), json!({"error": reason}));
+    }
+
+    /// Takes back the outcome of an index.
+    pub(super) fn forget(&mut self, index: &str) {
+        self.indices.remove(index);
+    }
+
+    /// Whether the call for an index has failed because the index does not exist.
+    pub(super) fn is_missing(&self, index: &str) -> bool {
+        self.indices.get(index).is_some_and(|outcome| outcome["type"] == "index_not_found_exception")
     }
 
     /// Notes the followers that need no change, and returns the others.
@@ -183,7 +194,9 @@ impl Outcomes {
                         self.changed(index, result);
                         succeeded.push(*index);
                     }
-                    Err(error) => self.failed(index, &error.to_string()),
+                    Err(error) => {
+                        _ = self.indices.insert((*index).to_owned(), json!({"error": error.to_string(), "type": error.type_name()}))
+                    }
                 }
             }
         }

@@ -159,11 +159,16 @@ impl Side {
 
 /// The indices that the present leader leads and that match. Empty if all that match are led here already.
 fn pairs(patterns: &[String], here: &Side, there: &Side) -> Result<Vec<Pair>> {
-    let mut pairs = Vec::new();
+    let (is_meant, mut pairs) = (|index: &str| patterns.iter().any(|pattern| matches(pattern, index)), Vec::new());
     for index in there.indices.iter().filter(|index| !there.followers.iter().any(|follower| follower.index == **index)) {
-        let follower = here.followers.iter().find(|follower| follower.alias() == here.alias && follower.leader_index() == index.as_str());
+        // Of several followers of one index, that of the same name goes first.
+        let follower = here
+            .followers
+            .iter()
+            .filter(|follower| follower.alias() == here.alias && follower.leader_index() == index.as_str() && is_meant(&follower.index))
+            .min_by_key(|follower| follower.index != *index);
         let name = follower.map_or(index, |follower| &follower.index);
-        if !patterns.iter().any(|pattern| matches(pattern, name)) {
+        if !is_meant(name) {
             continue;
         }
         if let Some(halted) = follower.filter(|follower| follower.is_halted()) {

@@ -39,7 +39,7 @@ pub(super) struct Start {
 impl Start {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let asked = self.selection.patterns();
-        let (patterns, names): (Vec<&str>, Vec<&str>) = asked.iter().map(String::as_str).partition(|name| name.contains('*'));
+        let (mut patterns, names): (Vec<&str>, Vec<&str>) = asked.iter().map(String::as_str).partition(|name| name.contains('*'));
         if self.leader_index.is_some() && (asked.len() > 1 || names.is_empty()) {
             return Err(Error::illegal_argument("--leader-index needs exactly one index, by its name"));
         }
@@ -65,6 +65,15 @@ impl Start {
         let calls: Vec<(&str, Value)> =
             names.iter().filter(|name| !wanted.iter().any(|index| index == **name)).map(|name| (*name, self.body(name))).collect();
         wanted.extend(outcomes.call(api, "PUT", "_start", &calls, &result).await.into_iter().map(str::to_owned));
+        // The name of a data stream is known only to a pattern.
+        if self.leader_index.is_none() && self.settings.is_empty() {
+            for name in names {
+                if outcomes.is_missing(name) {
+                    outcomes.forget(name);
+                    patterns.push(name);
+                }
+            }
+        }
         for pattern in patterns {
             for index in Box::pin(self.start_matching(api, pattern, &mut outcomes)).await? {
                 outcomes.changed(&index, &result);

@@ -123,7 +123,8 @@ impl Restore {
             |closed: bool| targets.iter().map(|(_, name)| name.as_str()).filter(|name| is_closed(name) == Some(closed)).collect::<Vec<_>>();
         let (open, closed) = (those(false), those(true));
         if !open.is_empty() {
-            let reason = format!("[{}] exists and is open: restore beside it with --prefix, or close or delete it first", listed(&open));
+            let reason =
+                format!("open indices are in the way: {}. Restore beside them with --prefix, or close or delete them", listed(&open));
             return Err(Error::illegal_argument(reason));
         }
         let names: Vec<&str> = targets.iter().map(|(_, name)| name.as_str()).collect();
