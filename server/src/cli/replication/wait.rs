@@ -1,12 +1,16 @@
 //! Waits for followers, and shows how far they are.
 
 use super::{API, Follower};
+use crate::cli::answer::{items, number};
 use crate::cli::api::Api;
 use crate::cli::progress::{POLL_INTERVAL, Progress, Unit};
 use crate::cli::words::{self, counted, listed};
+use serde_json::Value;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
+
+const SHARDS: &str = "index.number_of_shards";
 
 /// The options of a command that starts a bootstrap or a delta resync.
 #[derive(Debug, clap::Args)]
@@ -29,8 +33,10 @@ pub(super) enum Goal {
 }
 
 impl Goal {
-    fn is_reached(self, follower: &Follower) -> bool {
+    /// The status leaves out a shard that has no primary or does not answer, so the index's number of `shards` is needed.
+    fn is_reached(self, follower: &Follower, shards: u64) -> bool {
         follower.is_syncing()
+            && items(&follower.status["shard_replication_details"]).len() as u64 >= shards
             && match self {
                 Goal::Syncing => true,
                 Goal::Behind(most) => !follower.is_cut_off() && follower.lag().is_some_and(|(operations, _)| operations <= most),
@@ -46,13 +52,19 @@ pub(super) async fn until(api: &Api, indices: &[&str], goal: Goal, timeout: Dura
     let subject = if let [index] = indices { (*index).to_owned() } else { counted(indices.len() as u64, "index") };
     let mut progress = Progress::new(&format!("{} {subject}", if goal == Goal::Syncing { "copying" } else { "catching up on" }));
     let (deadline, mut backlog) = (clock::now() + timeout, 0);
+    let settings = match api.poll(&format!("/*/_settings/{SHARDS}?flat_settings=true&expand_wildcards=all")).await {
+        // Nothing is decided on the end of a copy.
+        Err(_) if goal == Goal::Syncing => Value::Null,
+        other => other?,
+    };
+    let is_done = |follower: &Follower| goal.is_reached(follower, number(&settings[&follower.index]["settings"][SHARDS]));
     loop {
         let mut followers = Follower::list(&api.poll(&format!("{API}/_status?verbose=true")).await?);
         followers.retain(|follower| indices.contains(&follower.index.as_str()));
         if let Some(gone) = indices.iter().find(|index| !followers.iter().any(|follower| follower.index == **index)) {
             return Err(Error::ResourceNotFound { reason: format!("[{gone}] does not follow any more") });
         }
-        let open: Vec<&Follower> = followers.iter().filter(|follower| !follower.is_halted() && !goal.is_reached(follower)).collect();
+        let open: Vec<&Follower> = followers.iter().filter(|follower| !follower.is_halted() && !is_done(follower)).collect();
         if open.is_empty() {
             return Ok(followers);
         }
@@ -71,5 +83,20 @@ pub(super) async fn until(api: &Api, indices: &[&str], goal: Goal, timeout: Dura
             progress.update(Unit::Bytes, sum(|follower| follower.copied().0), sum(|follower| follower.copied().1));
         }
         clock::sleep(POLL_INTERVAL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_follower_has_not_caught_up_while_a_shard_is_silent() {
+        let tandem = json!({"leader": "reachable", "lag": {"operations": 0, "seconds": 0.0}});
+        let status = json!({"status": "SYNCING", "tandem": tandem, "shard_replication_details": [{"syncing_task_details": {}}]});
+        let follower = Follower { index: "a".to_owned(), status };
+        assert!(Goal::Behind(0).is_reached(&follower, 1));
+        assert!(!Goal::Behind(0).is_reached(&follower, 2));
     }
 }
