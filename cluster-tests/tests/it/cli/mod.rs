@@ -2,6 +2,7 @@
 
 mod demo;
 mod failover;
+mod groups;
 mod looking;
 mod snapshots;
 

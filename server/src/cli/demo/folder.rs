@@ -51,15 +51,21 @@ impl Folder {
         options.read(true).open(&path).map_err(|error| io::Error::new(error.kind(), format!("cannot open [{}]: {error}", path.display())))
     }
 
+    /// Fails for a folder that holds files and is not the demo's.
+    pub(super) fn refuse_foreign(&self) -> Result<()> {
+        if !self.is_marked() && !fs::list(&self.path)?.is_empty() {
+            return Err(Error::illegal_argument(format!("[{}] holds other files; name an empty folder with --data", self.path.display())));
+        }
+        Ok(())
+    }
+
     /// Makes the folder this process's, until the file that is returned is closed.
     ///
     /// # Errors
     /// It holds files and is not the demo's; another supervisor has it.
     pub(super) fn claim(&self) -> Result<File> {
         let is_new = !fs::exists(&self.path);
-        if !self.is_marked() && !fs::list(&self.path)?.is_empty() {
-            return Err(Error::illegal_argument(format!("[{}] holds other files; name an empty folder with --data", self.path.display())));
-        }
+        self.refuse_foreign()?;
         fs::create_folders(&self.path)?;
         let file = self.open_lock(OpenOptions::new().write(true).create(true).truncate(false))?;
         fcntl(&file, FcntlArg::F_SETLK(&whole_file()))

@@ -33,6 +33,7 @@ pub(super) struct Demo<'a> {
 /// Runs the demo until a signal comes. `announce` gets its state when it is ready.
 pub(super) async fn run(folder: Folder, arguments: &Arguments, settings: &[String], announce: &dyn Fn(&Value)) -> Result<()> {
     let stopped = stop_signal()?;
+    folder.refuse_foreign()?;
     // Before the folder is made, so that a refusal leaves nothing.
     let (ports, listener) = Ports::choose(arguments.port, folder.ports()).await?;
     let _lock = folder.claim()?;

@@ -4,7 +4,7 @@ use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
 use crate::cli::answer::{items, text};
 use crate::cli::api::segment;
-use crate::cli::replication::Group;
+use crate::cli::replication::{Group, Overview};
 use crate::cli::words::{listed, quoted};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -23,6 +23,16 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
             report.add(Problem, "group_incomplete", format!("the group {name} does not follow {index}: {why}"));
             report.advise("A promotion would lack that index. The group tries again by itself once the cause is gone.");
         }
+        for index in group.held_deletions() {
+            let (word, delay) = (quoted(index), text(&group.status["tandem"]["delay"]["apply_delay"]));
+            report.add(
+                Warning,
+                "held_deletion",
+                format!("the leader has deleted {index}; the group {name} deletes it after its delay of {delay}"),
+            );
+            report.advise("If that was a mistake, open it here as it was before:");
+            report.command(&format!("replication promote {word} --group {} --before-deletion-of {word}", quoted(name)));
+        }
         if !group.lead().is_null() {
             failover(group, report);
         }
@@ -35,9 +45,7 @@ fn synchronous(facts: &Facts, report: &mut Report<'_>) {
     let followed = facts.replication.followers.iter().map(|follower| (follower.index.as_str(), here, &follower.status));
     let mut alike: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
     for (index, cluster, status) in led.chain(followed) {
-        let part = &status["tandem"]["synchronous"];
-        let is_missed = part["state"] == "complete" && part["connected"] == false && part["alone_after"] == "-1";
-        alike.entry((if is_missed { "missed" } else { text(&part["state"]) }, cluster)).or_default().push(index);
+        alike.entry((Overview::part(status), cluster)).or_default().push(index);
     }
     for ((state, cluster), indices) in alike {
         let (path, indices) = (format!("/{}/_settings?accept_data_loss=true", segment(&indices.join(","))), listed(&indices));
@@ -48,7 +56,7 @@ fn synchronous(facts: &Facts, report: &mut Report<'_>) {
                 format!("writes are acknowledged without the synchronous follower {cluster}: {indices}"),
             );
             report.advise("They are lost if the leader is lost now. Bring that follower back: it catches up, and then counts again.");
-        } else if state == "missed" {
+        } else if state == "away" {
             report.add(Problem, "synchronous_missing", format!("writes are refused, because the follower {cluster} is away: {indices}"));
             report.advise("Bring it back, or resume it. To go on without it, make sure that it was not promoted, then:");
             report.request("PUT", &path, &json!({ALONE_AFTER.key: "1s"}));
@@ -79,7 +87,7 @@ fn failover(group: &Group, report: &mut Report<'_>) {
     }
     for voter in items(&lead["voters"]).iter().filter(|voter| voter["reachable"] == false) {
         let (role, why) = (text(&voter["role"]), text(&voter["error"]));
-        let message = format!("the {role} {} of the group {name} does not answer: {why}", text(&voter["name"]));
+        let message = format!("the {role} [{}] of the group {name} does not answer: {why}", text(&voter["name"]));
         if role == "witness" {
             report.add(Problem, "witness_lost", message);
             report

@@ -31,6 +31,9 @@ pub(super) fn check(facts: &Facts, lag_max: Duration, report: &mut Report<'_>) {
     // A paused group is one finding.
     let is_paused = |name: &str| facts.replication.groups.iter().any(|group| group.name == name && group.state() == "PAUSED");
     for follower in facts.replication.followers.iter().filter(|follower| !follower.group().is_some_and(is_paused)) {
+        if facts.replication.is_held_deletion(follower) {
+            continue;
+        }
         // A cluster that does not answer is one finding, not one for each of its followers.
         if follower.is_halted() || facts.remotes[follower.alias()]["connected"] != false {
             one_follower(follower, lag_max, report);

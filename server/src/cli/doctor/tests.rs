@@ -108,5 +108,15 @@ fn a_leader_that_is_alone_and_a_lost_witness_are_problems() {
     let voters = json!([{"name": "east", "role": "leader"}, {"name": "w", "role": "witness", "reachable": false, "error": "refused"}]);
     let groups = vec![Group { name: "shop".to_owned(), status: json!({"tandem": {"lead": {"state": "leading", "voters": voters}}}) }];
     let facts = Facts { replication: Overview { followers: Vec::new(), followed, groups }, ..Facts::default() };
-    assert_finds(&facts, &[&["problem synchronous_alone", "west: a, b"], &["problem witness_lost", "w of the group shop"]]);
+    assert_finds(&facts, &[&["problem synchronous_alone", "west: a, b"], &["problem witness_lost", "[w] of the group shop"]]);
+}
+
+#[test]
+fn a_deletion_that_a_delay_holds_back_is_undone_and_not_resumed() {
+    let member = json!({"status": "PAUSED", "reason": "AutoPaused: IndexNotFoundException", "tandem": {"group": {"name": "late"}}});
+    let status = json!({"role": "follower", "indices": {"a": member}, "tandem": {"delay": {"held_deletions": ["a"]}}});
+    let (followers, groups) = (Follower::list(&status), vec![Group { name: "late".to_owned(), status }]);
+    let facts = Facts { replication: Overview { followers, groups, ..Overview::default() }, ..Facts::default() };
+    assert_finds(&facts, &[&["warning held_deletion", "promote a --group late --before-deletion-of a"]]);
+    assert!(facts.replication.is_healthy());
 }

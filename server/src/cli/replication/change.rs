@@ -17,6 +17,8 @@ use tandem_common::{Error, Result};
 
 /// How many indices are changed at once.
 const AT_ONCE: usize = 8;
+/// What precedes the name of a group among the outcomes. No index has a space in its name.
+const GROUP: &str = "group ";
 
 #[derive(Debug, clap::Args)]
 #[command(group = one_selection(&["group"]))]
@@ -78,8 +80,7 @@ impl Resume {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let (mut outcomes, (followers, groups)) = (Outcomes::default(), self.selection.choose(api, self.group.as_deref()).await?);
         let paused = outcomes.skip(&followers, |follower| !follower.is_halted(), "was not paused");
-        let is_halted = |group: &&Group| group.state() == "PAUSED" || group.followers().iter().any(Follower::is_halted);
-        let (groups, running): (Vec<&Group>, Vec<&Group>) = groups.iter().partition(is_halted);
+        let (groups, running): (Vec<&Group>, Vec<&Group>) = groups.iter().partition(|group| group.is_halted());
         running.iter().for_each(|group| outcomes.unchanged(&key_of(group), "was not paused"));
         let group_names: Vec<&str> = groups.iter().map(|group| group.name.as_str()).collect();
         let mut plan = Plan { fields: json!({"indices": paused, "groups": group_names}), ..Plan::default() };
@@ -90,6 +91,9 @@ impl Resume {
         } else if self.force {
             plan.steps.push("Where the leader's history no longer fits, take over its state by delta resync.".to_owned());
             plan.warnings.push("Documents that the leader lacks are dropped here, and saved in dropped/ of the data folder.".to_owned());
+            for group in groups.iter().filter(|group| !group.status["tandem"]["delay"].is_null()) {
+                plan.warnings.push(format!("Such an index of {} can no longer be promoted to an earlier state.", group.name));
+            }
         }
         if (self.consent.dry_run || !plan.warnings.is_empty()) && !self.consent.is_given(&plan, output)? {
             return Ok(ExitCode::SUCCESS);
@@ -97,8 +101,11 @@ impl Resume {
         let (body, mut members) = (json!({"force_resume": self.force}), Vec::new());
         for group in groups {
             if let Some(answer) = outcomes.call_group(api, group, "_resume", &body, "is resumed").await {
-                let still_paused = texts(&answer["still_paused"]);
-                still_paused.iter().for_each(|index| outcomes.failed(index, "still paused; `tandem doctor` says why"));
+                let (mut still_paused, deleted) = (texts(&answer["still_paused"]), group.held_deletions());
+                for index in still_paused.iter().filter(|index| !deleted.contains(index)) {
+                    outcomes.failed(index, "still paused; `tandem doctor` says why");
+                }
+                still_paused.extend(deleted);
                 members.extend(group.followers().into_iter().filter(|member| !still_paused.contains(&member.index.as_str())));
             }
         }
@@ -135,9 +142,8 @@ impl Stop {
     }
 }
 
-/// How a group is named among the outcomes. No index has a space in its name.
 fn key_of(group: &Group) -> String {
-    format!("group {}", group.name)
+    format!("{GROUP}{}", group.name)
 }
 
 fn same<'a>(indices: &[&'a str], body: &Value) -> Vec<(&'a str, Value)> {
@@ -237,7 +243,12 @@ impl Outcomes {
         }
         failures.iter().for_each(|failure| page.toned(Tone::Bad, failure));
         page.append(&self.notes);
-        output.print(&json!({"failed": failures.len(), "indices": self.indices}), &page);
+        let mut json = json!({"failed": failures.len(), "indices": {}});
+        for (key, outcome) in &self.indices {
+            let (kind, name) = key.strip_prefix(GROUP).map_or(("indices", key.as_str()), |name| ("groups", name));
+            json[kind][name] = outcome.clone();
+        }
+        output.print(&json, &page);
         failure_if(!failures.is_empty())
     }
 }

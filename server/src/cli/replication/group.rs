@@ -64,8 +64,19 @@ impl Group {
         entries(&self.status["tandem"]["group"]["not_followed"]).map(|(index, why)| (index, reason(why))).collect()
     }
 
+    /// The indices that the leader has deleted and that its delay still keeps. They are paused, which is no fault.
+    pub(in crate::cli) fn held_deletions(&self) -> Vec<&str> {
+        texts(&self.status["tandem"]["delay"]["held_deletions"])
+    }
+
+    /// Whether it is paused, or a member is paused or has failed.
+    pub(super) fn is_halted(&self) -> bool {
+        let deleted = self.held_deletions();
+        self.state() == "PAUSED" || self.followers().iter().any(|member| member.is_halted() && !deleted.contains(&member.index.as_str()))
+    }
+
     pub(super) fn is_healthy(&self) -> bool {
-        !matches!(self.state(), "PAUSED" | "DEGRADED") && !matches!(text(&self.lead()["state"]), "no_quorum" | "deposed")
+        !self.is_halted() && self.not_followed().is_empty() && !matches!(text(&self.lead()["state"]), "no_quorum" | "deposed")
     }
 
     fn row(&self) -> (Tone, Vec<String>) {
@@ -92,10 +103,10 @@ impl Group {
             let held = counted(number(&delay["held_operations"]), "operation");
             notes.push(format!("{name} holds back {held}, and can be promoted to a time from {earliest} on"));
         }
-        let deleted = texts(&delay["held_deletions"]);
+        let deleted = self.held_deletions();
         notes.extend((!deleted.is_empty()).then(|| format!("{name} still has what its leader has deleted: {}", listed(&deleted))));
         for voter in items(&self.lead()["voters"]).iter().filter(|voter| voter["reachable"] == false) {
-            notes.push(format!("{name} cannot reach the {} {}", text(&voter["role"]), text(&voter["name"])));
+            notes.push(format!("{name} cannot reach the {} [{}]", text(&voter["role"]), text(&voter["name"])));
         }
         notes
     }

@@ -50,9 +50,23 @@ impl Overview {
         self.followers.is_empty() && self.followed.is_empty() && self.groups.is_empty()
     }
 
-    /// Whether no follower is paused, has failed or is cut off, and every group is whole and led.
+    /// Whether no follower is paused, has failed or is cut off, every group is whole and led, and no synchronous follower is away.
     pub(in crate::cli) fn is_healthy(&self) -> bool {
-        !self.followers.iter().any(|follower| follower.is_halted() || follower.is_cut_off()) && self.groups.iter().all(Group::is_healthy)
+        !self.followers.iter().any(|follower| (follower.is_halted() || follower.is_cut_off()) && !self.is_held_deletion(follower))
+            && self.groups.iter().all(Group::is_healthy)
+            && !self.leases().any(|(_, follower)| matches!(Self::part(follower), "alone" | "away"))
+    }
+
+    /// Whether a delayed group keeps this follower although its leader index is deleted.
+    pub(in crate::cli) fn is_held_deletion(&self, follower: &Follower) -> bool {
+        self.groups.iter().any(|group| group.held_deletions().contains(&follower.index.as_str()))
+    }
+
+    /// The synchronous state in a status or an entry of `_followers`, or `away` if writes are refused for want of that follower.
+    pub(in crate::cli) fn part(status: &Value) -> &str {
+        let part = &status["tandem"]["synchronous"];
+        let is_away = part["state"] == "complete" && part["connected"] == false && part["alone_after"] == "-1";
+        if is_away { "away" } else { text(&part["state"]) }
     }
 
     /// Each leader index with each of its followers.
@@ -71,8 +85,7 @@ impl Overview {
     pub(in crate::cli) fn add_to(&self, page: &mut Page, rates: &[Option<f64>]) {
         group::add_table(page, &self.groups);
         follower::add_table(page, &self.followers, rates);
-        let part = |follower: &Value| text(&follower["tandem"]["synchronous"]["state"]).to_owned();
-        let is_synchronous = self.leases().any(|(_, follower)| !part(follower).is_empty());
+        let is_synchronous = self.leases().any(|(_, follower)| !Self::part(follower).is_empty());
         let row = |(index, follower): (&str, &Value)| {
             let name = format!("{}:{}", text(&follower["follower_cluster"]), text(&follower["follower_index"]));
             let (operations, bytes) =
@@ -80,8 +93,8 @@ impl Overview {
             // A synchronous follower is listed before it has a lease.
             let lease = if items(&follower["shards"]).is_empty() { String::new() } else { millis(Self::lease_times(follower).0) };
             let mut cells = vec![index.to_owned(), name, operations, bytes, lease];
-            cells.extend(is_synchronous.then(|| part(follower)));
-            (if part(follower) == "alone" { Tone::Warning } else { Tone::Plain }, cells)
+            cells.extend(is_synchronous.then(|| Self::part(follower).to_owned()));
+            (if matches!(Self::part(follower), "alone" | "away") { Tone::Bad } else { Tone::Plain }, cells)
         };
         let mut headings = vec!["LEADER", "FOLLOWER", ">RETAINED OPS", ">BYTES", ">LEASE LEFT"];
         headings.extend(is_synchronous.then_some("SYNCHRONOUS"));

@@ -222,11 +222,14 @@ pub(super) fn add_report(page: &mut Page, answer: &Value) {
             false => (Tone::Bad, "failed"),
         };
         let missing = if is_exact { grouped(missing) } else { format!("{} or more", grouped(missing)) };
-        rows.push((tone, vec![index.to_owned(), result.to_owned(), text(&one["leader"]).to_owned(), missing]));
+        // An earlier state lacks the leader's later operations on purpose.
+        let is_earlier = entries(&answer["groups"]).any(|(_, group)| !group["way_back"]["indices"][index].is_null());
+        let (leader, missing) = if is_earlier { Default::default() } else { (text(&one["leader"]).to_owned(), missing) };
+        rows.push((tone, vec![index.to_owned(), result.to_owned(), leader, missing]));
         if !one["error"].is_null() {
             notes.push((Tone::Bad, format!("{index}: {}", reason(&one["error"]))));
         }
-        for shard in items(&one["shards"]).iter().filter(|shard| !shard["missing_from_seq_no"].is_null()) {
+        for shard in items(&one["shards"]).iter().filter(|shard| !is_earlier && !shard["missing_from_seq_no"].is_null()) {
             notes.push((
                 Tone::Warning,
                 format!("{} lacks the operations from seq_no {} on", text(&shard["shard_id"]), shard["missing_from_seq_no"]),

@@ -1,0 +1,32 @@
+//! `tandem replication` with groups.
+
+use super::{LIMIT, at, findings};
+use crate::NODE;
+use serde_json::json;
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+#[test]
+fn a_wrong_deletion_is_undone_by_the_command_that_the_doctor_names() {
+    let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    for index in ["shop-a", "shop-b"] {
+        east.must(201, "PUT", &format!("/{index}/_doc/1"), Some(&json!({})));
+    }
+    at(&west, &format!("remote add east {}", east.seed())).ends_with(0);
+    let group = json!({"leader_alias": "east", "pattern": "shop-*", "apply_delay": "1h"});
+    west.must(200, "PUT", "/_plugins/_replication/_group/shop", Some(&group));
+    let status = || at(&west, "replication status --group shop --json").json()["groups"]["shop"].clone();
+    eventually(LIMIT, "the group has a common moment", || status()["status"] == "SYNCING");
+    at(&west, "replication pause shop-a").ends_with(1).says(&["--group shop"]);
+    at(&west, "replication pause --all").ends_with(0).says(&["group shop is paused"]);
+    at(&west, "replication resume --group shop").ends_with(0).says(&["group shop is resumed"]);
+
+    east.must(200, "DELETE", "/shop-a", None);
+    eventually(LIMIT, "the deletion is held", || status()["tandem"]["delay"]["held_deletions"] == json!(["shop-a"]));
+    let undo = findings(&west, "held_deletion")[0]["commands"][0].as_str().unwrap().replacen("tandem ", "", 1);
+    at(&west, &undo).ends_with(4).says(&["The rest of the group goes on following"]);
+    at(&west, &format!("{undo} --yes")).ends_with(0);
+    west.must(200, "GET", "/shop-a/_doc/1", None);
+    west.must(403, "PUT", "/shop-b/_doc/2", Some(&json!({})));
+    assert_eq!(at(&west, "replication promote --all --yes --json").ends_with(0).json()["indices"]["shop-b"]["promoted"], true);
+    west.must(201, "PUT", "/shop-b/_doc/2", Some(&json!({})));
+}
