@@ -43,24 +43,29 @@ fn name_of<'a>(facts: &'a Facts, id: &'a str) -> &'a str {
 
 fn quorum(facts: &Facts, report: &mut Report<'_>) {
     let voters = texts(&facts.state["metadata"]["cluster_coordination"]["last_committed_config"]);
-    let absent: Vec<&str> = voters.iter().filter(|id| facts.node_stats["nodes"][**id].is_null()).map(|id| name_of(facts, id)).collect();
-    let needed = voters.len() / 2 + 1;
+    // Of a voter that has left the cluster no name is known, so those that answer are named.
+    let mut present: Vec<&str> = voters.iter().filter_map(|id| facts.node_stats["nodes"][*id]["name"].as_str()).collect();
+    present.sort_unstable();
+    let (all, needed, is_known) = (voters.len(), voters.len() / 2 + 1, !facts.node_stats.is_null() && !voters.is_empty());
+    let count = format!("{} of {} ({}), and a quorum is {needed}", present.len(), counted(all as u64, "voting node"), listed(&present));
     if let Some(why) = &facts.no_manager {
         report.add(Problem, "no_quorum", format!("there is no cluster manager: {why}"));
         if voters.is_empty() {
             report.advise("This node has not joined a cluster. Start the nodes of cluster.initial_cluster_manager_nodes.");
             report.advise("Check that discovery.seed_hosts names their transport ports, and that cluster.name is the same on all.");
-        } else {
-            report.advise(&format!("An election needs {needed} of {}.", counted(voters.len() as u64, "voting node")));
-            if !absent.is_empty() {
-                report.advise(&format!("Start these with their data, or mend the network to them: {}.", listed(&absent)));
-            }
+            return;
         }
-    } else if !facts.node_stats.is_null() && !absent.is_empty() {
-        let (present, all) = (voters.len() - absent.len(), voters.len());
-        report.add(Warning, "voting_node_missing", format!("only {present} of {all} voting nodes are there, and {needed} are needed"));
-        report.advise(&format!("Start the others again. Missing, by name or id: {}.", listed(&absent)));
+        if is_known {
+            report.advise(&format!("This node reaches {count}."));
+        }
+    } else if is_known && present.len() < needed {
+        report.add(Problem, "no_quorum", format!("the quorum is lost: this node reaches {count}"));
+    } else if is_known && present.len() < all {
+        report.add(Warning, "voting_node_missing", format!("this node reaches only {count}"));
+    } else {
+        return;
     }
+    report.advise("Start the other nodes with their data, or mend the network to them.");
 }
 
 fn disks(facts: &Facts, report: &mut Report<'_>) {

@@ -62,9 +62,9 @@ impl Facts {
         facts.state = facts.answer("blocks and voting nodes", api.get(state).await);
         if facts.health["discovered_cluster_manager"] == false {
             let why = api.get(&format!("/_cluster/health?cluster_manager_timeout={}ms", WHY_WAIT.as_millis())).await;
-            // An answer means that an election has just ended.
-            if let Err(why) = why {
-                facts.no_manager = Some(why.to_string());
+            // An election may just have ended.
+            if !why.as_ref().is_ok_and(|health| health["discovered_cluster_manager"] == true) {
+                facts.no_manager = Some(why.map_or_else(|error| error.to_string(), |_| "none is elected".to_owned()));
                 facts.node_stats = facts.answer("nodes", api.get("/_nodes/stats/fs,process").await);
                 return Ok(facts);
             }

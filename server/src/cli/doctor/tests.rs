@@ -120,3 +120,10 @@ fn a_deletion_that_a_delay_holds_back_is_undone_and_not_resumed() {
     assert_finds(&facts, &[&["warning held_deletion", "promote a --group late --before-deletion-of a"]]);
     assert!(facts.replication.is_healthy());
 }
+
+#[test]
+fn a_manager_that_has_lost_its_quorum_is_a_problem_before_it_steps_down() {
+    let state = json!({"metadata": {"cluster_coordination": {"last_committed_config": ["1", "2", "3"]}}});
+    let facts = Facts { state, node_stats: json!({"nodes": {"1": node("a", 500, 9, 65_535)}}), ..Facts::default() };
+    assert_finds(&facts, &[&["problem no_quorum", "1 of 3 voting nodes (a), and a quorum is 2"]]);
+}
