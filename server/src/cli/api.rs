@@ -25,19 +25,18 @@ pub(super) struct Api {
     url: String,
     access: Arc<Access>,
     limit: Duration,
-    /// Whether an option has named the URL, so that a command to copy has to repeat it.
-    is_named: bool,
+    /// The options that reach the node, each after a space, for commands that are shown for copying.
+    options: String,
 }
 
 impl Api {
-    /// A node whose URL has to be named.
     pub(super) fn new(url: String, access: Access) -> Self {
-        Self { url, access: Arc::new(access), limit: ANSWER_WAIT_MAX, is_named: true }
+        Self { url, access: Arc::new(access), limit: ANSWER_WAIT_MAX, options: String::new() }
     }
 
-    /// The node that commands call without `--url`.
-    pub(super) fn by_default(url: String, access: Access) -> Self {
-        Self { is_named: false, ..Self::new(url, access) }
+    /// The same, reached by these options with their values.
+    pub(super) fn reached_by(self, options: &[(&str, String)]) -> Self {
+        Self { options: options.iter().map(|(name, value)| format!(" {name} {}", quoted(value))).collect(), ..self }
     }
 
     /// The same node, with another limit on the wait for each answer.
@@ -52,7 +51,7 @@ impl Api {
 
     /// A command for this node, to be copied: `tandem WORDS --url URL`.
     pub(super) fn command(&self, words: &str) -> String {
-        if self.is_named { format!("tandem {words} --url {}", quoted(&self.url)) } else { format!("tandem {words}") }
+        format!("tandem {words}{}", self.options)
     }
 
     /// Sends a request, and returns a response below status 400.

@@ -130,7 +130,18 @@ impl Target {
     /// As [`Self::resolve`].
     pub(super) fn api(&self) -> Result<Api> {
         let (url, access) = self.resolve()?;
-        Ok(if self.url.is_some() { Api::new(url, access) } else { Api::by_default(url, access) })
+        let path = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
+        let options = [
+            ("--url", self.url.clone()),
+            ("--cacert", path(&self.cacert)),
+            // Never the password.
+            ("--user", self.user.as_deref().and_then(|user| user.split(':').next()).map(str::to_owned)),
+            ("--password-file", path(&self.password_file)),
+            ("--cert", path(&self.cert)),
+            ("--key", path(&self.key)),
+            ("--data", path(&self.data)),
+        ];
+        Ok(Api::new(url, access).reached_by(&options.into_iter().filter_map(|(name, value)| Some((name, value?))).collect::<Vec<_>>()))
     }
 
     fn authorization(&self, first_password: Option<String>) -> Result<Option<String>> {
@@ -200,4 +211,15 @@ fn variable(name: &str) -> Option<String> {
 
 fn text(path: &Path) -> Result<String> {
     Ok(String::from_utf8_lossy(&fs::read(path)?).into_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_to_copy_reaches_the_same_node_and_has_no_password() {
+        let target = Target { url: Some("http://a:1".to_owned()), user: Some("joe:secret".to_owned()), ..Target::default() };
+        assert_eq!(target.api().unwrap().command("doctor"), "tandem doctor --url http://a:1 --user joe");
+    }
 }

@@ -21,10 +21,9 @@ const CERTIFICATE_DAYS: (i64, i64) = (30, 7);
 
 pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
     if let Some(why) = &facts.silence {
-        let message = format!("{} does not answer as a node: {why}", report.api.url());
-        report.add(Problem, "node_unreachable", message);
-        report.advise("Check that the node runs, and that this is its REST port (http.port, 9200), not its transport port (9300).");
-        report.advise("Its log says why it has ended. The other nodes may be well: ask one of them with --url.");
+        report.add(Problem, "node_unreachable", format!("the node cannot be asked: {why}"));
+        report.advise("Check that it runs, and that this is its REST port (http.port, 9200), not its transport port (9300).");
+        report.advise("If it has ended, its log says why. The other nodes may be well: ask one of them with --url.");
     }
     quorum(facts, report);
     for failure in items(&facts.node_stats["_nodes"]["failures"]).iter().filter(|_| facts.no_manager.is_none()) {

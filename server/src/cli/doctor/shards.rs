@@ -54,6 +54,12 @@ fn health(facts: &Facts, report: &mut Report<'_>) {
         };
         alike.entry((text(&health["status"]), why)).or_insert((Vec::new(), explanation)).0.push(index);
     }
+    let status = text(&facts.health["status"]);
+    if matches!(status, "red" | "yellow") && !alike.keys().any(|(found, _)| *found == status) {
+        let (severity, check) = if status == "red" { (Problem, "red_index") } else { (Warning, "yellow_index") };
+        report.add(severity, check, format!("an index is {status} that this user may not see"));
+        report.advise("Run the doctor as a user who may monitor all indices.");
+    }
     for ((status, why), (indices, explanation)) in &alike {
         let (severity, check, copy) =
             if *status == "red" { (Problem, "red_index", "primary") } else { (Warning, "yellow_index", "replica") };

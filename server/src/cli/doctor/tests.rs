@@ -6,7 +6,7 @@ use crate::cli::replication::{Follower, Group, Overview};
 
 /// Each finding as `severity check: message`, followed by its commands.
 fn found(facts: &Facts) -> Vec<String> {
-    let api = Api::by_default("http://node".to_owned(), Access::default());
+    let api = Api::new("http://node".to_owned(), Access::default());
     let line = |one: &Finding| format!("{} {}: {} | {}", one.severity.word(), one.check, one.message, one.commands.join("; "));
     examine(&api, facts, Duration::from_secs(60)).iter().map(line).collect()
 }
