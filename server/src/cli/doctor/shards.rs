@@ -10,6 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const ALLOCATION: &str = "cluster.routing.allocation.enable";
 
+/// Indices with the same trouble, and the allocation explanation of the first.
+type Alike<'a> = (Vec<&'a str>, Option<&'a Value>);
+
 pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
     if facts.no_manager.is_none() {
         health(facts, report);
@@ -44,7 +47,7 @@ fn obstacle(explanation: &Value) -> (String, BTreeSet<&str>) {
 
 fn health(facts: &Facts, report: &mut Report<'_>) {
     // Indices with the same trouble are one finding.
-    let mut alike: BTreeMap<(&str, String), (Vec<&str>, Option<&Value>)> = BTreeMap::new();
+    let mut alike: BTreeMap<(&str, String), Alike<'_>> = BTreeMap::new();
     for (index, health) in entries(&facts.health["indices"]).filter(|(_, health)| health["status"] != "green") {
         let explanation = facts.explanations.iter().find(|explanation| explanation["index"] == index);
         let why = match explanation {
