@@ -1,4 +1,4 @@
-//! Whole nodes as processes: what clients are answered, what crashes leave, how clusters follow each other.
+//! Process tests: the responses of whole nodes, crash recovery, and replication between clusters.
 
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with the real clock and real files")]
 
@@ -6,19 +6,26 @@ mod abuse;
 mod access;
 mod ccr;
 mod ccr_cluster;
+mod cli;
 mod closed;
+mod console;
 mod counting;
 mod crash;
+mod delay;
 mod delta;
 mod demo;
 mod failover;
 mod flood;
+mod forwarding;
 mod full_disk;
+mod groups;
 mod hostile;
 mod ingest;
 mod joining;
+mod lead;
 mod lifecycle;
 mod members;
+mod openapi;
 mod process;
 mod raft;
 mod reader_contexts;
@@ -32,6 +39,7 @@ mod sign_in;
 mod snapshots;
 mod stored;
 mod streams;
+mod synchronous;
 mod tasks;
 mod tls;
 mod transport;

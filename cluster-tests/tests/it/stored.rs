@@ -1,4 +1,4 @@
-//! What earlier releases stored opens whole and answers the same.
+//! The data of earlier releases opens whole and gives the recorded answers.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -8,7 +8,7 @@ use std::time::Duration;
 use tandem_cluster::state::FEATURE_LEVEL;
 use tandem_cluster_tests::process::{TestNode, crate_path, eventually, replication_status};
 
-/// By which port the answers of a sample name the cluster `east`.
+/// The port that stands for the cluster `east` in a sample's recorded requests.
 const EAST: u16 = 9872;
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -120,7 +120,7 @@ fn data_of_the_first_format_answers_aggregations() {
     let counts: Vec<_> = buckets.map(|bucket| (bucket["key"].as_u64().unwrap(), bucket["doc_count"].as_u64().unwrap())).collect();
     assert_eq!(counts, [(200, 500), (201, 100), (404, 500), (500, 500)]);
     assert!(found["texts"]["value"].as_u64().unwrap() > 1_000 && found["last"]["value"].is_number(), "{found}");
-    // A field that the format did not know is there from the first write on.
+    // A field of a newer type is searchable from its first write.
     node.must(201, "POST", "/logs-a/_doc?refresh=true", Some(&json!({"status": 201, "_doc_count": 10})));
     let found = node.must(200, "POST", "/logs-a/_search", Some(&json!({"size": 0, "aggs": {"a": {"terms": {"field": "status"}}}})));
     assert!(found["aggregations"]["a"]["buckets"].as_array().unwrap().iter().any(|bucket| bucket["doc_count"] == 110), "{found}");
@@ -143,4 +143,31 @@ fn the_users_and_the_repository_of_the_fourth_format_are_read() {
     node.must(200, "PUT", "/_snapshot/old", Some(&json!({"type": "fs", "settings": {"location": repository, "readonly": true}})));
     node.must(200, "POST", "/_snapshot/old/first/_restore?wait_for_completion=true", None);
     assert_eq!(node.must(200, "GET", "/events/_count?q=tag:piped", None)["count"], 2);
+}
+
+#[test]
+fn the_groups_of_the_fifth_format_keep_their_delay_and_their_votes() {
+    const GROUP: &str = "/_plugins/_replication/_group";
+    let Sample { mut east, west, .. } = Sample::open(5);
+    let mut witness = TestNode::new(NODE, "witness", "witness", Vec::new());
+    fs::rename(unpack(5).path().join("witness"), witness.data()).unwrap();
+    witness.restart();
+    for (node, alias, other) in [(&east, "west", &west), (&east, "w", &witness), (&west, "w", &witness)] {
+        node.must(
+            200,
+            "PUT",
+            "/_cluster/settings",
+            Some(&json!({"persistent": {format!("cluster.remote.{alias}.seeds"): [other.seed()]}})),
+        );
+    }
+    let is_written = |node: &TestNode, id: &str| {
+        let answer = node.client().json("PUT", &format!("/voted/_doc/{id}?timeout=2s"), Some(&json!({})));
+        answer.is_ok_and(|(status, _)| status < 300)
+    };
+    eventually(LIMIT, "one of the two has the lead", || is_written(&east, "later") || is_written(&west, "later"));
+    east.kill();
+    west.must(404, "GET", "/delayed/_doc/held", None);
+    west.must(200, "POST", &format!("{GROUP}/delayed/_promote?drain_timeout=0s"), None);
+    west.must(200, "GET", "/delayed/_doc/held", None);
+    west.must(200, "GET", "/voted/_doc/first", None);
 }

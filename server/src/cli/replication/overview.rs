@@ -1,0 +1,108 @@
+//! Replication as one cluster sees it: what it follows, and who follows it.
+
+use super::follower::{self, Follower};
+use super::group::{self, Group};
+use super::{API, matches};
+use crate::cli::answer::{entries, items, number, text};
+use crate::cli::api::Api;
+use crate::cli::output::{Page, Tone};
+use crate::cli::words::{grouped, millis};
+use serde_json::{Map, Value, json};
+use tandem_common::Result;
+use tandem_common::units::format_bytes;
+
+/// The replication of a cluster.
+#[derive(Debug, Default)]
+pub(in crate::cli) struct Overview {
+    /// Its follower indices.
+    pub(in crate::cli) followers: Vec<Follower>,
+    /// The followers of each of its leader indices, from `_followers`.
+    pub(in crate::cli) followed: Map<String, Value>,
+    /// The groups that it follows or leads.
+    pub(in crate::cli) groups: Vec<Group>,
+}
+
+impl Overview {
+    /// Asks about the indices that match `patterns`, or about all if there are none.
+    pub(in crate::cli) async fn of(api: &Api, patterns: &[String]) -> Result<Self> {
+        let path = format!("{API}/_followers");
+        let (followers, followed, groups) = tokio::join!(Follower::all(api), api.get(&path), Box::pin(Group::all(api)));
+        // The built-in role of a follower cluster may not see the leader's side.
+        let followed = followed.or_else(|error| if error.status() == 403 { Ok(Value::Null) } else { Err(error) })?;
+        let is_meant = |index: &str| patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, index));
+        let followed = entries(&followed["indices"]).filter(|(index, list)| is_meant(index) && !items(list).is_empty());
+        Ok(Self {
+            followers: followers?.into_iter().filter(|follower| is_meant(&follower.index)).collect(),
+            followed: followed.map(|(index, list)| (index.to_owned(), list.clone())).collect(),
+            groups: groups?.into_iter().filter(|_| patterns.is_empty()).collect(),
+        })
+    }
+
+    /// Asks about one group and its indices.
+    pub(super) async fn of_group(api: &Api, name: &str) -> Result<Self> {
+        let group = Group::named(api, name).await?;
+        let mut followed = if group.is_followed() { Map::new() } else { Box::pin(Self::of(api, &[])).await?.followed };
+        followed.retain(|index, _| group.has(index));
+        Ok(Self { followers: group.followers(), followed, groups: vec![group] })
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.followers.is_empty() && self.followed.is_empty() && self.groups.is_empty()
+    }
+
+    /// Whether no follower is paused, has failed or is cut off, every group is whole and led, and no synchronous follower is away.
+    pub(in crate::cli) fn is_healthy(&self) -> bool {
+        !self.followers.iter().any(|follower| (follower.is_halted() || follower.is_cut_off()) && !self.is_held_deletion(follower))
+            && self.groups.iter().all(Group::is_healthy)
+            && !self.leases().any(|(_, follower)| matches!(Self::part(follower), "alone" | "away"))
+    }
+
+    /// Whether a delayed group keeps this follower although its leader index is deleted.
+    pub(in crate::cli) fn is_held_deletion(&self, follower: &Follower) -> bool {
+        self.groups.iter().any(|group| group.held_deletions().contains(&follower.index.as_str()))
+    }
+
+    /// The synchronous state in a status or an entry of `_followers`, or `away` if writes are refused for want of that follower.
+    pub(in crate::cli) fn part(status: &Value) -> &str {
+        let part = &status["tandem"]["synchronous"];
+        let is_away = part["state"] == "complete" && part["connected"] == false && part["alone_after"] == "-1";
+        if is_away { "away" } else { text(&part["state"]) }
+    }
+
+    /// Each leader index with each of its followers.
+    pub(in crate::cli) fn leases(&self) -> impl Iterator<Item = (&str, &Value)> {
+        self.followed.iter().flat_map(|(index, list)| items(list).iter().map(move |follower| (index.as_str(), follower)))
+    }
+
+    /// The milliseconds until the first retention lease of an entry of `_followers` expires, and since it was renewed.
+    pub(in crate::cli) fn lease_times(follower: &Value) -> (u64, u64) {
+        let times =
+            items(&follower["shards"]).iter().map(|shard| (number(&shard["expires_in_millis"]), number(&shard["renewed_millis_ago"])));
+        times.min().unwrap_or_default()
+    }
+
+    /// Adds the tables. `rates` is as for [`follower::add_table`].
+    pub(in crate::cli) fn add_to(&self, page: &mut Page, rates: &[Option<f64>]) {
+        group::add_table(page, &self.groups);
+        follower::add_table(page, &self.followers, rates);
+        let is_synchronous = self.leases().any(|(_, follower)| !Self::part(follower).is_empty());
+        let row = |(index, follower): (&str, &Value)| {
+            let name = format!("{}:{}", text(&follower["follower_cluster"]), text(&follower["follower_index"]));
+            let (operations, bytes) =
+                (grouped(number(&follower["retained_operations"])), format_bytes(number(&follower["retained_bytes"])));
+            // A synchronous follower is listed before it has a lease.
+            let lease = if items(&follower["shards"]).is_empty() { String::new() } else { millis(Self::lease_times(follower).0) };
+            let mut cells = vec![index.to_owned(), name, operations, bytes, lease];
+            cells.extend(is_synchronous.then(|| Self::part(follower).to_owned()));
+            (if matches!(Self::part(follower), "alone" | "away") { Tone::Bad } else { Tone::Plain }, cells)
+        };
+        let mut headings = vec!["LEADER", "FOLLOWER", ">RETAINED OPS", ">BYTES", ">LEASE LEFT"];
+        headings.extend(is_synchronous.then_some("SYNCHRONOUS"));
+        page.table(&headings, &self.leases().map(row).collect::<Vec<_>>());
+    }
+
+    pub(in crate::cli) fn to_json(&self) -> Value {
+        let (followers, groups) = (follower::to_json(&self.followers), group::to_json(&self.groups));
+        json!({"healthy": self.is_healthy(), "followers": followers, "leaders": self.followed, "groups": groups})
+    }
+}
