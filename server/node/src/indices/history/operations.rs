@@ -147,6 +147,10 @@ fn check_match(here: &HistoryState, from: SeqNo, previous: Option<PrimaryTerm>, 
         return Err(mismatch(before, format!("the leader is in history [{}], the follower in [{history}]", here.history)));
     }
     if before > here.global_checkpoint {
+        // A restarted primary has all that was committed, but its global checkpoint is stale until its in-sync copies have answered.
+        if before <= here.max_seq_no && previous.is_some() && previous == here.lineage.op_term_at(before) {
+            return Err(Error::ShardNotReady { reason: format!("the global checkpoint of the leader has not reached [{before}] yet") });
+        }
         return Err(mismatch(before, format!("the leader has [{}] at most: {OLDER}", here.global_checkpoint)));
     }
     match (previous, here.lineage.op_term_at(before)) {
@@ -203,6 +207,26 @@ pub fn from_wire(operation: wire::Operation) -> LoggedOperation {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tandem_engine::shard::Lineage;
+
+    #[test]
+    fn a_follower_above_a_stale_global_checkpoint_waits_if_the_translog_has_its_last_operation() {
+        let history = HistoryId("h".into());
+        let mut lineage = Lineage::new(history.clone());
+        lineage.note(SeqNo(0), PrimaryTerm(1));
+        let here = HistoryState {
+            history: history.clone(),
+            lineage,
+            max_seq_no: SeqNo(9),
+            global_checkpoint: SeqNo(5),
+            lowest_retained: SeqNo(0),
+        };
+        let check = |last: i64, op_term| check_match(&here, SeqNo(last + 1), Some(PrimaryTerm(op_term)), &history);
+        assert!(check(5, 1).is_ok());
+        assert!(matches!(check(9, 1), Err(Error::ShardNotReady { .. })));
+        assert!(matches!(check(9, 2), Err(Error::HistoryMismatch { .. })));
+        assert!(matches!(check(10, 1), Err(Error::HistoryMismatch { .. })));
+    }
 
     #[test]
     fn what_is_behind_is_estimated_by_the_mean_of_the_log() {
