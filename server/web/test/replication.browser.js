@@ -72,7 +72,6 @@ browserTest("a group is added and switched over from the leader's console", asyn
   await arrived(east, "shop-1", "back");
 
   await east.delete(`${API}/_group/shop`);
-  await west.delete(`${API}/_group/shop`);
   await east.post(`${API}/shop-1/_stop`, {});
   await Promise.all([east.delete("/shop-1"), west.delete("/shop-1")]);
 });
