@@ -64,6 +64,15 @@ async fn a_follower_cluster_gets_only_its_indices_and_touches_only_its_leases() 
     denied!(compare_history, CompareHistoryRequest { shard: closed.clone(), ..Default::default() });
     denied!(begin_delta, BeginDeltaRequest { shard: closed.clone(), lease_id: own.clone(), ..Default::default() });
     denied!(read_delta, ReadDeltaRequest { shard: closed.clone(), ..Default::default() });
+    let begin = Some(ReadOperationsRequest { shard: closed.clone(), relayed: true, ..Default::default() });
+    let first = tonic::codegen::tokio_stream::once(FollowRequest { begin, ..Default::default() });
+    let refusal = ask!(follow_operations, first).unwrap().message().await.unwrap_err();
+    assert_eq!(refusal.code(), Code::PermissionDenied, "{refusal}");
+    denied!(change_synchronous, {
+        let rule = FollowerRule { name: "r".into(), pattern: "closed".into(), ..Default::default() };
+        let change = Some(change_synchronous_request::Change::PutRule(rule));
+        ChangeSynchronousRequest { index: closed.clone(), change, ..Default::default() }
+    });
     for other in ["peer_recovery/x", "replication:third:its-uuid:[copy/u][0]"] {
         denied!(begin, BeginRequest { shard: open.clone(), lease_id: other.into(), ..Default::default() });
         denied!(begin_delta, BeginDeltaRequest { shard: open.clone(), lease_id: other.into(), ..Default::default() });

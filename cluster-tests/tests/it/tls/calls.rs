@@ -90,7 +90,8 @@ async fn is_let_through(channel: &Channel, path: &str, uuid: &str) -> bool {
     let request =
         http::Request::post(path).header("content-type", "application/grpc").header(CLUSTER_UUID_KEY, uuid).header(MEMBER_KEY, "1");
     let response = channel.clone().oneshot(request.body(tonic::body::Body::empty()).unwrap()).await.unwrap();
-    let status = tonic::Status::from_header_map(response.headers()).unwrap();
+    // A stream that is let through is opened, and has its status in the trailers.
+    let Some(status) = tonic::Status::from_header_map(response.headers()) else { return true };
     assert!(matches!(status.code(), Code::PermissionDenied | Code::Internal), "{path}: {status}");
     status.code() == Code::Internal
 }
