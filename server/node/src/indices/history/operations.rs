@@ -52,7 +52,13 @@ pub(super) fn check_position(shard: &IndexShard, request: &wire::ReadOperationsR
     if from < SeqNo(0) {
         return Err(Error::illegal_argument(format!("no operation has the sequence number [{from}]")));
     }
-    check_match(&shard.history(), from, request.previous_op_term.map(PrimaryTerm), &HistoryId(request.history_id.clone()))
+    check_match(
+        &shard.history(),
+        shard.primary_term(),
+        from,
+        request.previous_op_term.map(PrimaryTerm),
+        &HistoryId(request.history_id.clone()),
+    )
 }
 
 /// Builds one response, without waiting for operations. `checkpoint` is the global checkpoint.
@@ -141,14 +147,21 @@ pub(super) fn has_news(state: &ClusterState, request: &wire::ReadOperationsReque
 }
 
 /// Whether the record before `from` is the same in both logs. Pure.
-fn check_match(here: &HistoryState, from: SeqNo, previous: Option<PrimaryTerm>, history: &HistoryId) -> Result<()> {
+fn check_match(
+    here: &HistoryState,
+    primary_term: Option<PrimaryTerm>,
+    from: SeqNo,
+    previous: Option<PrimaryTerm>,
+    history: &HistoryId,
+) -> Result<()> {
     let before = SeqNo(from.0 - 1);
     if here.history != *history {
         return Err(mismatch(before, format!("the leader is in history [{}], the follower in [{history}]", here.history)));
     }
     if before > here.global_checkpoint {
-        // A restarted primary has all that was committed, but its global checkpoint is stale until its in-sync copies have answered.
-        if before <= here.max_seq_no && previous.is_some() && previous == here.lineage.op_term_at(before) {
+        // A restarted primary has all that earlier ones committed, but its global checkpoint is stale until its in-sync copies answer.
+        let is_inherited = previous.is_some() && previous != primary_term && previous == here.lineage.op_term_at(before);
+        if is_inherited && before <= here.max_seq_no {
             return Err(Error::ShardNotReady { reason: format!("the global checkpoint of the leader has not reached [{before}] yet") });
         }
         return Err(mismatch(before, format!("the leader has [{}] at most: {OLDER}", here.global_checkpoint)));
@@ -221,11 +234,14 @@ mod tests {
             global_checkpoint: SeqNo(5),
             lowest_retained: SeqNo(0),
         };
-        let check = |last: i64, op_term| check_match(&here, SeqNo(last + 1), Some(PrimaryTerm(op_term)), &history);
-        assert!(check(5, 1).is_ok());
-        assert!(matches!(check(9, 1), Err(Error::ShardNotReady { .. })));
-        assert!(matches!(check(9, 2), Err(Error::HistoryMismatch { .. })));
-        assert!(matches!(check(10, 1), Err(Error::HistoryMismatch { .. })));
+        let check = |primary_term, last: i64, op_term| {
+            check_match(&here, Some(PrimaryTerm(primary_term)), SeqNo(last + 1), Some(PrimaryTerm(op_term)), &history)
+        };
+        assert!(check(3, 5, 1).is_ok());
+        assert!(matches!(check(3, 9, 1), Err(Error::ShardNotReady { .. })));
+        for (primary_term, last, op_term) in [(1, 9, 1), (3, 9, 2), (3, 10, 1)] {
+            assert!(matches!(check(primary_term, last, op_term), Err(Error::HistoryMismatch { .. })), "{primary_term} {last} {op_term}");
+        }
     }
 
     #[test]
