@@ -23,6 +23,12 @@ REQUEST = re.compile(r"^(GET|HEAD|PUT|POST|PATCH|DELETE) +(\S+).*\n", re.M)
 NAMESPACES = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 PAGE_SECONDS = 180
 PARTS = 3
+# Their commands need a container engine or a build. These scripts do the same, but not word for word.
+LEFT_OUT = {
+    "docs/containers.md": "scripts/compose-check.sh",
+    "docs/packages.md": "scripts/package-check.sh",
+    "docs/internals/testing.md": "scripts/check.sh",
+}
 
 
 def requests(text):
@@ -74,7 +80,10 @@ def main():
         print("manual: it needs user namespaces and `ip`, so the commands of the manual were not run")
         return
     binary = str(Path(sys.argv[1]).resolve())
-    pages = {page: blocks for page in sys.argv[2:] or drawn_pages() if (blocks := list(commands(page)))}
+    names = sys.argv[2:] or drawn_pages()
+    for page in filter(LEFT_OUT.get, names):
+        print(f"manual: {page} is not run; see {LEFT_OUT[page]}")
+    pages = {page: blocks for page in names if page not in LEFT_OUT and (blocks := list(commands(page)))}
     with ThreadPoolExecutor(2) as pool:
         outputs = dict(zip(pages, pool.map(lambda page: run(binary, page, pages[page]), pages)))
     failed = {page: output for page, output in outputs.items() if output}

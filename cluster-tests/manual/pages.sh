@@ -53,10 +53,6 @@ case $PAGE in
     cargo() { :; }
     values[scripts/check.sh]=:
     ;;
-  docs/containers.md | docs/packages.md | docs/internals/testing.md)
-    # These need an engine or a build: scripts/compose-check.sh, scripts/package-check.sh and scripts/check.sh do the same.
-    before() { block=; }
-    ;;
   docs/configuration.md)
     three_hosts
     ;;

@@ -56,7 +56,7 @@ hosts() {
 
 # The placeholders of the page, with what a reader would put there.
 declare -A values=()
-# before NUMBER: runs before each block. It sets `block` to nothing if another test runs it.
+# before NUMBER: runs before each block. It may change `block`.
 before() { :; }
 source "$ROOT/cluster-tests/manual/pages.sh"
 
