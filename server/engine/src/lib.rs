@@ -1,6 +1,6 @@
-//! One copy of one shard: text to tokens, the log and the index, search on it.
+//! The engine of one shard copy: text analysis, the log, the index, and search.
 //!
-//! Knows tantivy and files. Knows nothing of other nodes, of HTTP, of gRPC, or of the cluster state.
+//! This crate works with tantivy and local files. It does not depend on other nodes, HTTP, gRPC or the cluster state.
 #![warn(missing_docs)]
 
 pub mod analysis;

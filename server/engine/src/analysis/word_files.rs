@@ -1,29 +1,29 @@
-//! Lists that analysis settings name by a path, such as `synonyms_path`: files below the configuration folder of the process.
+//! Reads the files that analysis settings such as `synonyms_path` refer to. They must be inside the configuration folder of the process.
 
 use std::path::{Component, Path, PathBuf};
 use std::sync::OnceLock;
 use tandem_common::env::fs;
 use tandem_common::{Error, Result};
 
-/// Absolute. Without one no file is read.
+/// An absolute path. No file is read until it is set.
 static CONFIG_FOLDER: OnceLock<PathBuf> = OnceLock::new();
 
 /// Sets the configuration folder of this process. Call it once, before any index is opened.
 ///
 /// # Errors
-/// A relative folder in a process without a working directory.
+/// The path is relative and the process has no working directory.
 pub fn set_config_folder(folder: &Path) -> Result<()> {
     let folder = normalized(&std::path::absolute(folder)?);
     CONFIG_FOLDER.get_or_init(|| folder);
     Ok(())
 }
 
-/// Whether a path of an analysis setting leads to a file of this node.
+/// Whether the path in an analysis setting resolves to a file on this node.
 pub fn has_word_file(path: &str) -> bool {
-    CONFIG_FOLDER.get().and_then(|folder| below(folder, path)).is_some_and(|file| fs::exists(&file))
+    CONFIG_FOLDER.get().and_then(|folder| resolve_within(folder, path)).is_some_and(|file| fs::exists(&file))
 }
 
-/// The lines of the file that the setting `key` names: trimmed, without empty ones.
+/// Returns the trimmed, non-empty lines of the file that the setting `key` names.
 ///
 /// # Errors
 /// A file that is outside of the configuration folder, cannot be read, or is not UTF-8.
@@ -32,7 +32,7 @@ pub(super) fn read_lines(key: &str, path: &str) -> Result<Vec<String>> {
         reason: format!("IOException while reading {key}: file not readable"),
         cause: Some(Box::new(Error::illegal_argument(why))),
     };
-    let file = CONFIG_FOLDER.get().and_then(|folder| below(folder, path));
+    let file = CONFIG_FOLDER.get().and_then(|folder| resolve_within(folder, path));
     let file = file.ok_or_else(|| unreadable(format!("[{path}] is not below the configuration folder")))?;
     let bytes = fs::read(&file).map_err(|error| unreadable(error.to_string()))?;
     // UTF-16 without a byte order mark may be valid UTF-8, with a zero beside each letter.
@@ -43,12 +43,12 @@ pub(super) fn read_lines(key: &str, path: &str) -> Result<Vec<String>> {
     Ok(lines.filter(|line| !line.is_empty()).map(str::to_owned).collect())
 }
 
-/// Links inside the folder are the operator's and may lead anywhere, as those of a mounted ConfigMap do.
-fn below(folder: &Path, path: &str) -> Option<PathBuf> {
+/// Resolves `path`, unless it leaves `folder`. Symbolic links are trusted and may point anywhere, as those of a mounted ConfigMap do.
+fn resolve_within(folder: &Path, path: &str) -> Option<PathBuf> {
     Some(normalized(&folder.join(path))).filter(|file| file.starts_with(folder))
 }
 
-/// An absolute path without `..`.
+/// Removes `..` from an absolute path.
 fn normalized(path: &Path) -> PathBuf {
     let mut normal = PathBuf::new();
     for component in path.components() {

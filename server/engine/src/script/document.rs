@@ -1,4 +1,4 @@
-//! What a script can ask about the current document.
+//! A script's access to the current document.
 
 use super::Value;
 use tandem_common::{Error, Result};

@@ -1,4 +1,4 @@
-//! An exception on its way up through a script, and the `script_exception` that it becomes.
+//! An exception that propagates through a script, and its conversion to a `script_exception`.
 
 use super::Script;
 use tandem_common::Error;
@@ -7,7 +7,7 @@ use tandem_common::script_failure::{ExplainedValue, ScriptFailure};
 
 /// The characters shown on each side of a compile error.
 const EXCERPT_CHARACTERS: usize = 25;
-/// The characters of an inline script that an error repeats.
+/// The maximum number of characters of an inline script that an error quotes.
 const NAME_CHARACTERS: usize = 256;
 
 /// A result within a script. The error is boxed to keep results small.
@@ -23,7 +23,7 @@ pub struct Fault {
     pub(super) explained: Option<ExplainedValue>,
 }
 
-/// Makes a [`Fault`] of a class and a formatted message.
+/// Creates a [`Fault`] from a class and a formatted message.
 macro_rules! fault {
     ($class:ident, $($message:tt)*) => {
         $crate::script::fault::Fault::new($crate::script::fault::Exception::$class, format_args!($($message)*))

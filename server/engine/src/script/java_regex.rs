@@ -56,7 +56,7 @@ impl JavaRegex {
             Err(linear) => {
                 let mut builder = fancy_regex::RegexBuilder::new(&full);
                 let built = builder.backtrack_limit(BACKTRACK_STEPS_MAX).delegate_size_limit(SIZE_BYTES_MAX).build();
-                built.map(|regex| JavaRegex::Backtracking(Box::new(regex))).map_err(|_| unreadable(pattern, &linear))
+                built.map(|regex| JavaRegex::Backtracking(Box::new(regex))).map_err(|_| syntax_error(pattern, &linear))
             }
         }
     }
@@ -86,12 +86,12 @@ impl JavaRegex {
         }
     }
 
-    /// The same with its groups.
+    /// Like [`JavaRegex::find_at`], but also returns the groups.
     pub(crate) fn groups_at(&self, text: &str, at: usize) -> Option<Groups> {
         self.try_groups_at(text, at).flatten()
     }
 
-    /// Like [`JavaRegex::groups_at`], in `Some` unless backtracking exceeds its limit.
+    /// Like [`JavaRegex::groups_at`], but the outer `Option` is `None` if backtracking exceeds its limit.
     pub(crate) fn try_groups_at(&self, text: &str, at: usize) -> Option<Option<Groups>> {
         Some(match self {
             _ if at > text.len() => None,
@@ -144,7 +144,7 @@ impl JavaRegex {
                         continue;
                     }
                     let mut number = None;
-                    // As many digits as still name a group.
+                    // Consume digits as long as they form the number of an existing group.
                     while let Some(digit) = letters.peek().and_then(|letter| letter.to_digit(10)) {
                         let longer = number.unwrap_or(0) * 10 + digit as usize;
                         if number.is_some() && longer >= groups.len() {
@@ -163,7 +163,7 @@ impl JavaRegex {
     }
 }
 
-fn unreadable(pattern: &str, error: &regex::Error) -> Error {
+fn syntax_error(pattern: &str, error: &regex::Error) -> Error {
     let text = error.to_string();
     let last = text.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned();
     Error::illegal_argument(format!("{last} near index {}\n{pattern}", pattern.encode_utf16().count().saturating_sub(1)))
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn short_classes_know_ascii_only() {
+    fn predefined_classes_match_only_ascii() {
         assert_eq!(all(r"\w+", "é_1 ab"), ["_1", "ab"]);
         assert_eq!(all(r"[\w-]+", "a-b é"), ["a-b"]);
         assert_eq!(all(r"[^\W_]+", "a_b"), ["a", "b"]);
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn what_looks_around_is_run_by_backtracking() {
+    fn lookaround_uses_backtracking() {
         assert_eq!(all(r"(?<=a)b|c(?=d)", "ab cb cd"), ["b", "c"]);
         let slow = JavaRegex::new(r"(a*)*\1b", "").unwrap();
         assert_eq!(slow.find_at(&"a".repeat(2_000), 0), None);

@@ -1,4 +1,4 @@
-//! A compiled script: a tree in which variables are slots and methods are looked up.
+//! A compiled script: a tree in which variables are resolved to slots and methods to their implementations.
 
 use super::fault::Exception;
 use super::library::{Method, Overloads};
@@ -13,7 +13,7 @@ pub(super) struct Program {
     pub(super) references: Vec<Reference>,
     /// The offsets at which statements start.
     pub(super) statements: Vec<usize>,
-    /// How many of each a runner keeps state for.
+    /// The sizes of a runner's state tables.
     pub(super) counts: Counts,
     pub(super) has_document: bool,
     pub(super) uses_score: bool,
@@ -46,11 +46,11 @@ pub(super) struct Function {
     pub(super) body: Vec<Statement>,
     /// The result when the body ends without `return`.
     pub(super) fallback: Value,
-    /// The steps that a call is charged.
+    /// The cost of one call, in steps.
     pub(super) cost: usize,
 }
 
-/// `Type::method` or `variable::method`. What it means depends on the number of arguments, which indexes both lists.
+/// `Type::method` or `variable::method`. The target depends on the number of arguments, which is the index into both lists.
 pub(super) struct Reference {
     pub(super) statics: Vec<Option<Method>>,
     pub(super) members: Vec<Overloads>,
@@ -73,7 +73,7 @@ pub(super) struct Loop {
     pub(super) kind: LoopKind,
     pub(super) body: Vec<Statement>,
     pub(super) at: usize,
-    /// The steps that a round is charged.
+    /// The cost of one iteration, in steps.
     pub(super) cost: usize,
 }
 
@@ -96,7 +96,7 @@ pub(super) struct Expression {
     pub(super) start: usize,
     /// The offset that a runtime error reports.
     pub(super) at: usize,
-    /// The fast path, for an expression without effects that may well be on numbers only.
+    /// The fast path, for an expression that has no side effects and is likely to be purely numeric.
     pub(super) compute: Option<Compute>,
     pub(super) id: usize,
 }
@@ -111,13 +111,13 @@ pub(super) enum Node {
     /// A variable of the context.
     Variable(usize),
     Params,
-    /// `params.name`, with the number of its cache.
+    /// `params.name`, with the index of its cache entry.
     Param(usize, Key),
     Score,
     Explanation,
     /// `doc[name]`, or a part of it that needs no list.
     Field(Field, FieldPart),
-    /// A vector function of its arguments but the second, which is the field.
+    /// A vector function with its field, which is the second argument, and its other arguments.
     Vector(&'static str, Field, Vec<Expression>),
     Unary(Unary, Child),
     Not(Child),
@@ -150,7 +150,7 @@ pub(super) enum Node {
 }
 
 pub(super) struct Field {
-    /// The number of the cache of its slot.
+    /// The index of the cache entry for its slot.
     pub(super) site: usize,
     pub(super) name: Child,
 }

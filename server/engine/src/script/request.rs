@@ -1,4 +1,4 @@
-//! A script as a request gives it.
+//! A script as specified in a request.
 
 use super::{Compiled, Language, ScriptContext, cache};
 use serde::{Deserialize, Serialize};
@@ -133,7 +133,7 @@ impl Script {
     /// Compiles the script for a context.
     ///
     /// # Errors
-    /// An unknown id, a language that the context does not have, or a compile error.
+    /// An unknown id, a language that the context does not support, or a compile error.
     pub fn compile(&self, context: &'static ScriptContext, stored: &StoredScripts) -> Result<Compiled> {
         let script = self.resolve(stored)?;
         let unfit =

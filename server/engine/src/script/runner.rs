@@ -1,4 +1,4 @@
-//! Running a compiled script, again and again.
+//! Runs a compiled script repeatedly.
 
 use super::budget::{self, Budget};
 use super::fault::{Fault, Flow};
@@ -56,7 +56,7 @@ pub struct Runner {
     compiled: Compiled,
     state: State,
     allocated_bytes: usize,
-    /// Allocated since the variables were last measured.
+    /// The bytes allocated since the variables were last measured.
     unmeasured_bytes: usize,
 }
 
@@ -71,11 +71,11 @@ impl Runner {
     /// Sets an entry of `params`.
     pub fn set_param(&mut self, name: &str, value: Value) {
         let _budget = Budget::open();
-        // Only a value that is nested too deeply for JSON is refused, and then reads as missing.
+        // This fails only for a value that is nested too deeply for JSON. The parameter then reads as missing.
         let _ = self.state.params.put(name.into(), value);
     }
 
-    /// What the last run allocated, whether it kept it or not.
+    /// Returns the bytes that the last run allocated, including those that it freed again.
     pub fn allocated_bytes(&self) -> usize {
         self.allocated_bytes
     }
@@ -142,7 +142,7 @@ impl Runner {
         result
     }
 
-    /// Fails if the runs have piled up more in `params` and the variables than one run may allocate.
+    /// Fails if `params` and the variables have accumulated more memory than one run may allocate.
     #[cold]
     fn measure(&mut self) -> Flow<()> {
         let _budget = Budget::open();

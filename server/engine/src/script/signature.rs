@@ -1,4 +1,4 @@
-//! The Java types of what a context gives to a script and expects from it, for `_script_context`.
+//! The Java types of each context's variables and result, for `_script_context`.
 
 use super::contexts::{Access, ScriptContext};
 use super::value::Type;

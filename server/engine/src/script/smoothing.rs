@@ -94,7 +94,7 @@ impl Model {
     /// Reads the model with this name. Returns `None` if the name is unknown.
     ///
     /// # Errors
-    /// A setting is not one of this model.
+    /// The model does not support one of the settings.
     pub(crate) fn read(name: &str, mut settings: Map<String, Value>) -> Result<Option<Self>> {
         let mut get = |name: &str, usual: f64| coefficient(&mut settings, name, usual);
         let model = match name {
@@ -130,7 +130,7 @@ impl Model {
         }
     }
 
-    /// The next values of a series; NaN where it has too few.
+    /// Predicts the next values of a series. They are NaN if the series is too short.
     pub(crate) fn forecast(&self, values: &[f64], count: usize) -> Vec<f64> {
         if values.len() < self.least() {
             return vec![f64::NAN; count];
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_that_make_no_sense_are_refused() {
+    fn invalid_settings_are_rejected() {
         for (name, settings, reason) in [
             ("ewma", json!({"alpha": 2}), "Parameter [alpha] must be between 0-1 inclusive.  Providedvalue was [2.0]"),
             ("ewma", json!({"alpha": "a"}), "Parameter [alpha] must be a double, type `String` provided instead"),

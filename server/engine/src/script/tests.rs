@@ -1,4 +1,4 @@
-//! Scripts with the answers of OpenSearch, and scripts that exceed a limit.
+//! Tests scripts against the results of OpenSearch, and tests the resource limits.
 
 use super::{Document, NoDocument, Script, ScriptContext, Value, contexts};
 use serde_json::json;
@@ -41,7 +41,7 @@ fn scripts_answer_as_in_opensearch() {
 }
 
 #[test]
-fn a_script_that_is_cut_off_does_not_panic() {
+fn a_truncated_script_does_not_panic() {
     for (source, _) in recorded() {
         for (end, _) in source.char_indices().step_by(5) {
             let _ = super::compiler::compile(&source[..end], super::Language::Painless, &contexts::SCORE);

@@ -10,7 +10,7 @@ use tandem_common::{Error, Result};
 const REPLACED_BYTES_MAX: usize = 100 << 20;
 /// The time for all matches in one text.
 const TIME_MAX: Duration = Duration::from_secs(10);
-/// The most parts of a split.
+/// The maximum number of parts in a split.
 const PARTS_MAX: usize = 1_000_000;
 
 /// A regular expression in Java's dialect.
@@ -47,7 +47,7 @@ impl TextPattern {
         Ok(out)
     }
 
-    /// Java's `split`: a positive `limit` is the most parts, and 0 drops the empty parts at the end.
+    /// Java's `split`: a positive `limit` caps the number of parts, and 0 drops trailing empty parts.
     ///
     /// # Errors
     /// The expression takes too long, or there are too many parts.

@@ -1,7 +1,7 @@
 //! A time limit for backtracking regular expressions.
 //!
 //! A limit on steps is not enough, because one step, such as a lookahead, may scan the whole text. The library cannot be interrupted, but
-//! it asks for the text at each step. So the text watches the clock, and unwinds out of the search.
+//! it accesses the text at each step. So a wrapper around the text checks the clock, and unwinds out of the search on timeout.
 
 use fancy_regex::{Input, Regex};
 use std::cell::Cell;
@@ -9,9 +9,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 
-/// The longest search in one text, as in OpenSearch's grok.
+/// The time limit for a search in one text, as in OpenSearch's grok.
 pub const SEARCH_TIME_MAX: Duration = Duration::from_secs(1);
-/// The work between two looks at the clock. A step counts as one, and one more for each KiB of the text.
+/// The work between two clock checks. A step counts as one unit, plus one for each KiB of the text.
 const WORK_PER_CHECK: usize = 4_096;
 
 /// Where the groups of a match lie, in bytes.

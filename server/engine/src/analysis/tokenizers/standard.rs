@@ -66,7 +66,7 @@ pub(super) fn next_word(text: &str, mut at: usize, length_max: usize) -> Option<
         {
             return Some((at, end, kind));
         }
-        let (class, after) = look(text, at)?;
+        let (class, after) = class_at(text, at)?;
         let seen = window(text, at, length_max);
         let mut found = word_at(seen, at, class, after);
         // A UTF-16 unit takes at least one byte, so the byte length shows that most tokens are short enough.
@@ -148,7 +148,7 @@ fn window(text: &str, at: usize, length_max: usize) -> &str {
 }
 
 /// The class of the character at a byte, and the byte after it; `None` at the end.
-fn look(text: &str, at: usize) -> Option<(Class, usize)> {
+fn class_at(text: &str, at: usize) -> Option<(Class, usize)> {
     match text.as_bytes().get(at)? {
         byte if byte.is_ascii() => Some((Class::of_ascii(*byte), at + 1)),
         _ => {
@@ -158,15 +158,15 @@ fn look(text: &str, at: usize) -> Option<(Class, usize)> {
     }
 }
 
-/// As [`look`], but also skips the combining marks of the character.
-fn look_with_marks(text: &str, at: usize) -> Option<(Class, usize)> {
-    let (class, mut after) = look(text, at)?;
+/// As [`class_at`], but also skips the combining marks of the character.
+fn class_with_marks_at(text: &str, at: usize) -> Option<(Class, usize)> {
+    let (class, mut after) = class_at(text, at)?;
     loop {
         // No mark is ASCII.
         if text.as_bytes().get(after).is_none_or(u8::is_ascii) {
             return Some((class, after));
         }
-        match look(text, after) {
+        match class_at(text, after) {
             Some((next, end)) if next.is_mark() => after = end,
             _ => return Some((class, after)),
         }
@@ -184,24 +184,24 @@ fn word_at(text: &str, at: usize, class: Class, after: usize) -> Option<(usize, 
             }
             word
         }
-        Class::PictureLetter => longer(picture(text, at), run(text, at)),
-        Class::Han => look_with_marks(text, at).map(|(_, end)| (end, TokenKind::IDEOGRAPHIC)),
-        Class::Hiragana => look_with_marks(text, at).map(|(_, end)| (end, TokenKind::HIRAGANA)),
+        Class::PictureLetter => longer(match_emoji(text, at), run(text, at)),
+        Class::Han => class_with_marks_at(text, at).map(|(_, end)| (end, TokenKind::IDEOGRAPHIC)),
+        Class::Hiragana => class_with_marks_at(text, at).map(|(_, end)| (end, TokenKind::HIRAGANA)),
         Class::Complex | Class::ComplexMark => {
             let mut end = at;
-            while let Some((Class::Complex | Class::ComplexMark, next)) = look_with_marks(text, end) {
+            while let Some((Class::Complex | Class::ComplexMark, next)) = class_with_marks_at(text, end) {
                 end = next;
             }
             Some((end, TokenKind::SOUTH_EAST_ASIAN))
         }
         Class::Regional => {
-            let (_, first) = look_with_marks(text, at)?;
-            match look_with_marks(text, first) {
+            let (_, first) = class_with_marks_at(text, at)?;
+            match class_with_marks_at(text, first) {
                 Some((Class::Regional, end)) => Some((end, TokenKind::EMOJI)),
                 _ => None,
             }
         }
-        Class::Pictographic | Class::SkinTone => picture(text, at),
+        Class::Pictographic | Class::SkinTone => match_emoji(text, at),
         Class::KeycapBase => keycap(text, at, after),
         Class::Other
         | Class::MidLetter
@@ -227,9 +227,9 @@ fn longer(first: Option<(usize, TokenKind)>, second: Option<(usize, TokenKind)>)
 
 /// `1️⃣`: a digit or symbol, an optional emoji presentation selector, and a keycap.
 fn keycap(text: &str, _at: usize, after: usize) -> Option<(usize, TokenKind)> {
-    match look(text, after)? {
+    match class_at(text, after)? {
         (Class::Keycap, end) => Some((end, TokenKind::EMOJI)),
-        (Class::Presentation, end) => match look(text, end)? {
+        (Class::Presentation, end) => match class_at(text, end)? {
             (Class::Keycap, end) => Some((end, TokenKind::EMOJI)),
             _ => None,
         },
@@ -238,19 +238,19 @@ fn keycap(text: &str, _at: usize, after: usize) -> Option<(usize, TokenKind)> {
 }
 
 /// Matches an emoji with its skin tone, presentation selector and tags, and the emoji joined to it.
-fn picture(text: &str, at: usize) -> Option<(usize, TokenKind)> {
+fn match_emoji(text: &str, at: usize) -> Option<(usize, TokenKind)> {
     let mut end = at;
     loop {
-        let (class, after) = look(text, end)?;
+        let (class, after) = class_at(text, end)?;
         if !matches!(class, Class::Pictographic | Class::SkinTone | Class::PictureLetter) {
             return (end > at).then_some((end, TokenKind::EMOJI));
         }
         end = after;
-        if let Some((Class::SkinTone, after)) = look(text, end) {
+        if let Some((Class::SkinTone, after)) = class_at(text, end) {
             end = after;
         }
         let mut joined = None;
-        while let Some((class, after)) = look(text, end) {
+        while let Some((class, after)) = class_at(text, end) {
             if !class.is_mark() {
                 break;
             }
@@ -259,7 +259,7 @@ fn picture(text: &str, at: usize) -> Option<(usize, TokenKind)> {
         }
         // Only a trailing zero-width joiner joins the next emoji.
         let Some(next) = joined else { return Some((end, TokenKind::EMOJI)) };
-        match look(text, next) {
+        match class_at(text, next) {
             Some((Class::Pictographic | Class::SkinTone | Class::PictureLetter, _)) => end = next,
             _ => return Some((end, TokenKind::EMOJI)),
         }
@@ -271,7 +271,7 @@ fn run(text: &str, at: usize) -> Option<(usize, TokenKind)> {
     let (mut letters, mut digits, mut katakana, mut hangul, mut joiners) = (false, false, false, false, false);
     let mut previous = Class::Other;
     let (mut position, mut end) = (at, None);
-    while let Some((class, after)) = look_with_marks(text, position) {
+    while let Some((class, after)) = class_with_marks_at(text, position) {
         let goes_on = match class {
             Class::ALetter | Class::PictureLetter | Class::Hebrew | Class::Hangul => {
                 if previous == Class::Katakana {
@@ -304,7 +304,7 @@ fn run(text: &str, at: usize) -> Option<(usize, TokenKind)> {
                 true
             }
             Class::MidLetter | Class::MidNumLet | Class::SingleQuote | Class::MidNum | Class::DoubleQuote => {
-                let next = look_with_marks(text, after);
+                let next = class_with_marks_at(text, after);
                 let (next_class, next_end) = next.unwrap_or((Class::Other, after));
                 let is_letter = |class| matches!(class, Class::ALetter | Class::PictureLetter | Class::Hebrew | Class::Hangul);
                 let joins_letters = class != Class::MidNum && class != Class::DoubleQuote && is_letter(previous) && is_letter(next_class);
@@ -363,15 +363,15 @@ mod tests {
     }
 
     #[test]
-    fn a_dot_between_katakana_is_no_word() {
+    fn a_dot_between_katakana_is_not_a_token() {
         assert_eq!(words("アス・サムー"), [("アス", "<KATAKANA>"), ("サムー", "<KATAKANA>")]);
     }
 
     proptest::proptest! {
         #[test]
-        fn the_short_way_through_ascii_ends_where_the_rules_end(text in "[a-cA-C0-2_.,:;' \"\\-\r\n@é\u{301}]{0,40}") {
+        fn the_ascii_fast_path_agrees_with_the_full_rules(text in "[a-cA-C0-2_.,:;' \"\\-\r\n@é\u{301}]{0,40}") {
             for (start, _) in text.char_indices() {
-                let (class, after) = look(&text, start).unwrap();
+                let (class, after) = class_at(&text, start).unwrap();
                 if let Some(short) = ascii_word(text.as_bytes(), start) {
                     proptest::prop_assert_eq!(Some(short), word_at(&text, start, class, after));
                 }

@@ -53,8 +53,8 @@ static WORDS: LazyLock<Vec<Box<str>>> = LazyLock::new(|| {
     words.into_iter().map(String::into_boxed_str).collect()
 });
 
-/// Returns the ends of the dictionary words that `text` starts with, and the length of its longest prefix of any word.
-fn known(text: &str) -> (Vec<usize>, usize) {
+/// Returns the ends of the dictionary words that `text` starts with, and the length of the longest prefix that it shares with any word.
+fn dictionary_matches(text: &str) -> (Vec<usize>, usize) {
     let (mut words, mut ends, mut reached) = (WORDS.as_slice(), Vec::new(), 0);
     for (at, letter) in text.char_indices() {
         let letter_of = |word: &str| word.get(at..).and_then(|rest| rest.chars().next());
@@ -102,7 +102,7 @@ fn ends_of_words(run: &str) -> Vec<usize> {
             continue;
         }
         ways.insert(at, way);
-        let (ends, reached) = known(run.get(at..).unwrap_or_default());
+        let (ends, reached) = dictionary_matches(run.get(at..).unwrap_or_default());
         if ends.last().is_some_and(|end| at + end == run.len()) {
             break at;
         }
@@ -139,7 +139,7 @@ impl Tokenizer for Thai {
     }
 }
 
-/// The length of the part that `text` begins with.
+/// Returns the length of the first buffer-sized part of `text`.
 fn part_length(text: &str) -> usize {
     let Some(length) = unit_boundary(text, PART_UNITS) else { return text.len() };
     let line_end = ['\r', '\n', '\u{85}', '\u{2028}', '\u{2029}'];
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_line_is_cut_where_lucene_has_read_enough() {
+    fn a_long_line_is_split_at_lucenes_buffer_size() {
         let lengths = |text: String| words(&text).iter().map(String::len).collect::<Vec<_>>();
         assert_eq!(lengths("a".repeat(1_500)), [1_024, 476]);
         assert_eq!(lengths(format!("ab\n{}", "a".repeat(1_500))), [2, 1_024, 476]);
@@ -224,7 +224,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_word_is_a_piece_of_the_text(text in any::<String>(), thai in "[\u{E01}-\u{E5B} ]{0,60}") {
+        fn every_token_is_a_substring_of_the_text(text in any::<String>(), thai in "[\u{E01}-\u{E5B} ]{0,60}") {
             words(&text);
             let found: String = words(&thai).concat();
             assert!(found.len() <= thai.len());

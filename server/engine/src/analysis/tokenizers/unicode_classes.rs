@@ -92,7 +92,7 @@ const ROW: usize = 128;
 /// How many rows there are for all of Unicode.
 const ROWS: usize = 0x11_0000 / ROW;
 
-/// The class of every character: rows that are equal are kept once.
+/// The class of every character. Identical rows are stored once.
 struct Table {
     row_of: Vec<u16>,
     rows: Vec<[Class; ROW]>,
@@ -123,8 +123,7 @@ const PROPERTIES: &[(&str, Class)] = &[
     (r"[\x{E0020}-\x{E007F}]", Class::Tag),
 ];
 
-/// Scripts that put no blanks between words: `Complex_Context` of the line-breaking property, which the properties above
-/// leave out.
+/// Scripts without spaces between words: `Complex_Context` of the line-breaking property, which the properties above do not cover.
 const COMPLEX: &[(u32, u32)] = &[
     (0x0E01, 0x0E3A),
     (0x0E40, 0x0E4E),

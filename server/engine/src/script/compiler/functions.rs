@@ -27,7 +27,7 @@ pub(super) struct Local<'s> {
 pub(super) struct Frame<'s> {
     /// The variables in scope.
     pub(super) locals: Vec<Local<'s>>,
-    /// Each with its slot in the enclosing frame.
+    /// The captured variables, each with its slot in the enclosing frame.
     pub(super) captures: Vec<(Local<'s>, usize)>,
     pub(super) returns: Type,
     pub(super) open_loops: usize,
@@ -39,7 +39,7 @@ impl<'s> Frame<'s> {
         Frame { locals: Vec::new(), captures: Vec::new(), returns, open_loops: 0, size: 0 }
     }
 
-    /// Finds a variable, capturing it from the frames around if necessary.
+    /// Finds a variable, capturing it from the enclosing frames if necessary.
     pub(super) fn find(&mut self, name: &str, outer: &mut [Frame<'s>]) -> Option<Local<'s>> {
         let own = self.locals.iter().chain(self.captures.iter().map(|(local, _)| local)).find(|local| local.name == name).copied();
         own.or_else(|| {

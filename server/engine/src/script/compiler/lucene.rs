@@ -29,7 +29,7 @@ impl<'s> Compiler<'s> {
         self.node(node, Type::DOUBLE, self.mark)
     }
 
-    /// Makes a double of a number, a boolean or a date.
+    /// Converts a number, a boolean or a date to a double.
     fn converted(&mut self, node: Node) -> Flow<Expression> {
         let value = self.node(node, Type::Def, self.mark)?;
         self.double(Node::AsDouble(value.into()))

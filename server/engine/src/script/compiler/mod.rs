@@ -1,6 +1,6 @@
 //! Compiles in one pass: the parser resolves names and checks types as it goes.
 //!
-//! Most library methods have the static result type `def`, so some type errors that OpenSearch finds when it compiles show at run time.
+//! Most library methods have the static result type `def`, so some type errors that OpenSearch reports at compile time occur at run time.
 
 mod access;
 mod calls;
@@ -22,7 +22,7 @@ use super::value::{Type, Value};
 use functions::{Frame, Signature};
 use lexer::{Token, TokenKind};
 
-/// A bound of the compiler's own, for when `script.max_size_in_bytes` is raised.
+/// A hard limit, which applies even if `script.max_size_in_bytes` is raised.
 const SOURCE_BYTES_MAX: usize = 1 << 20;
 /// The depth of the parser's recursion.
 const NESTING_MAX: usize = 300;
@@ -80,14 +80,14 @@ struct Compiler<'s> {
     outer_frames: Vec<Frame<'s>>,
     /// False in the script's own functions, which see only their arguments.
     sees_context: bool,
-    /// The last access or call. OpenSearch reports a runtime error there, even if a later operator fails.
+    /// The offset of the last access or call. OpenSearch reports a runtime error there, even if a later operator fails.
     mark: usize,
     nesting: usize,
     /// An upper bound of the height of what the current [`Compiler::nested`] has parsed.
     height: usize,
 }
 
-/// Returns a count, and raises it.
+/// Increments a counter and returns its previous value.
 fn allot(count: &mut usize) -> usize {
     std::mem::replace(count, *count + 1)
 }
@@ -97,12 +97,12 @@ impl<'s> Compiler<'s> {
         self.tokens[(self.next + ahead).min(self.tokens.len() - 1)]
     }
 
-    /// An index opens only if its token filters compile, so they are not refused for what an earlier release accepted.
+    /// Token filter scripts that an earlier release accepted must still compile, or their index could not be opened.
     fn is_token_filter(&self) -> bool {
         self.context.name == "analysis"
     }
 
-    /// The steps for running the source from a token up to here. The length counts too, because names are hashed and compared.
+    /// Returns the cost in steps of the source from `first_token` to here. Its length counts too, because names are hashed and compared.
     fn cost_since(&self, first_token: usize) -> usize {
         let characters = self.tokens.get(first_token).map_or(0, |first| self.peek(0).at - first.at);
         self.next - first_token + characters / 64
@@ -178,7 +178,7 @@ impl<'s> Compiler<'s> {
         self.numbered(Node::Constant(value), kind, start)
     }
 
-    /// The class or primitive named `ahead` tokens on, with the number of its tokens.
+    /// Returns the class or primitive type whose name starts `ahead` tokens from here, and the number of tokens in the name.
     fn class_at(&self, ahead: usize) -> Option<(Type, usize)> {
         let first = Some(self.peek(ahead)).filter(|token| token.kind == TokenKind::Name)?;
         let (mut name, mut found) = (first.text.to_owned(), Type::named(first.text).map(|class| (class, 1)));

@@ -8,7 +8,7 @@ use crate::script::library::{self, Pattern};
 use crate::script::program::{Expression, Node};
 use crate::script::value::{ListKind, Object, Type, Value};
 
-/// The regular expressions of one script. Each may take megabytes.
+/// The maximum number of regular expressions in one script. Each may take megabytes.
 const PATTERNS_MAX: usize = 100;
 const TOKEN_FILTER_PATTERNS_MAX: usize = 500;
 const DIMENSIONS_MAX: usize = 255;

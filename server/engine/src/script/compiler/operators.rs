@@ -219,7 +219,7 @@ impl Compiler<'_> {
         match (&value.node, target) {
             _ if value.kind == target || (target == Type::Def && cast == Cast::Implicit && value.kind != Type::Void) => return Ok(value),
             (Node::Constant(Value::Null), Type::Primitive(_)) => refuse!(start, "Cannot cast null to a primitive type [{target}]."),
-            // An `int` constant narrows by itself if it fits.
+            // An `int` constant is narrowed implicitly if it fits.
             (Node::Constant(number @ Value::Int(_)), Type::Primitive(narrow))
                 if number.to_primitive(narrow, Cast::Explicit).is_ok_and(|narrowed| narrowed.as_i64() == number.as_i64()) =>
             {

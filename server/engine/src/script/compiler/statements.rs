@@ -42,9 +42,9 @@ impl Compiler<'_> {
     fn statement(&mut self) -> Flow<Statement> {
         let statement = match self.peek(0).text {
             "if" => return self.branches(),
-            "while" | "for" => return self.repetition(),
-            "try" => return self.attempt(),
-            "do" => self.repetition()?,
+            "while" | "for" => return self.loop_statement(),
+            "try" => return self.try_statement(),
+            "do" => self.loop_statement()?,
             "return" | "throw" | "break" | "continue" => self.jump()?,
             _ => self.simple_statement()?,
         };
@@ -118,7 +118,7 @@ impl Compiler<'_> {
         Ok(Statement::If(branches, self.block()?))
     }
 
-    fn repetition(&mut self) -> Flow<Statement> {
+    fn loop_statement(&mut self) -> Flow<Statement> {
         let (at, first_token, scope) = (self.begin_statement(), self.next, self.frame.locals.len());
         let mut statements = Vec::new();
         let head = match self.advance().text {
@@ -159,7 +159,7 @@ impl Compiler<'_> {
         Ok(kind)
     }
 
-    fn attempt(&mut self) -> Flow<Statement> {
+    fn try_statement(&mut self) -> Flow<Statement> {
         self.begin_statement();
         self.advance();
         let (body, mut catches) = (self.block()?, Vec::new());

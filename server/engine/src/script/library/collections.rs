@@ -13,7 +13,7 @@ pub(super) const MEMBERS: Members = &[
     (COLLECTION | MAP, "isEmpty/0", |call| Ok((call.this.length() == 0).into())),
     (DOC_VALUES, "getValue/0", |call| call.this.row()?.get(0)),
     (COLLECTION, "contains/1", |call| Ok(call.this.contains(&call.args[0])?.into())),
-    (COLLECTION, "containsAll/1", |call| Ok((shared(call.this, &call.args[0])? == call.args[0].length()).into())),
+    (COLLECTION, "containsAll/1", |call| Ok((count_contained(call.this, &call.args[0])? == call.args[0].length()).into())),
     (COLLECTION, "add/1", |call| Ok(add(call.this, call.arg(0))?.into())),
     (COLLECTION, "addAll/1", |call| add_all(call.this, call.args[0].elements()?)),
     (COLLECTION, "clear/0", |call| void(remove_if(call.this, &mut |_| Ok(true)))),
@@ -45,7 +45,7 @@ pub(super) const MEMBERS: Members = &[
         let items = call.this.row()?.read()[positions].to_vec();
         ListKind::List.of(items)
     }),
-    // The compiler makes one call of the two, as `subList` alone gives a copy.
+    // The compiler fuses the two calls, because `subList` alone returns a copy.
     (ANY_LIST, "subList().clear/2", |call| {
         let mut items = call.this.elements()?;
         items.drain(range(call)?);
@@ -72,8 +72,8 @@ pub(super) const STATICS: Statics = &[
     ("Collections", "emptyList/0 singletonList/1", |call| ListKind::List.of(call.args.to_vec())),
     ("Collections", "emptySet/0 singleton/1", |call| Map::set_of(Order::Hash, call.args.to_vec())),
     ("Collections", "addAll/2", |call| add_all(&call.args[0], call.args[1].elements()?)),
-    ("Collections", "disjoint/2", |call| Ok((shared(&call.args[0], &call.args[1])? == 0).into())),
-    ("Collections", "frequency/2", |call| Ok(Value::size(shared(&ListKind::List.of(vec![call.arg(1)])?, &call.args[0])?))),
+    ("Collections", "disjoint/2", |call| Ok((count_contained(&call.args[0], &call.args[1])? == 0).into())),
+    ("Collections", "frequency/2", |call| Ok(Value::size(count_contained(&ListKind::List.of(vec![call.arg(1)])?, &call.args[0])?))),
     ("Collections", "reverse/1", |call| void(list(call)?.row()?.replace(reversed(list(call)?)?))),
     ("Collections", "sort/1 sort/2", |call| {
         let (list, comparator) = (list(call)?, call.arg(1));
@@ -124,7 +124,7 @@ pub(super) fn end(method: &str, mut items: Vec<Value>) -> Flow<Value> {
 }
 
 /// How many of `items` the collection contains.
-fn shared(collection: &Value, items: &Value) -> Flow<usize> {
+fn count_contained(collection: &Value, items: &Value) -> Flow<usize> {
     items.elements()?.iter().map(|item| collection.contains(item).map(usize::from)).sum()
 }
 

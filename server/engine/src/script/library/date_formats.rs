@@ -15,7 +15,7 @@ const PATTERN_BYTES_MAX: usize = 1_000;
 const ISO_NAMES: &str = "ISO_INSTANT ISO_DATE_TIME ISO_ZONED_DATE_TIME ISO_OFFSET_DATE_TIME ISO_LOCAL_DATE_TIME ISO_DATE ISO_OFFSET_DATE \
     ISO_LOCAL_DATE ISO_TIME ISO_OFFSET_TIME ISO_LOCAL_TIME";
 
-/// The patterns of date fields know only short names. A full name is the short one followed by a mark, which is then replaced.
+/// Date field patterns support only short day and month names. A full name is printed as the short one plus a marker, then substituted.
 const FULL_NAMES: [(&str, char, &str); 2] = [
     ("EEEE", '\u{1}', "Monday Tuesday Wednesday Thursday Friday Saturday Sunday"),
     ("MMMM", '\u{2}', "January February March April May June July August September October November December"),
@@ -75,7 +75,7 @@ pub struct Formatter {
 enum Layout {
     /// One of [`ISO_NAMES`].
     Iso(&'static str),
-    /// With the words to replace in what the pattern prints, and their replacements.
+    /// A pattern, with the substitutions to apply to its output.
     Pattern(Arc<DateFormat>, Arc<[(String, &'static str)]>),
 }
 

@@ -1,4 +1,4 @@
-//! Making dates and zones, converting them, and their fields.
+//! Creates and converts dates and time zones, and reads their fields.
 
 use super::enums::{self, DAY_OF_WEEK, MONTH};
 use super::{Call, Formatter, Members, Statics};
@@ -123,7 +123,7 @@ fn narrow<T: TryFrom<i32>>(number: i32) -> Flow<T> {
     T::try_from(number).map_err(|_| fault!(DateTime, "Invalid value for a field of a date: {number}"))
 }
 
-/// A local time of fields from the year to the nanosecond, of which the first `skipped` are not given.
+/// Builds a local time from its fields, year to nanosecond. The first `skipped` fields are not given and take their defaults.
 fn civil(skipped: usize, given: &[Value]) -> Flow<DateTime> {
     let mut fields = [1970, 1, 1, 0, 0, 0, 0];
     for (field, value) in fields.iter_mut().skip(skipped).zip(given) {

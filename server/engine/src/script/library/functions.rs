@@ -25,7 +25,7 @@ pub(super) const STATICS: Statics = &[
     ("Function", "identity/0", MAKE),
 ];
 
-/// Calls the function that the method `name` made of `parts`.
+/// Calls the function that the method `name` created from `parts`.
 pub(in crate::script) fn apply(machine: &mut Machine<'_>, name: &str, parts: &[Value], arguments: &[Value]) -> Flow<Value> {
     let (a, b) = match (name, arguments) {
         ("identity", [value]) => return Ok(value.clone()),
@@ -64,7 +64,7 @@ pub(super) fn sort(machine: &mut Machine<'_>, collection: &Value, comparator: &V
     Ok(order.into_iter().map(|index| items[index].clone()).collect())
 }
 
-/// The first greatest item if the method's name starts with `max`, or else the first least.
+/// Returns the maximum if the method's name starts with `max`, otherwise the minimum. The first of equal items wins.
 pub(super) fn extreme(machine: &mut Machine<'_>, method: &str, items: Vec<Value>, comparator: &Value) -> Flow<Option<Value>> {
     let (mut items, wanted) = (items.into_iter(), if method.starts_with("max") { 1 } else { -1 });
     let Some(first) = items.next() else { return Ok(None) };

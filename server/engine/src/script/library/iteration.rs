@@ -58,7 +58,7 @@ fn items(this: &Value) -> Flow<Vec<Value>> {
     if let Value::Map(map) = this { maps::view(map, ListKind::Entries)?.elements() } else { this.held_elements() }
 }
 
-/// A list of items, or a map of entries.
+/// Collects `items` into a map if `this` is a map, otherwise into a list.
 fn like(this: &Value, items: Vec<Value>) -> Flow<Value> {
     if !this.is_map() {
         return ListKind::List.of(items);

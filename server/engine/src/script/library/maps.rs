@@ -79,7 +79,7 @@ pub(super) fn view(map: &Arc<Map>, kind: ListKind) -> Flow<Value> {
     kind.view(items.collect::<Flow<_>>()?, Arc::downgrade(map))
 }
 
-/// Passes the removal of an item from a view on to its map.
+/// Propagates the removal of an item from a view to its map.
 pub(super) fn remove_from_origin(view: &List, item: &Value) -> Flow<()> {
     let Some(map) = view.origin.upgrade() else { return Ok(()) };
     let key = match view.kind {

@@ -1,6 +1,6 @@
 //! The classes that scripts can use: a catalogue of methods, looked up when a script is compiled.
 //!
-//! A row lists signatures as `name/arity`. Methods that share a row tell themselves apart by [`Call::name`].
+//! A row lists signatures as `name/arity`. Methods that share a row are distinguished by [`Call::name`].
 
 mod collections;
 mod collectors;
@@ -174,7 +174,7 @@ pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
     numbers::constant(class, name).or_else(|| enums::constant(class, name)).or_else(|| dates::constant(class, name))
 }
 
-/// Arguments that a runner has parsed, as they rarely change between documents.
+/// A runner's cache of parsed arguments, which rarely change between documents.
 #[derive(Debug, Default)]
 pub(super) struct Memos {
     pub(super) vector: vectors::QueryVector,
@@ -183,7 +183,7 @@ pub(super) struct Memos {
     formats: Vec<(Value, &'static str, Value)>,
 }
 
-/// The entries of each list in [`Memos`].
+/// The maximum length of each list in [`Memos`].
 const MEMOS_MAX: usize = 16;
 
 /// A call of a method. `args` has one of the lengths that the method's row lists.

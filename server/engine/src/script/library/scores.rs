@@ -69,7 +69,7 @@ fn distance_to(call: &mut Call<'_, '_>) -> Flow<Value> {
     Ok(measure(point(call.this)?, other).into())
 }
 
-/// The string arguments of a geo or date decay function, and what they mean in meters or milliseconds.
+/// The string arguments of a geo or date decay function, and their parsed values in meters or milliseconds.
 #[derive(Debug)]
 pub(super) struct Decay {
     arguments: Vec<Value>,

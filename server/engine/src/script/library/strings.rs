@@ -175,7 +175,7 @@ fn units(call: &Call<'_, '_>, kind: ListKind, value: fn(u16) -> Value) -> Flow<V
     kind.of(text.encode_utf16().map(value).collect())
 }
 
-/// Replaces a range of a builder by text that has been charged.
+/// Replaces a range of a builder. The new text must already be charged to the budget.
 fn splice(this: &Value, start: i32, end: i32, new: &str) -> Flow<Value> {
     let mut text = builder(this)?.lock();
     let range = byte_range(&text, start, end.min(length(&text)? as i32))?;

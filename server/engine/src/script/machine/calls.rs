@@ -57,7 +57,7 @@ impl Machine<'_> {
         }
     }
 
-    /// The machine lives on the stack of its run, so its distance from a local variable is the stack in use.
+    /// The machine lives on the stack, so its distance from a local variable measures the stack usage of the run.
     fn check_stack(&self) -> Flow<()> {
         let here = 0_u8;
         if (&raw const here).addr().abs_diff(std::ptr::from_ref(self).addr()) > STACK_BYTES_MAX || self.state.stack.len() > SLOTS_MAX {

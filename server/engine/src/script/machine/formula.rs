@@ -1,4 +1,4 @@
-//! The fast path for expressions on numbers, which is what sorts and scores mostly are.
+//! The fast path for numeric expressions, such as most sort and score scripts.
 //!
 //! A [`Number`] is returned in two registers and has nothing to drop. A formula has no effects, so on anything unusual (a string, a
 //! missing value, a division by zero) the attempt is abandoned for good, and the general interpreter computes the result or the error.
@@ -83,7 +83,7 @@ impl Number {
     }
 }
 
-/// Computes one kind of node. A pointer in each node is quicker than one large `match`: the functions are small, and so are their frames.
+/// Computes one kind of node. A function pointer per node is faster than one large `match`, because each function has a small stack frame.
 pub(in crate::script) type Compute = fn(&mut Machine<'_>, &Expression) -> Option<Number>;
 
 /// A [`Compute`] for the nodes that match a pattern.
@@ -171,7 +171,7 @@ impl Machine<'_> {
         if let [Statement::Return(value)] = self.program.main.body.as_slice() { self.try_formula(value) } else { None }
     }
 
-    /// Runs an assignment of a formula to a variable, or has no effect.
+    /// Tries to assign a formula to a variable. Has no effect if the fast path does not apply.
     pub(super) fn try_assignment(&mut self, expression: &Expression) -> Option<()> {
         let Node::Assign(assignment) = &expression.node else { return None };
         let Place::Local(slot) = assignment.place else { return None };
@@ -206,7 +206,7 @@ impl Machine<'_> {
         let slot = self.slot(field).ok()?;
         let value = self.document.value(slot, 0);
         let number = Number::of(value.as_ref()?)?;
-        // A number owns nothing, so this only saves the call of the destructor.
+        // A number owns no memory, so this only saves the destructor call.
         std::mem::forget(value);
         Some(number)
     }

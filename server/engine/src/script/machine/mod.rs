@@ -25,7 +25,7 @@ pub(super) struct State {
     /// The slot of each `doc[name]` whose name is a constant or a parameter, with the version of `params`.
     field_sites: Vec<(usize, usize)>,
     field_slots: HashMap<String, usize, foldhash::fast::RandomState>,
-    /// The formulas that have met something other than a number.
+    /// Marks the formulas that have encountered a non-numeric value.
     failed_formulas: Vec<bool>,
     /// The frames of the running functions.
     stack: Vec<Value>,
@@ -65,7 +65,7 @@ pub(super) struct Machine<'r> {
     pub(super) document: &'r mut dyn Document,
     /// Where the current frame starts.
     base: usize,
-    /// The rounds of all loops in the current call.
+    /// The total number of loop iterations in the current call.
     rounds: usize,
 }
 
@@ -113,7 +113,7 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// The less common nodes. They are apart so that `evaluate` has a small frame.
+    /// Evaluates the less common nodes. This is a separate function to keep the stack frame of `evaluate` small.
     #[inline(never)]
     fn operate(&mut self, expression: &Expression) -> Flow<Value> {
         match &expression.node {

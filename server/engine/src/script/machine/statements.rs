@@ -6,7 +6,7 @@ use crate::script::fault::{Fault, Flow, fault, throw};
 use crate::script::program::{Catch, Expression, Function, Loop, LoopKind, Statement};
 use crate::script::value::{Cast, ListKind, Object, Type, Value, family};
 
-/// The rounds of all loops in one call of a function, as in OpenSearch.
+/// The maximum number of loop iterations in one function call, as in OpenSearch.
 const ROUNDS_MAX: usize = 1_000_000;
 
 /// How a statement ends.
@@ -107,7 +107,7 @@ impl Machine<'_> {
         };
         let length = row.length();
         for index in 0.. {
-            // As in Java, a change goes unnoticed if it makes the list end here.
+            // As in Java, a concurrent modification is not detected if the list now ends at this index.
             if index == row.length() {
                 break;
             }

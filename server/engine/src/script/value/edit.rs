@@ -1,4 +1,4 @@
-//! Changes of maps and lists from outside a script. An ingest pipeline keeps its document as a value, so that scripts need no conversion.
+//! Modifies maps and lists from outside a script. An ingest pipeline keeps its document as a value, so that scripts need no conversion.
 
 use super::{Key, ListKind, Map, Order, Value, family, sorted};
 use crate::script::budget::{self, Budget};
@@ -14,7 +14,7 @@ impl Value {
     /// Sets an entry of a map.
     ///
     /// # Errors
-    /// This is no map, or the value would be nested too deeply or in itself.
+    /// This is not a map, or the value would be nested too deeply or contain itself.
     pub fn set_entry(&self, key: &str, value: Value) -> Result<()> {
         let _budget = Budget::open();
         self.map()?.insert(&Key::named(key), value)?;
@@ -40,7 +40,7 @@ impl Value {
     /// Replaces an element of a list.
     ///
     /// # Errors
-    /// There is no such element, or the value would be nested too deeply or in itself.
+    /// There is no such element, or the value would be nested too deeply or contain itself.
     pub fn set_item(&self, position: usize, value: Value) -> Result<()> {
         let _budget = Budget::open();
         self.row()?.set(i32::try_from(position).unwrap_or(i32::MAX), value)?;
@@ -56,7 +56,7 @@ impl Value {
     /// Adds an element to a list.
     ///
     /// # Errors
-    /// This is no list, or the value would be nested too deeply or in itself.
+    /// This is not a list, or the value would be nested too deeply or contain itself.
     pub fn push_item(&self, value: Value) -> Result<()> {
         let _budget = Budget::open();
         Ok(self.row()?.push(value)?)
@@ -88,7 +88,7 @@ impl Value {
         Ok(self.copy_in(Order::Insertion)?)
     }
 
-    /// As [`Value::to_text`], with the entries of maps in the order of a `HashMap`, as OpenSearch holds a document.
+    /// As [`Value::to_text`], but prints map entries in `HashMap` order, because OpenSearch keeps a document in a `HashMap`.
     ///
     /// # Errors
     /// The text is larger than a script may allocate.

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use tandem_common::Result;
 use tandem_common::json::{Node, NodeValue, is_whole};
 
-/// The depth of a converted value. It leaves room for `ctx` and the like, so that nothing needs to be pushed down.
+/// The initial depth of a converted value. It leaves room for wrappers such as `ctx`, so that inserting it needs no depth update.
 const ROOT_DEPTH: usize = 4;
 
 impl Value {
@@ -25,7 +25,7 @@ impl Value {
         of_json(json, Order::Hash, ROOT_DEPTH)
     }
 
-    /// Converts JSON. Objects keep their key order, and integers all their digits.
+    /// Converts JSON. Objects keep their key order, and integers keep all their digits.
     pub fn from_node(node: &Node<'_>) -> Value {
         of_node(node, ROOT_DEPTH)
     }

@@ -1,4 +1,4 @@
-//! Values in a row. Every object that holds values and is not a map is one, so that `nesting` sees them all.
+//! Sequences of values. Every container other than a map is stored as one, so that the checks in `nesting` cover them all.
 
 use super::nesting::Depth;
 use super::{Cast, Map, Primitive, Value};
@@ -8,14 +8,14 @@ use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Weak};
 
-/// What a [`List`] is to a script.
+/// The Java type that a [`List`] represents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ListKind {
     List,
     /// `doc['field']`, which is read-only.
     DocValues,
     Array(Option<Primitive>),
-    /// `keySet()`, `values()` and `entrySet()` are copies that pass removals on to their map.
+    /// `keySet()`, `values()` and `entrySet()` are copies that propagate removals to their map.
     Keys,
     Values,
     Entries,
@@ -35,7 +35,7 @@ pub(crate) enum ListKind {
     Reference(usize),
     /// A comparator or function of the library, with the arguments of the method that made it.
     Function(&'static str),
-    /// The same for a collector.
+    /// A collector of the library, with the arguments of the method that made it.
     Collector(&'static str),
 }
 
@@ -45,7 +45,7 @@ impl ListKind {
         self.view(items, Weak::new())
     }
 
-    /// Makes a value whose changes go to a map.
+    /// Creates a view whose changes propagate to a map.
     pub(crate) fn view(self, items: Vec<Value>, origin: Weak<Map>) -> Flow<Value> {
         budget::values(items.capacity() + 4)?;
         let depth = Depth::new(0);
@@ -54,7 +54,7 @@ impl ListKind {
     }
 }
 
-/// Values in a row.
+/// A sequence of values.
 #[derive(Debug)]
 pub struct List {
     pub(crate) kind: ListKind,
@@ -140,7 +140,7 @@ impl List {
         Ok(items.remove(position))
     }
 
-    /// Replaces the elements by at most as many others.
+    /// Replaces the elements. There must be no more new elements than old ones.
     pub(crate) fn replace(&self, values: Vec<Value>) -> Flow<()> {
         values.iter().try_for_each(|value| self.depth.adopt(value))?;
         *self.write()? = values;

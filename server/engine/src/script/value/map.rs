@@ -44,7 +44,7 @@ impl Key {
 
 impl Hash for Key {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        // Java's hashes of strings collide at will.
+        // Collisions of Java's string hash are easy to construct, so hash the text itself.
         match &self.value {
             Value::Text(text) => text.hash(state),
             _ => self.hash.hash(state),
@@ -54,7 +54,7 @@ impl Hash for Key {
 
 impl PartialEq for Key {
     fn eq(&self, other: &Key) -> bool {
-        // A spent budget fails the script at its next step.
+        // If the budget is exhausted here, the script fails at its next step.
         self.hash == other.hash && self.value.equals(&other.value).unwrap_or(false)
     }
 }

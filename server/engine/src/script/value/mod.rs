@@ -248,7 +248,7 @@ impl Value {
         if let Value::List(list) = self { Ok(list) } else { Err(self.is_no("java.util.List")) }
     }
 
-    /// A copy of the elements, which stays as it is while script code runs.
+    /// Returns a snapshot of the elements, which script code cannot change.
     pub(super) fn elements(&self) -> Flow<Vec<Value>> {
         match self {
             Value::List(list) => budget::steps(list.len()).map(|()| list.read().clone()),
@@ -257,7 +257,8 @@ impl Value {
         }
     }
 
-    /// Like [`Value::elements`], for a copy that is held while script code runs: recursion could pile such copies up.
+    /// Like [`Value::elements`], but charged to the budget. Use it if script code runs while the copy is held: recursion could pile up
+    /// copies.
     pub(super) fn held_elements(&self) -> Flow<Vec<Value>> {
         budget::values(self.length())?;
         self.elements()

@@ -1,7 +1,7 @@
-//! Guards changes of containers: it keeps them free of cycles, bounds their nesting, and protects a document from its conditions.
+//! Checks changes to containers: prevents cycles, bounds the nesting depth, and keeps a document read-only while a condition runs on it.
 //!
-//! Every container has a depth, which is greater than that of each container that holds it. An insertion pushes the depths below it down
-//! as far as necessary, usually not at all. A cycle shows as the holder itself being pushed.
+//! Every container has a depth, which is greater than that of each container that holds it. An insertion increases the depths of the
+//! inserted value and its descendants where necessary, which is rare. If this reaches the holder itself, there is a cycle.
 
 use super::Value;
 use crate::script::budget;
@@ -9,14 +9,14 @@ use crate::script::fault::{Flow, throw};
 use std::cell::Cell;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
-/// The deepest document, and a few levels around it.
+/// The maximum depth of a document, plus a few levels for wrappers.
 const DEPTH_MAX: usize = tandem_common::json::DEPTH_MAX + 24;
 
 thread_local! {
     static IS_READ_ONLY: Cell<bool> = const { Cell::new(false) };
 }
 
-/// While it lives, this thread can change only the containers that it has made since.
+/// While this guard lives, the thread can modify only containers created after it.
 pub(crate) struct ReadOnly(bool);
 
 impl ReadOnly {
@@ -74,7 +74,7 @@ impl Depth {
             Value::Map(map) | Value::Set(map) => map.visit(&mut |child| self.push_down(child, depth + 1))?,
             _ => value.row()?.read().iter().try_for_each(|child| self.push_down(child, depth + 1))?,
         }
-        // Last, so that the rule also holds after a failure.
+        // Update the depth last, so that the invariant also holds after a failure.
         own.0.store(depth, Relaxed);
         Ok(())
     }

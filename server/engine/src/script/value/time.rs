@@ -12,7 +12,7 @@ const DAY_SECONDS: i64 = 86_400;
 const OFFSET_MINUTES_MAX: i16 = 18 * 60;
 const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
 
-/// The regions by name, with their rules once they are used.
+/// The region time zones by name. Their rules are loaded on first use.
 static REGIONS: LazyLock<Vec<(String, OnceLock<TimeZone>)>> = LazyLock::new(|| {
     let mut names: Vec<String> = jiff::tz::db().available().map(|name| name.as_str().to_owned()).collect();
     names.sort();
@@ -97,7 +97,7 @@ impl From<jiff::Error> for Box<Fault> {
 }
 
 impl Time {
-    /// Drops what the kind does not have.
+    /// Creates a time, dropping the components that `kind` does not have.
     pub(crate) fn new(kind: TimeKind, seconds: i64, nanos: i32) -> Time {
         let (seconds, nanos) = match kind {
             TimeKind::LocalDate => (seconds.saturating_sub(seconds.rem_euclid(DAY_SECONDS)), 0),

@@ -1,4 +1,4 @@
-//! Values on their way between nodes. JSON would lose the types of numbers and keys.
+//! Serializes values for transport between nodes. JSON would lose the types of numbers and keys.
 
 use super::{ListKind, Map, Object, Order, Primitive, Time, TimeKind, Value, Zone, family};
 use crate::script::budget::Budget;
