@@ -7,7 +7,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// In the first `DIRECT_OWNING` owning buckets, this many keys from `base` up are looked up in an array, without hashing.
+/// The size of the key range, starting at `base`, that is looked up in an array without hashing. This applies only to the first
+/// `DIRECT_OWNING` owning buckets.
 const DIRECT_KEYS: u64 = 1 << 16;
 const DIRECT_OWNING: u32 = 64;
 /// Estimated memory per bucket: its key, its count, and its entry in a hash table that has just grown.

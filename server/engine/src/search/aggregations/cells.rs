@@ -16,14 +16,14 @@ const LETTERS: [char; 32] = [
 /// A grid with its precision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cells {
-    /// Geohashes of so many characters.
+    /// Geohashes of this length.
     Geohash(u32),
     /// Map tiles of this zoom level.
     Tiles(u32),
 }
 
 impl Cells {
-    /// Reads the `precision` of geohashes: a number of characters, or a distance that the cells shall not exceed.
+    /// Parses the `precision` of geohashes: a number of characters, or a maximum cell size as a distance.
     ///
     /// # Errors
     /// The value is neither, or is more than 12 characters.
@@ -57,7 +57,7 @@ impl Cells {
         }
     }
 
-    /// The cell of a point, as the number that OpenSearch breaks ties by.
+    /// Returns the cell of a point, encoded as the number that OpenSearch uses to break ties.
     pub(super) fn of(self, place: GeoPoint) -> u64 {
         match self {
             Cells::Geohash(letters) => {
@@ -110,7 +110,7 @@ fn whole(node: &Node<'_>) -> Result<Option<i64>> {
     }
 }
 
-/// Spreads 32 bits out to every second of 64, for interleaving.
+/// Spreads 32 bits over every second bit of a `u64`, for interleaving.
 fn spread(bits: u64) -> u64 {
     let bits = (bits | bits << 16) & 0x0000_ffff_0000_ffff;
     let bits = (bits | bits << 8) & 0x00ff_00ff_00ff_00ff;
@@ -125,7 +125,7 @@ mod tests {
     use tandem_common::json::parse_tree;
 
     #[test]
-    fn places_are_in_the_cells_that_opensearch_finds_them_in() {
+    fn points_map_to_the_same_cells_as_in_opensearch() {
         for (latitude, longitude, geohash, tile) in [
             (52.374081, 4.912350, "u173z", "8/131/84"),
             (48.861111, 2.336389, "u09tv", "8/129/88"),
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_length_stands_for_the_cells_within_it() {
+    fn a_distance_selects_the_precision_whose_cells_fit_it() {
         for (json, cells) in [
             (r#""1m""#, Some(11)),
             (r#""10m""#, Some(9)),

@@ -1,7 +1,7 @@
 //! One-pass clustering of numbers, for `variable_width_histogram`.
 //!
-//! The first numbers are buffered, then sorted into clusters of equal size. Each later one joins the cluster with the nearest centroid, or
-//! starts a new one where it is far from all.
+//! The first numbers are buffered, then sorted into clusters of equal size. Each later number joins the cluster with the nearest centroid,
+//! or starts a new cluster if it is far from all centroids.
 
 /// A cluster with its bounds.
 #[derive(Clone, Debug, PartialEq)]
@@ -31,7 +31,7 @@ impl Cluster {
 /// The clusters of one owning bucket.
 #[derive(Debug)]
 pub(super) struct Clusters {
-    /// Sorted by centroid once the buffer is full; before that one for each number.
+    /// Sorted by centroid once the buffer is full. Until then, each number has its own cluster.
     list: Vec<Cluster>,
     is_clustered: bool,
     /// `shard_size`
@@ -45,7 +45,7 @@ impl Clusters {
         Clusters { list: Vec::new(), is_clustered: false, limit, buffer }
     }
 
-    /// Adds a number, and gives back the ordinal to collect its document under. `next` is used if it starts a cluster.
+    /// Adds a number, and returns the ordinal to collect its document under. That is `next` if the number starts a new cluster.
     pub(super) fn add(&mut self, value: f64, next: u32) -> u32 {
         if !self.is_clustered {
             self.list.push(Cluster::new(value, next));
@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn far_numbers_make_groups_of_their_own_and_near_ones_join() {
+    fn outliers_start_new_clusters_and_near_values_join() {
         let mut clusters = Clusters::new(8, 4);
         for (ordinal, value) in (0..).zip([30.0, 10.0, 20.0, 40.0, 11.0, 1_000.0, 999.0]) {
             clusters.add(value, ordinal);
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn many_numbers_begin_in_groups_of_equal_size() {
+    fn initial_clusters_have_equal_size() {
         let mut clusters = Clusters::new(4, 6);
         for (ordinal, value) in (0..).zip([6.0, 5.0, 4.0, 3.0, 2.0, 1.0]) {
             clusters.add(value, ordinal);

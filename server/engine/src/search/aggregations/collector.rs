@@ -50,7 +50,7 @@ impl<'b> Batch<'b> {
         Batch { docs, owning: Owning::One(0), scores: &[], weights: &[] }
     }
 
-    /// Returns the score of the document at index `at`. Below `global` all score 1.
+    /// Returns the score of the document at index `at`. Under `global`, every score is 1.
     pub(super) fn score(&self, at: usize) -> Score {
         self.scores.get(at).copied().unwrap_or(1.0)
     }
@@ -114,7 +114,7 @@ pub(super) fn each_list(docs: Range<DocId>, take: &mut dyn FnMut(&[DocId]) -> Re
     Ok(())
 }
 
-/// As [`each_list`], for all documents of a segment but those that are hidden from the user.
+/// As [`each_list`], for all documents of a segment except those that are hidden from the user.
 pub(super) fn each_list_of(place: SegmentContext<'_>, take: &mut dyn FnMut(&[DocId]) -> Result<()>) -> Result<()> {
     let mut visible = Vec::new();
     each_list(0..place.segment.max_doc(), &mut |docs| {

@@ -11,7 +11,7 @@ use tandem_common::mapping::field_types::{DateFormat, parse_zone, print_ip};
 /// The type and format of values. Shards send it to the coordinating node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::search) enum Format {
-    /// Nothing is known of the values.
+    /// The type is unknown.
     #[default]
     Unmapped,
     /// Strings.
@@ -24,13 +24,13 @@ pub(in crate::search) enum Format {
     Double,
     /// 0 or 1.
     Boolean,
-    /// Addresses.
+    /// IP addresses.
     Ip,
-    /// Numbers with a pattern of Java's.
+    /// Numbers with a Java `DecimalFormat` pattern.
     Decimal {
         /// The pattern.
         pattern: String,
-        /// Whether the values are whole.
+        /// Whether the values are integers.
         is_whole: bool,
     },
     /// Epoch milliseconds.
@@ -40,17 +40,17 @@ pub(in crate::search) enum Format {
         /// The time zone that they are printed in.
         zone: Option<String>,
     },
-    /// One for each value of a key.
+    /// One format for each part of a compound key.
     Several(Vec<Format>),
 }
 
 impl Format {
-    /// The time zone that dates are read and printed in, where one was asked for.
+    /// Returns the time zone for parsing and printing dates, if one was requested.
     pub(super) fn zone(&self) -> Option<&str> {
         if let Format::Date { zone, .. } = self { zone.as_deref() } else { None }
     }
 
-    /// The beginning of the names of `terms` aggregations in answers with `typed_keys`.
+    /// Returns the type prefix of a `terms` aggregation's name under `typed_keys`.
     pub(super) fn terms_type(&self) -> &'static str {
         match self {
             Format::Unmapped | Format::Text | Format::Ip | Format::Several(_) => "sterms",
@@ -60,7 +60,7 @@ impl Format {
         }
     }
 
-    /// Whether values of both can be in one list.
+    /// Whether values of the two formats can be merged into one list.
     pub(super) fn fits(&self, other: &Format) -> bool {
         let is_text = |format: &Format| matches!(format, Format::Text | Format::Ip);
         matches!(self, Format::Unmapped) || matches!(other, Format::Unmapped) || is_text(self) == is_text(other)
@@ -88,7 +88,7 @@ impl Format {
     }
 }
 
-/// Prints values that have another form than their own.
+/// Formats values that have a separate string form, such as dates.
 pub(super) enum Printer {
     Raw,
     /// Metrics of such fields have a `value_as_string`, but keys have no `key_as_string`.
@@ -119,7 +119,7 @@ impl Printer {
         }
     }
 
-    /// A key as text in any case.
+    /// Formats a key, falling back to its plain value if it has no separate string form.
     pub(super) fn text(&self, key: &Key) -> String {
         self.key(key).unwrap_or_else(|| match key {
             Key::Null => "null".to_owned(),
@@ -133,7 +133,7 @@ impl Printer {
     }
 }
 
-/// Converts a number to JSON. Values that JSON lacks, such as infinity, become strings.
+/// Converts a number to JSON. Values that JSON cannot represent, such as infinity, become strings.
 pub(super) fn number(value: f64) -> Value {
     if value.is_finite() { value.into() } else { java_double(value).into() }
 }

@@ -1,6 +1,6 @@
 //! Hashes as OpenSearch computes them, where responses depend on them.
 
-/// The mixing of integers: variant 9 of David Stafford's, as the HPPC library has it.
+/// Mixes the bits of an integer with David Stafford's variant 9, as the HPPC library does.
 pub(in crate::search) fn mix64(value: u64) -> u64 {
     let value = (value ^ (value >> 32)).wrapping_mul(0x4cd6_944c_5cc2_0b6d);
     let value = (value ^ (value >> 29)).wrapping_mul(0xfc12_c5b1_9d32_59e9);

@@ -110,7 +110,7 @@ impl Memory {
             return Ok(());
         }
         self.limits.shared.refused.fetch_add(1, Ordering::Relaxed);
-        Err(too_much(used, self.limits.bytes_max))
+        Err(circuit_breaker_error(used, self.limits.bytes_max))
     }
 
     /// Returns the maximum number of buckets in a response.
@@ -140,7 +140,7 @@ impl Drop for Memory {
     }
 }
 
-fn too_much(wanted: u64, limit: u64) -> Error {
+fn circuit_breaker_error(wanted: u64, limit: u64) -> Error {
     let shown = |bytes: u64| format!("{bytes}/{:.1}mb", bytes as f64 / f64::from(1 << 20));
     Error::CircuitBreaking {
         reason: format!(

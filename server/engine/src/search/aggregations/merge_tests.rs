@@ -26,7 +26,7 @@ fn shard<'d>(documents: impl Iterator<Item = (usize, &'d Value)>) -> ShardSearch
     })
 }
 
-/// Every kind of result, with nothing cut off.
+/// Requests for every kind of result, sized so that no bucket is pruned.
 fn requests() -> Vec<Value> {
     let inner = json!({"s": {"sum": {"field": "f"}}, "x": {"max": {"field": "n"}}});
     vec![

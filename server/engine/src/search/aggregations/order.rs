@@ -67,7 +67,7 @@ impl Order {
         matches!(self.0.first(), Some((By::Count, true)))
     }
 
-    /// Whether it needs numbers of sub-aggregations.
+    /// Whether the order depends on the values of sub-aggregations.
     pub(super) fn has_paths(&self) -> bool {
         self.0.iter().any(|(by, _)| matches!(by, By::Path(_)))
     }
@@ -75,7 +75,7 @@ impl Order {
     /// Checks that each path leads to a numeric value of an existing sub-aggregation.
     ///
     /// # Errors
-    /// A path does not.
+    /// A path is invalid.
     pub(super) fn check(&self, subs: &Tree) -> Result<()> {
         for (by, _) in &self.0 {
             if let By::Path(path) = by {

@@ -101,20 +101,20 @@ impl<'n> Params<'n> {
     /// Reads a scalar. Rejects `null`, objects and arrays.
     fn scalar(&self, key: &'static str) -> Result<Option<&'n Node<'n>>> {
         match self.get(key)? {
-            Some(value) if value.is_object() || value.is_array() || value.is_null() => Err(self.wrong(key, value)),
+            Some(value) if value.is_object() || value.is_array() || value.is_null() => Err(self.wrong_type_error(key, value)),
             value => Ok(value),
         }
     }
 
     /// `[1:41] [terms] field doesn't support values of type: VALUE_NUMBER`
-    fn wrong(&self, key: &str, value: &Node<'_>) -> Error {
+    fn wrong_type_error(&self, key: &str, value: &Node<'_>) -> Error {
         self.reached.set(Some(value.place));
         wrong_kind(self.kind, key, value)
     }
 
     pub(super) fn text(&self, key: &'static str) -> Result<Option<String>> {
         match self.scalar(key)? {
-            Some(value) if !matches!(value.value, NodeValue::Text(_)) => Err(self.wrong(key, value)),
+            Some(value) if !matches!(value.value, NodeValue::Text(_)) => Err(self.wrong_type_error(key, value)),
             value => value.map(text_of).transpose(),
         }
     }
@@ -122,14 +122,14 @@ impl<'n> Params<'n> {
     /// Reads a string or a number, as a string.
     pub(super) fn text_or_number(&self, key: &'static str) -> Result<Option<String>> {
         match self.scalar(key)? {
-            Some(value) if matches!(value.value, NodeValue::Bool(_)) => Err(self.wrong(key, value)),
+            Some(value) if matches!(value.value, NodeValue::Bool(_)) => Err(self.wrong_type_error(key, value)),
             value => value.map(text_of).transpose(),
         }
     }
 
     fn number_node(&self, key: &'static str) -> Result<Option<&'n Node<'n>>> {
         match self.scalar(key)? {
-            Some(value) if matches!(value.value, NodeValue::Bool(_)) => Err(self.wrong(key, value)),
+            Some(value) if matches!(value.value, NodeValue::Bool(_)) => Err(self.wrong_type_error(key, value)),
             value => Ok(value),
         }
     }
@@ -163,7 +163,7 @@ impl<'n> Params<'n> {
     pub(super) fn doubles(&self, key: &'static str) -> Result<Option<Vec<f64>>> {
         let Some(value) = self.get(key)? else { return Ok(None) };
         if value.is_object() || value.is_null() {
-            return Err(self.wrong(key, value));
+            return Err(self.wrong_type_error(key, value));
         }
         if !value.is_array() {
             return Ok(Some(vec![double_of(value).map_err(|cause| self.failed(key, value, cause))?]));
@@ -178,7 +178,7 @@ impl<'n> Params<'n> {
             Some(value) if value.is_null() => {
                 Err(self.failed(key, value, Error::illegal_argument(format!("[{key}] must not be null: [{}]", self.name))))
             }
-            Some(value) if value.is_array() || value.is_object() => Err(self.wrong(key, value)),
+            Some(value) if value.is_array() || value.is_object() => Err(self.wrong_type_error(key, value)),
             value => value.map(Node::to_value).transpose(),
         }
     }
@@ -191,7 +191,7 @@ impl<'n> Params<'n> {
     /// Reads a script.
     pub(super) fn script(&self, key: &'static str) -> Result<Option<Script>> {
         match self.get(key)? {
-            Some(value) if !value.is_object() && value.as_str().is_none() => Err(self.wrong(key, value)),
+            Some(value) if !value.is_object() && value.as_str().is_none() => Err(self.wrong_type_error(key, value)),
             value => value.map(|value| Script::parse(value).map_err(|cause| failed_at(self.kind, key, value.close, cause))).transpose(),
         }
     }
@@ -205,7 +205,7 @@ impl<'n> Params<'n> {
     /// Reads an object.
     pub(super) fn object(&self, key: &'static str) -> Result<Option<&'n Node<'n>>> {
         match self.get(key)? {
-            Some(value) if !value.is_object() => Err(self.wrong(key, value)),
+            Some(value) if !value.is_object() => Err(self.wrong_type_error(key, value)),
             value => Ok(value),
         }
     }

@@ -60,7 +60,7 @@ pub struct Buckets {
     pub(super) lists: u32,
     /// Totals that an aggregation needs besides its buckets. Merging adds them up.
     pub(super) totals: Vec<u64>,
-    /// The bounds of a date histogram, which only shards can read.
+    /// The bounds of a date histogram. Only shards can parse them, because that needs the field's format.
     pub(super) bounds: Vec<Option<i64>>,
     /// Whether every bucket is returned even if it is empty.
     pub(super) are_fixed: bool,
@@ -71,7 +71,7 @@ pub struct Buckets {
 pub(super) struct Bucket {
     pub(super) key: Key,
     pub(super) doc_count: u64,
-    /// The part of [`Buckets::error`] that comes from lists which have this key, and so does not count for it.
+    /// The part of [`Buckets::error`] from lists that contain this key. It does not count towards this key's error.
     pub(super) known_error: u64,
     pub(super) subs: Vec<Partial>,
 }
@@ -217,7 +217,7 @@ impl Partial {
         }
     }
 
-    /// The same kind of result for a bucket without documents.
+    /// Returns an empty result of the same kind, for a bucket without documents.
     pub(super) fn emptied(&self) -> Partial {
         match self {
             Partial::Buckets(Buckets { list, format, are_fixed, totals, bounds, .. }) => {

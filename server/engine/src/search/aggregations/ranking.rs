@@ -1,7 +1,7 @@
-//! Tie-breaking as OpenSearch does it where scores are equal.
+//! Breaks ties between equal scores as OpenSearch does.
 //!
-//! OpenSearch sorts significant terms by score alone. Equal ones come in the order that the iteration over a Java `HashMap` and Lucene's
-//! `PriorityQueue` leave them in, which also decides which of them are cut off. Both are reproduced here.
+//! OpenSearch sorts significant terms by score alone. The order of ties, and so which of them are cut off, results from the iteration order
+//! of a Java `HashMap` and from Lucene's `PriorityQueue`. Both are reproduced here.
 
 /// The slot of a string in a Java `HashMap` of this capacity.
 fn slot(name: &str, slots: usize) -> usize {
@@ -76,8 +76,8 @@ impl<T> Queue<T> {
 mod tests {
     use super::*;
 
-    /// As the shard and then the coordinating node do it.
-    fn shown(names: &[&'static str], size: usize) -> Vec<&'static str> {
+    /// Ranks the names as a shard and then the coordinating node would.
+    fn ranked(names: &[&'static str], size: usize) -> Vec<&'static str> {
         let found = best_first(names.iter().map(|name| (1.0, *name)), 50);
         let mut all: Vec<(f64, &str)> = found;
         map_order(&mut all, |(_, name)| *name);
@@ -85,17 +85,17 @@ mod tests {
     }
 
     #[test]
-    fn equal_ones_come_as_opensearch_shows_them() {
-        assert_eq!(shown(&["blue", "green", "odd", "rare", "red"], 10), ["green", "blue", "rare", "odd", "red"]);
-        assert_eq!(shown(&["blue", "green", "odd", "rare"], 10), ["blue", "rare", "odd", "green"]);
+    fn ties_are_ordered_as_in_opensearch() {
+        assert_eq!(ranked(&["blue", "green", "odd", "rare", "red"], 10), ["green", "blue", "rare", "odd", "red"]);
+        assert_eq!(ranked(&["blue", "green", "odd", "rare"], 10), ["blue", "rare", "odd", "green"]);
         let numbers = ["2", "3", "4", "5", "6", "7", "8", "9", "10", "11"];
-        assert_eq!(shown(&numbers, 1), ["11"]);
-        assert_eq!(shown(&numbers, 3), ["2", "3", "11"]);
-        assert_eq!(shown(&numbers, 5), ["2", "3", "4", "5", "11"]);
+        assert_eq!(ranked(&numbers, 1), ["11"]);
+        assert_eq!(ranked(&numbers, 3), ["2", "3", "11"]);
+        assert_eq!(ranked(&numbers, 5), ["2", "3", "4", "5", "11"]);
     }
 
     #[test]
-    fn the_best_come_first() {
+    fn the_highest_scores_come_first() {
         let scores = [0.5, 3.0, 1.0, 2.0, 0.1, 2.5];
         let best = best_first((0..).zip(scores).map(|(at, score): (usize, f64)| (score, at)), 3);
         assert_eq!(best, [(3.0, 1), (2.5, 5), (2.0, 3)]);

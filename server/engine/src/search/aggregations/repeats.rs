@@ -1,6 +1,6 @@
 //! `filter_duplicate_text`: finds sequences of tokens that several texts have in common, such as boilerplate and quotes.
 //!
-//! As in OpenSearch, each token is hashed to one byte, and a sequence is six of them.
+//! As in OpenSearch, each token is hashed to one byte, and a sequence consists of six tokens.
 
 use super::hashes::murmur3;
 use foldhash::fast::RandomState;
@@ -46,7 +46,7 @@ mod tests {
     }
 
     #[test]
-    fn a_passage_counts_where_it_comes_first() {
+    fn only_the_first_occurrence_of_a_passage_is_kept() {
         let mut repeats = Repeats::default();
         assert_eq!(kept(&mut repeats, "one two three four five six seven"), "one two three four five six seven");
         assert_eq!(kept(&mut repeats, "but one two three four five six seven eight"), "but eight");

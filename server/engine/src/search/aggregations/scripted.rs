@@ -60,7 +60,7 @@ pub(super) struct Scripted {
     script: SegmentScript,
     input: Option<Keys>,
     memory: Arc<Memory>,
-    /// The most values of a batch that memory has been reserved for.
+    /// The number of values per batch that memory has been reserved for.
     reserved: usize,
 }
 
@@ -68,7 +68,7 @@ impl Scripted {
     /// Returns `None` for a field without a script.
     pub(super) fn open(field: &ValuesField, place: SegmentContext<'_>) -> Result<Option<Box<Scripted>>> {
         let Some(ValuesScript { script, input, memory }) = field.script.as_deref() else { return Ok(None) };
-        // The time matters only to `missing`, which the input does not have.
+        // The current time is needed only to parse `missing`, which the input field does not have.
         let mut input = input.clone().map(|field| Keys::new(field, 0, memory)).transpose()?;
         input.as_mut().map(|keys| keys.open(place)).transpose()?;
         Ok(Some(Box::new(Scripted { script: script.open(place.segment), input, memory: Arc::clone(memory), reserved: 0 })))
@@ -97,7 +97,7 @@ impl Scripted {
         self.read(batch, read, value_of, &mut |_| Ok(0))
     }
 
-    /// `given` makes `_value`, and `convert` takes each result.
+    /// `given` produces `_value`, and `convert` converts each result of the script.
     fn read<T: Copy + PartialOrd>(
         &mut self,
         batch: &Batch<'_>,

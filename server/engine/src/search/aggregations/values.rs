@@ -50,7 +50,7 @@ pub(super) enum ValuesKind {
     Long,
     Unsigned,
     Double,
-    /// Integers that are multiplied with this.
+    /// Integers that were multiplied by this scaling factor.
     Scaled(f64),
     /// Epoch milliseconds.
     Date,
@@ -118,7 +118,7 @@ impl ValuesParams {
     /// The aggregation does not support the type of the field.
     pub(super) fn resolve(&self, aggregation: &str, accepts: Accepts, building: &CollectorContext<'_>) -> Result<Option<ValuesField>> {
         if let (None, Some(script)) = (&self.field, &self.script) {
-            return ValuesScript::alone(script, self.yielded(aggregation, accepts)?, building).map(Some);
+            return ValuesScript::alone(script, self.script_field(aggregation, accepts)?, building).map(Some);
         }
         match (self.resolve_field(aggregation, accepts, &building.query)?, &self.script) {
             (Some(field), Some(script)) => ValuesScript::on_values(script, field, building).map(Some),
@@ -127,7 +127,7 @@ impl ValuesParams {
     }
 
     /// The value type of a script without a field.
-    fn yielded(&self, aggregation: &str, accepts: Accepts) -> Result<ValuesField> {
+    fn script_field(&self, aggregation: &str, accepts: Accepts) -> Result<ValuesField> {
         let mut field = match (self.value_type.as_deref(), accepts) {
             (Some(name @ ("string" | "ip" | "geo_point")), Accepts::Numbers) => {
                 return Err(Error::illegal_argument(format!("Script yielding [{name}] is not supported for aggregation [{aggregation}]")));
@@ -223,7 +223,7 @@ impl ValuesParams {
         })
     }
 
-    /// The values that `value_type` declares, or else those that the aggregation prefers.
+    /// Returns the value type that `value_type` declares, or else the aggregation's default.
     fn declared(&self, aggregation: &str, accepts: Accepts) -> ValuesField {
         let takes_dates = ["date_histogram", "date_range", "auto_date_histogram"].contains(&aggregation);
         let (kind, format) = match (self.value_type.as_deref(), accepts) {
@@ -310,7 +310,7 @@ fn of_leaf(name: &str, leaf: &LeafField, context: &QueryContext<'_>) -> Result<V
 }
 
 impl ValuesField {
-    /// Values that no document has.
+    /// Creates a field without a column, for which no document has a value.
     pub(super) fn of(kind: ValuesKind, format: Format) -> Self {
         ValuesField {
             column: None,

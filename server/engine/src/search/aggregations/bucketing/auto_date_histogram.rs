@@ -93,7 +93,7 @@ impl AutoDateHistogramAggregation {
         self.units.len().saturating_sub(1)
     }
 
-    /// Returns the most buckets of this unit that its longest step can merge down to the target count.
+    /// Returns the maximum number of buckets of this unit that its longest step can merge down to the target count.
     fn buckets_max(&self, level: usize) -> usize {
         self.units.get(level).map_or(usize::MAX, |(unit, _)| self.buckets.saturating_mul(unit.longest_step()))
     }
@@ -349,12 +349,12 @@ mod tests {
     use crate::search::aggregations::Limits;
     use tandem_common::json::parse_tree;
 
-    fn asked(json: &str) -> AutoDateHistogramAggregation {
+    fn parse_aggregation(json: &str) -> AutoDateHistogramAggregation {
         AutoDateHistogramAggregation::read("t", Params::new("t", "auto_date_histogram", &parse_tree(json.as_bytes()).unwrap())).unwrap()
     }
 
     #[test]
-    fn the_unit_and_its_step_are_the_smallest_that_give_no_more_buckets_than_wanted() {
+    fn the_finest_interval_within_the_bucket_target_is_chosen() {
         let at = |text: &str| text.parse::<jiff::Timestamp>().unwrap().as_millisecond();
         let (morning, noon) = (at("2024-01-01T10:00:00Z"), at("2024-01-01T12:20:00Z"));
         for (buckets, moments, level, interval, count) in [
@@ -365,7 +365,7 @@ mod tests {
             (10, [morning, at("2026-05-05T00:00:00Z")], 4, "3M", 10),
             (1, [morning, at("2026-05-05T00:00:00Z")], 5, "5y", 1),
         ] {
-            let asked = asked(&format!(r#"{{"field":"day","buckets":{buckets}}}"#));
+            let asked = parse_aggregation(&format!(r#"{{"field":"day","buckets":{buckets}}}"#));
             let key = |millis: &i64| Bucket { key: Key::Long(asked.round(level, *millis)), doc_count: 1, known_error: 0, subs: Vec::new() };
             let list = moments.iter().map(key).collect();
             let partial = Partial::Buckets(Buckets { list, bounds: vec![Some(level as i64)], ..Buckets::default() });

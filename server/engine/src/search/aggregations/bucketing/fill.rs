@@ -55,7 +55,7 @@ pub(super) fn fill(
     subs: &Tree,
     reducing: &Reducing,
 ) -> Result<Vec<Bucket>> {
-    // Sub-aggregations of an empty bucket are of the same kind as elsewhere.
+    // Derive the sub-aggregation results of an empty bucket from an existing bucket, so that their types match.
     let nothing: Vec<Partial> = match list.first() {
         Some(bucket) => bucket.subs.iter().map(Partial::emptied).collect(),
         None => subs.nothing(),

@@ -186,7 +186,7 @@ mod tests {
     use tandem_common::json::parse_tree;
 
     #[test]
-    fn rings_begin_at_the_origin_unless_told_otherwise() {
+    fn ranges_start_at_zero_by_default() {
         let range = |json: &str| DistanceRange::read(&parse_tree(json.as_bytes()).unwrap()).unwrap();
         assert_eq!(range(r#"{"to":100000}"#), DistanceRange { name: "*-100000.0".to_owned(), from: 0.0, to: Some(100_000.0) });
         assert_eq!(range(r#"{"from":0,"to":5}"#).name, "*-5.0");
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flat_earth_is_nearly_right_for_short_ways() {
+    fn plane_distance_approximates_short_arcs() {
         let (amsterdam, haarlem) = (GeoPoint { latitude: 52.374, longitude: 4.912 }, GeoPoint { latitude: 52.381, longitude: 4.637 });
         assert!((plane_distance(amsterdam, haarlem) - distance(amsterdam, haarlem)).abs() < 10.0);
     }

@@ -104,7 +104,7 @@ impl GeoGridAggregation {
 }
 
 /// Orders by doc count and then by cell, both descending.
-fn fullest((a, a_cell): (u64, u64), (b, b_cell): (u64, u64)) -> Ordering {
+fn by_count_desc((a, a_cell): (u64, u64), (b, b_cell): (u64, u64)) -> Ordering {
     b.cmp(&a).then(b_cell.cmp(&a_cell))
 }
 
@@ -128,7 +128,7 @@ impl Aggregation for GeoGridAggregation {
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
         let mut list = if let Partial::Buckets(buckets) = partial { buckets.list } else { Vec::new() };
-        list.sort_by(|a, b| fullest((a.doc_count, cell_of(a)), (b.doc_count, cell_of(b))));
+        list.sort_by(|a, b| by_count_desc((a.doc_count, cell_of(a)), (b.doc_count, cell_of(b))));
         list.truncate(self.size);
         reducing.add_buckets(list.len())?;
         let mut rows = Vec::with_capacity(list.len());
@@ -184,7 +184,7 @@ impl Collector for GeoGridCollector<'_> {
     fn take(&mut self, owning: u32) -> Result<Partial> {
         let mut found = self.table.take(owning);
         if found.len() > self.asked.shard_size {
-            found.select_nth_unstable_by(self.asked.shard_size, |a, b| fullest((a.2, a.0), (b.2, b.0)));
+            found.select_nth_unstable_by(self.asked.shard_size, |a, b| by_count_desc((a.2, a.0), (b.2, b.0)));
             found.truncate(self.asked.shard_size);
         }
         let make = |(cell, ordinal, count): (u64, u32, u64)| self.subs.bucket(Key::Unsigned(cell), (ordinal, count));
@@ -200,7 +200,7 @@ mod tests {
     use tandem_common::json::parse_tree;
 
     #[test]
-    fn a_box_may_reach_around_the_date_line() {
+    fn a_box_may_cross_the_date_line() {
         let read = |json: &str| Bounds::read(&parse_tree(json.as_bytes()).unwrap()).unwrap();
         let bounds = read(r#"{"top_left":"50,170","bottom_right":"-10,15"}"#).unwrap();
         let has = |latitude, longitude| bounds.has(GeoPoint { latitude, longitude });

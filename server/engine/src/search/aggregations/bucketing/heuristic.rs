@@ -9,7 +9,7 @@ use tandem_common::{Error, Result};
 /// A heuristic with its parameters.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Heuristic {
-    /// The absolute times the relative change of the probability.
+    /// The product of the absolute and the relative change in probability.
     Jlh,
     /// The share of the term's documents that are in the subset.
     Percentage,
@@ -24,13 +24,13 @@ pub(super) enum Heuristic {
 /// How the subset relates to the background.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Comparison {
-    /// Whether terms count that are less frequent in the subset.
+    /// Whether to include terms that are less frequent in the subset than outside it.
     include_negatives: bool,
     /// Whether the background contains the subset.
     is_superset: bool,
 }
 
-/// How many documents have a term, and how many there are.
+/// The document frequencies of a term, and the sizes of the document sets.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Frequencies {
     pub(super) subset_frequency: u64,
@@ -51,7 +51,7 @@ impl Heuristic {
     /// Reads the heuristic with this name. Returns `None` if the name is unknown.
     ///
     /// # Errors
-    /// A parameter is not one of this heuristic.
+    /// The heuristic does not support one of the parameters.
     pub(super) fn read(name: &str, node: &Node<'_>) -> Result<Option<Self>> {
         let params = Params::new(name, name, node);
         let comparison = |has_negatives: bool| -> Result<Comparison> {
@@ -96,7 +96,7 @@ impl Scorer<'_> {
         runner.run_number(&mut NoDocument)
     }
 
-    /// The score of a term; terms without a positive one are not significant.
+    /// Returns the score of a term. Only terms with a positive score are significant.
     ///
     /// # Errors
     /// The background lacks documents of the subset.
@@ -151,7 +151,7 @@ impl Comparison {
         })
     }
 
-    /// Whether a term does not count because it is less frequent inside.
+    /// Whether a term is excluded because it is less frequent in the subset than outside it.
     fn refuses(self, table: &Table) -> bool {
         !self.include_negatives && table.with_inside / table.inside() < table.with_outside / table.outside()
     }
@@ -192,7 +192,7 @@ impl Table {
         if sum.is_nan() { f64::NEG_INFINITY } else { sum / std::f64::consts::LN_2 }
     }
 
-    /// The same, equation 13.19.
+    /// Manning and others, Information Retrieval, equation 13.19.
     fn chi_square(&self) -> f64 {
         let difference = self.with_inside * self.without_outside - self.without_inside * self.with_outside;
         self.all() * difference.powi(2) / (self.inside() * self.with() * self.without() * self.outside())
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn a_background_without_the_part_is_refused_unless_intended() {
+    fn a_background_must_contain_the_subset_by_default() {
         let refused = score("chi_square", "{}", [3, 7, 1, 3]).unwrap_err().to_string();
         assert!(refused.starts_with("subsetFreq > supersetFreq, does your background filter not include"), "{refused}");
     }

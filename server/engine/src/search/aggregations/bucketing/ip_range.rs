@@ -159,7 +159,7 @@ mod tests {
     use tandem_common::json::parse_tree;
 
     #[test]
-    fn ranges_have_names_and_ends() {
+    fn ranges_have_keys_and_bounds() {
         for (json, name, has, has_not) in [
             (r#"{"to":"10.0.0.10"}"#, "*-10.0.0.10", "10.0.0.9", "10.0.0.10"),
             (r#"{"from":"2001:DB8::0"}"#, "2001:db8::-*", "2001:db8::", "10.0.0.1"),

@@ -1,7 +1,7 @@
 //! `children` and `parent`: follow a relation of the `join` field.
 //!
-//! Relatives may be in any segment. So collecting only notes which parent ids each bucket has, and the documents on the other side of the
-//! relation are visited when the first result is taken.
+//! Related documents may be in any segment. So collection only records the parent ids of each bucket. The documents on the other side of
+//! the relation are visited when the first result is taken.
 
 use super::single::finish_single;
 use crate::search::aggregations::answer::Body;

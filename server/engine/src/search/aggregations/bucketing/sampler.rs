@@ -278,7 +278,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_best_are_kept_however_they_come_and_only_so_many_of_a_value() {
+    fn a_sample_keeps_the_top_docs_within_the_limit_per_value() {
         // Each score occurs four times, with one of five values.
         let candidates = (0..4_000_u32).map(|doc| {
             let score = (doc.wrapping_mul(7_919) % 1_000) as f32;

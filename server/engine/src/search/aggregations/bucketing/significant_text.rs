@@ -234,7 +234,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn texts_are_found_however_their_path_is_written() {
+    fn texts_are_found_under_dotted_and_nested_paths() {
         let document = json!({"a": [{"b": "one"}, {"b": ["two", null]}], "a.b": "three", "a.b.c": 5, "d": {"e": true}});
         let texts = |path: &str| {
             let mut texts = Vec::new();

@@ -265,7 +265,7 @@ impl TermsCollector<'_> {
     }
 
     /// Records the included values of all documents in a segment, matching or not.
-    fn see_all(&mut self, place: SegmentContext<'_>) -> Result<()> {
+    fn record_all_values(&mut self, place: SegmentContext<'_>) -> Result<()> {
         each_list_of(place, &mut |docs| {
             self.keys.read(&Batch::of(docs))?;
             let codes = std::mem::take(&mut self.keys.read.values);
@@ -299,7 +299,7 @@ impl Collector for TermsCollector<'_> {
             self.table.begin_at(lowest);
         }
         if self.asked.thresholds.min_doc_count == 0 {
-            self.see_all(place)?;
+            self.record_all_values(place)?;
         }
         self.subs.open(place)
     }

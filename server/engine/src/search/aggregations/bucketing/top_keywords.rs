@@ -105,7 +105,7 @@ impl Counted {
     }
 
     /// Returns the `wanted` terms with the highest doc counts.
-    fn fullest(&self, wanted: usize) -> Result<Fullest> {
+    fn top_terms(&self, wanted: usize) -> Result<Fullest> {
         let mut ords: Vec<u32> = (0..self.counts.len() as u32).filter(|ord| self.count(u64::from(*ord)) > 0).collect();
         let mut next = 0;
         if ords.len() > wanted {
@@ -148,14 +148,14 @@ impl TopKeywords<'_> {
         let place = SegmentContext::all(self.shard).nth(segment.ord).filter(|_| segment.is_whole);
         match (place, &self.field.column) {
             (Some(place), Some(name)) => {
-                place.view.derived.get(&format!("{wanted} fullest terms of {name}"), Fullest::bytes, || segment.fullest(wanted))
+                place.view.derived.get(&format!("{wanted} fullest terms of {name}"), Fullest::bytes, || segment.top_terms(wanted))
             }
-            _ => segment.fullest(wanted).map(Arc::new),
+            _ => segment.top_terms(wanted).map(Arc::new),
         }
     }
 
     /// Returns the shard's top buckets, by descending count.
-    fn fullest(&self) -> Result<First> {
+    fn top_terms(&self) -> Result<First> {
         // Over-fetch, so that one round is enough when the counts are skewed.
         let mut wanted = self.keep.saturating_add(1).saturating_mul(2);
         loop {
@@ -249,7 +249,7 @@ impl Collector for TopKeywords<'_> {
     }
 
     fn take(&mut self, _owning: u32) -> Result<Partial> {
-        let First { buckets, has_more, others } = self.fullest()?;
+        let First { buckets, has_more, others } = self.top_terms()?;
         // A list of exactly `keep` buckets counts as truncated, because the list alone does not show whether it is complete.
         let is_whole = !has_more && buckets.len() < self.keep;
         let error = if is_whole { 0 } else { buckets.last().map_or(0, |(count, _)| *count) };

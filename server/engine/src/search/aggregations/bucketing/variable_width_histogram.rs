@@ -297,7 +297,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_nearest_are_joined_first() {
+    fn the_nearest_buckets_are_merged_first() {
         let bucket = |centroid: f64| Bucket { key: key_of(centroid, centroid, centroid), doc_count: 1, known_error: 0, subs: Vec::new() };
         let list: Vec<Bucket> = [1.0, 2.0, 3.0, 50.0, 52.0, 100.0].into_iter().map(bucket).collect();
         for (wanted, joins) in [

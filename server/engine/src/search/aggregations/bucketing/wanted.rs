@@ -15,7 +15,7 @@ pub(super) fn whole(params: &Params<'_>, key: &'static str, misfit: impl Fn(i64)
     }
 }
 
-/// As [`whole`], for numbers above 0 whose errors begin with `[label] must be greater than 0`.
+/// As [`whole`], for positive numbers. The error message begins with `[label] must be greater than 0`.
 ///
 /// # Errors
 /// As [`whole`].
@@ -24,7 +24,7 @@ pub(super) fn positive(params: &Params<'_>, key: &'static str, label: &str, name
     Ok(whole(params, key, misfit)?.and_then(|number| usize::try_from(number).ok()))
 }
 
-/// As [`whole`], for numbers from 0 on.
+/// As [`whole`], for non-negative numbers.
 ///
 /// # Errors
 /// As [`whole`].

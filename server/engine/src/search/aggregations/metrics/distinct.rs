@@ -123,7 +123,7 @@ impl Distinct {
         }
     }
 
-    fn few_max(&self) -> usize {
+    fn sparse_capacity(&self) -> usize {
         // OpenSearch stores four-byte hashes in the registers' memory, at a load factor of 3/4.
         ((1_usize << self.precision) / 4 * 3 / 4).max(3)
     }
@@ -135,7 +135,7 @@ impl Distinct {
     }
 
     fn add_encoded(&mut self, encoded: u32) -> bool {
-        let few_max = self.few_max();
+        let few_max = self.sparse_capacity();
         match &mut self.values {
             Hashes::Few(few) => {
                 let is_new = few.insert(encoded);
@@ -411,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn few_are_counted_and_many_estimated() {
+    fn low_cardinalities_are_exact_and_high_ones_estimated() {
         for count in [0, 1, 100, 3_000] {
             assert_eq!(of(0..count).count(), count);
         }

@@ -8,21 +8,21 @@ use std::collections::BTreeMap;
 pub(in crate::search::aggregations) struct Hdr {
     /// How many buckets there are between one power of two and the next.
     steps: u32,
-    /// Numbers of values by power of two and step.
+    /// The value counts, by exponent and step.
     counts: BTreeMap<(i16, u32), u64>,
     zeros: u64,
 }
 
 impl Hdr {
     pub(super) fn new(digits: u32) -> Self {
-        // Twice the steps that the digits need, as a power of two; the upper half of them is between two powers.
+        // HdrHistogram rounds `2 * 10^digits` up to a power of two. Half of that many steps lie between one power of two and the next.
         let steps = (2 * 10_u32.pow(digits)).next_power_of_two() / 2;
         Hdr { steps, counts: BTreeMap::new(), zeros: 0 }
     }
 
-    fn place(&self, value: f64) -> (i16, u32) {
+    fn bucket_of(&self, value: f64) -> (i16, u32) {
         let exponent = value.log2().floor() as i16;
-        // Rounding may have gone over a power of two.
+        // `log2` may have rounded up to the next exponent.
         let exponent = if 2_f64.powi(i32::from(exponent)) > value { exponent - 1 } else { exponent };
         let step = (value / 2_f64.powi(i32::from(exponent)) * f64::from(self.steps)).floor() as u32;
         (exponent, step)
@@ -34,7 +34,7 @@ impl Hdr {
             self.zeros += 1;
             return false;
         }
-        let count = self.counts.entry(self.place(value)).or_default();
+        let count = self.counts.entry(self.bucket_of(value)).or_default();
         *count += 1;
         *count == 1
     }
@@ -73,7 +73,7 @@ impl Hdr {
 
     /// Returns the fraction of values up to a value, or NaN if the histogram is empty.
     pub(super) fn rank(&self, value: f64) -> f64 {
-        let place = if value > 0.0 { Some(self.place(value)) } else { None };
+        let place = if value > 0.0 { Some(self.bucket_of(value)) } else { None };
         let below: u64 =
             self.counts.iter().take_while(|(found, _)| place.is_some_and(|place| **found <= place)).map(|(_, count)| count).sum();
         (self.zeros + below) as f64 / self.total() as f64
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_known_to_their_digits() {
+    fn values_are_accurate_to_the_significant_digits() {
         let mut all = Hdr::new(3);
         (1..=10_000).for_each(|value| {
             all.add(f64::from(value));

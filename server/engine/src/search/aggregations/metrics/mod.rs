@@ -1,4 +1,4 @@
-//! Aggregations that make numbers and no buckets.
+//! Metric aggregations, which compute values and create no buckets.
 
 mod distinct;
 mod hdr;

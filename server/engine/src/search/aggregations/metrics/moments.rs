@@ -200,8 +200,8 @@ impl Aggregation for MomentsAggregation {
                 Metric { typed: "value_count", fields, numbers: vec![("value".into(), moments.count as f64)] }
             }
             Shown::Avg => Metric::single("avg", found.then(|| moments.avg()), text(moments.avg())),
-            Shown::Min => ended(Metric::single("min", found.then_some(moments.min), text(moments.min)), moments.min),
-            Shown::Max => ended(Metric::single("max", found.then_some(moments.max), text(moments.max)), moments.max),
+            Shown::Min => with_pipeline_value(Metric::single("min", found.then_some(moments.min), text(moments.min)), moments.min),
+            Shown::Max => with_pipeline_value(Metric::single("max", found.then_some(moments.max), text(moments.max)), moments.max),
             Shown::Stats => stats(&moments, &printer),
             Shown::ExtendedStats => extended(&moments, &printer, self.sigma),
         };
@@ -227,7 +227,7 @@ impl Aggregation for MomentsAggregation {
 }
 
 /// Sets the value that pipeline aggregations read. For an empty `min` or `max` it is infinite, though the response has `null`.
-fn ended(metric: Metric, end: f64) -> Metric {
+fn with_pipeline_value(metric: Metric, end: f64) -> Metric {
     Metric { numbers: vec![("value".into(), end)], ..metric }
 }
 
@@ -449,7 +449,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sums_keep_what_rounding_takes_away() {
+    fn sums_compensate_for_rounding_errors() {
         let mut sum = Sum::default();
         for _ in 0..10_000_000 {
             sum.add(0.1);
@@ -460,7 +460,7 @@ mod tests {
     }
 
     #[test]
-    fn values_added_together_are_those_added_one_by_one() {
+    fn adding_a_batch_equals_adding_values_one_by_one() {
         let values: Vec<f64> = (0..1_003).map(|value| f64::from(value % 97) - 40.5).collect();
         let (mut one, mut all) = (Moments::default(), Moments::default());
         values.iter().for_each(|value| one.add(*value));

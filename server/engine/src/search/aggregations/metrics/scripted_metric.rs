@@ -13,7 +13,7 @@ use serde_json::Map;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// What scripts may allocate before the states are measured for the first time.
+/// The bytes that scripts may allocate before the states are first measured.
 const UNMEASURED_BYTES_MAX: usize = 1 << 20;
 
 /// `scripted_metric` with its parameters.
@@ -22,7 +22,7 @@ pub(in crate::search::aggregations) struct ScriptedMetricAggregation {
     name: String,
     init: Option<Script>,
     map: Script,
-    /// This and `reduce` are required, but OpenSearch says so only on the shards.
+    /// This and `reduce` are required, but OpenSearch checks that only on the shards.
     combine: Option<Script>,
     reduce: Option<Script>,
     params: Map<String, serde_json::Value>,

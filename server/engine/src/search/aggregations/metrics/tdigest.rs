@@ -1,5 +1,5 @@
-//! Ted Dunning's merging t-digest, with about a hundred centroids. It uses OpenSearch's parameters, so that small inputs give the same
-//! percentiles as there.
+//! Ted Dunning's merging t-digest, with about a hundred centroids. It uses OpenSearch's parameters, so that the percentiles of small inputs
+//! match OpenSearch's.
 
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +27,7 @@ impl TDigest {
         TDigest { compression, centroids: Vec::new(), waiting: Vec::new(), min: f64::INFINITY, max: f64::NEG_INFINITY, backwards: false }
     }
 
-    /// How many centroids are kept, about.
+    /// The approximate number of centroids to keep.
     fn size(&self) -> usize {
         let fudge = if self.compression < 30.0 { 30.0 } else { 10.0 };
         (2.0 * self.compression + fudge) as usize
@@ -46,7 +46,7 @@ impl TDigest {
         self.max = self.max.max(value);
     }
 
-    /// About the memory that it takes, in bytes.
+    /// Returns the approximate memory usage in bytes.
     pub(super) fn bytes(&self) -> usize {
         (self.centroids.capacity() + self.waiting.capacity()) * size_of::<Centroid>()
     }
@@ -212,7 +212,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn few_values_are_where_they_are() {
+    fn quantiles_of_few_values_are_exact() {
         let mut digest = TDigest::new(100.0);
         [7.0, 1.0, 5.0].into_iter().for_each(|value| digest.add(value, 1.0));
         let quantiles = [0.01, 0.25, 0.5, 0.75, 0.99].map(|share| digest.quantile(share));
@@ -221,10 +221,10 @@ mod tests {
     }
 
     #[test]
-    fn many_values_err_little_and_merge() {
+    fn merged_digests_of_many_values_have_small_errors() {
         let mut parts: Vec<TDigest> = (0..4).map(|_| TDigest::new(100.0)).collect();
         for value in 0..100_000_u32 {
-            // Not in order.
+            // Shuffle the values.
             let value = value.wrapping_mul(7_919) % 100_000;
             parts[value as usize % 4].add(f64::from(value), 1.0);
         }

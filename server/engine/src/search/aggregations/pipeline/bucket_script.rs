@@ -1,4 +1,4 @@
-//! `bucket_script` and `bucket_selector`: a script on the numbers of each bucket.
+//! `bucket_script` and `bucket_selector`: run a script on the metrics of each bucket.
 
 use super::parents::add;
 use super::{GapPolicy, Pipeline, format, lacking, simple};
@@ -14,7 +14,7 @@ use tandem_common::{Error, Result};
 
 const SELECTOR: &str = "bucket_selector";
 
-/// One of them, with its parameters.
+/// `bucket_script` or `bucket_selector` with its parameters.
 #[derive(Debug)]
 pub(in crate::search::aggregations) struct BucketScript {
     kind: String,
@@ -49,7 +49,7 @@ impl BucketScript {
         }
     }
 
-    /// Passes the numbers of a bucket to the script. Returns whether one is a gap to be skipped.
+    /// Passes the metrics of a bucket to the script. Returns whether the bucket must be skipped because of a gap.
     fn bind(&self, row: &Row, runner: &mut Runner) -> Result<bool> {
         let mut has_gap = false;
         for (name, path) in &self.variables {
