@@ -13,7 +13,7 @@ pub(super) struct Candidate {
     pub(super) keys: smallvec::SmallVec<[u64; 2]>,
     /// Ties go to the lower sequence number.
     pub(super) seq_no: i64,
-    /// Its segment, in the searcher.
+    /// The ordinal of its segment in the searcher.
     pub(super) segment: u32,
     pub(super) doc: DocId,
     pub(super) score: Score,
@@ -49,7 +49,7 @@ pub(super) trait SegmentCollector {
         Ok(self.worst_key())
     }
 
-    /// Whether candidates with this single key are non-competitive from a sequence number on.
+    /// Whether all candidates with this single sort key and a sequence number of at least `seq_no` are non-competitive.
     fn refuses_from(&self, key: u64, seq_no: i64) -> bool;
 
     fn collect(&mut self, candidate: Candidate);
@@ -109,7 +109,7 @@ impl Best {
         self.heap.len() >= self.limit && self.worst_key() == key
     }
 
-    /// Whether candidates with this single key are non-competitive from a sequence number on.
+    /// Whether all candidates with this single sort key and a sequence number of at least `seq_no` are non-competitive.
     pub(super) fn refuses_from(&self, key: u64, seq_no: i64) -> bool {
         self.equals_worst(key) && self.heap.peek().is_some_and(|worst| worst.seq_no < seq_no)
     }
@@ -124,12 +124,12 @@ impl Best {
         }
     }
 
-    /// As [`Best::offer`], for what is ordered by its score alone.
+    /// As [`Best::offer`], for a sort by score alone.
     pub(super) fn offer_scored(&mut self, seq_no: i64, (segment, doc, score): (u32, DocId, Score)) {
         self.offer(Candidate { keys: smallvec::smallvec![!key_of_score(score)], seq_no, segment, doc, score });
     }
 
-    /// The score that candidates must exceed, when none of them has a lower sequence number than `lowest`.
+    /// Returns the minimum competitive score (exclusive) for candidates whose sequence numbers are at least `lowest`.
     pub(super) fn score_wanted(&self, lowest: i64) -> Score {
         match self.heap.peek() {
             Some(worst) if self.heap.len() >= self.limit && worst.seq_no < lowest => worst.score,

@@ -119,7 +119,7 @@ fn queries_find_what_opensearch_finds() {
 }
 
 #[test]
-fn values_are_sorted_and_shown_as_opensearch_sorts_and_shows_them() {
+fn values_are_sorted_and_rendered_as_in_opensearch() {
     let shard = shard();
     for (body, expected) in [
         (json!({"sort": ["ip"]}), json!([["2", "9.0.0.1"], ["1", "10.0.0.1"], ["3", null]])),
@@ -157,7 +157,7 @@ fn values_are_sorted_and_shown_as_opensearch_sorts_and_shows_them() {
 }
 
 #[test]
-fn scores_of_nested_objects_become_one() {
+fn scores_of_nested_objects_are_combined() {
     let shard = shard();
     for (mode, expected) in [("avg", 1.5), ("sum", 3.0), ("min", 1.0), ("max", 2.0), ("none", 0.0)] {
         let query = json!({"bool": {"should": [{"term": {"a.x": "v"}}, {"range": {"a.n": {"gte": 1}}}]}});
@@ -169,7 +169,7 @@ fn scores_of_nested_objects_become_one() {
 }
 
 #[test]
-fn what_a_type_cannot_do_is_refused() {
+fn operations_that_a_type_does_not_support_are_rejected() {
     let shard = shard();
     for (body, reason) in [
         (json!({"query": {"term": {"bytes": "x"}}}), "Binary fields do not support searching"),

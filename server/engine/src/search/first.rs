@@ -1,7 +1,7 @@
-//! Of documents that are as good as each other, those that were sequenced first.
+//! Finds the matches with the lowest sequence numbers, for searches in which all matches rank equally.
 //!
-//! A segment consists of a few runs of documents whose sequence numbers rise. So only the first matches of each run can be among the
-//! first of all, and whole runs are passed over once there are enough that came before them.
+//! A segment consists of a few runs of documents with ascending sequence numbers. So only the first matches of each run are candidates, and
+//! a whole run is skipped once enough matches with lower sequence numbers have been found.
 
 use super::collect::{Best, Candidate};
 use super::filter::{NO_BLOCK, Segment};
@@ -13,7 +13,7 @@ use std::collections::BinaryHeap;
 use tandem_common::Result;
 use tantivy::DocId;
 
-/// The first `limit` matches, in no order.
+/// Returns the `limit` matches with the lowest sequence numbers, unordered.
 ///
 /// # Errors
 /// The index cannot be read.
@@ -64,8 +64,8 @@ pub(super) fn first_sequenced(segments: &mut [Segment<'_>], limit: usize, patien
     Ok(best.into_iter().map(candidate).collect())
 }
 
-/// Returns the first `limit` matches that were sequenced after `after`, in no order. Only the blocks that may hold them are read, so a
-/// page of a scroll costs the same wherever it is.
+/// Returns the `limit` matches with the lowest sequence numbers above `after`, unordered. Only the blocks that may hold them are read, so
+/// every page of a scroll costs the same.
 ///
 /// # Errors
 /// The index cannot be read.

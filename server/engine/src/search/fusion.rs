@@ -61,7 +61,7 @@ struct Parameters {
 }
 
 impl Fusion {
-    /// Parses `phase_results_processors`. As in OpenSearch, the first processor leaves nothing to do for the others.
+    /// Parses `phase_results_processors`. As in OpenSearch, only the first processor has an effect.
     ///
     /// # Errors
     /// An unknown or malformed processor.
@@ -96,10 +96,10 @@ impl Fusion {
         if by_rank != (fusion.combination == Combination::Rrf) {
             return Err(refused(&"provided combination technique is not supported"));
         }
-        fusion.mistake().map_or(Ok(fusion), |reason| Err(refused(&reason)))
+        fusion.validation_error().map_or(Ok(fusion), |reason| Err(refused(&reason)))
     }
 
-    fn mistake(&self) -> Option<&'static str> {
+    fn validation_error(&self) -> Option<&'static str> {
         if self.normalization == Normalization::ZScore && self.combination != Combination::ArithmeticMean {
             Some("z_score supports only the combination technique arithmetic_mean")
         } else if self.weights.iter().any(|weight| !(0.0..=1.0).contains(weight)) {

@@ -191,7 +191,7 @@ impl KeyReader {
         }
     }
 
-    /// Returns the script, if one computes strings. Their keys have several `u64` values, of which [`Self::key`] returns the first.
+    /// Returns the sort script if it computes strings. A string key consists of several `u64` values; [`Self::key`] returns the first.
     pub(super) fn text_script(&self) -> Option<&ScriptKeys> {
         match self {
             KeyReader::Script(script) if script.is_text => Some(script),
@@ -311,12 +311,12 @@ impl<'r> BlockKeys<'r> {
         })
     }
 
-    fn turned(&self, key: u64) -> u64 {
+    fn apply_direction(&self, key: u64) -> u64 {
         if self.is_ascending { key } else { !key }
     }
 
     fn key_of(&self, number: u64) -> u64 {
-        self.turned(match self.of {
+        self.apply_direction(match self.of {
             KeyOf::Number(numbers) => numbers.key_of(number),
             KeyOf::Ordinal => Spot::At(number).key(Ordering::Equal),
         })
@@ -333,7 +333,7 @@ impl<'r> BlockKeys<'r> {
     }
 
     fn keys_between(&self, bounds: Option<(Option<(u64, u64)>, bool)>) -> (u64, u64) {
-        let missing = self.turned(self.missing);
+        let missing = self.apply_direction(self.missing);
         let Some((Some((low, high)), all_present)) = bounds else { return (missing, missing) };
         let (low, high) = (self.key_of(low), self.key_of(high));
         let (low, high) = (low.min(high), low.max(high));
@@ -342,7 +342,7 @@ impl<'r> BlockKeys<'r> {
 
     /// Reads the keys of a block's documents into `keys`.
     pub(super) fn read(&self, block: usize, keys: &mut [u64; BLOCK]) {
-        let missing = self.turned(self.missing);
+        let missing = self.apply_direction(self.missing);
         let Some(column) = self.column else {
             keys.fill(missing);
             return;

@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_come_in_the_order_of_a_hash_table() {
+    fn names_are_in_java_hash_map_order() {
         for (names, expected) in [
             (vec!["first", "second", "third", "fourth"], vec!["third", "fourth", "first", "second"]),
             (vec!["foxes", "as", "zz", "b", "alpha", "whole"], vec!["zz", "as", "b", "alpha", "whole", "foxes"]),

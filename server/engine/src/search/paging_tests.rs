@@ -53,7 +53,7 @@ fn assert_pages(shards: &[ShardSearcher], mut body: Value) {
 }
 
 #[test]
-fn after_any_hit_come_exactly_those_behind_it() {
+fn search_after_any_hit_returns_exactly_the_following_hits() {
     let shards = [index(0), index(1)];
     let plain = ["keyword", "words", "ip", "flat.x", "_index", "_id", "floats", "mixed"].map(|field| (field, json!({})));
     let with_options = [

@@ -30,7 +30,7 @@ fn clauses(query: &BooleanQuery) -> Vec<(Role, &dyn IndexQuery)> {
     clauses
 }
 
-/// Returns the boolean query below the wrappers that Lucene does not have.
+/// Returns the boolean query, after removing the wrappers that have no Lucene equivalent.
 fn as_boolean(query: &dyn IndexQuery) -> Option<&BooleanQuery> {
     match (query.downcast_ref::<FieldScored>(), query.downcast_ref::<Excluded>()) {
         (Some(FieldScored { inner, .. }), _) | (_, Some(Excluded(inner))) => as_boolean(&**inner),

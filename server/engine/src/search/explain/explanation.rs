@@ -60,7 +60,7 @@ impl Explanation {
         self
     }
 
-    /// Returns a copy, without details if they are many. Nested repetitions would otherwise grow exponentially.
+    /// Returns a copy, without the details if there are too many. Nested repetitions would otherwise grow exponentially.
     pub(in crate::search) fn repeated(&self) -> Self {
         if self.nodes() <= REPEATED_NODES_MAX { self.clone() } else { Self::new(self.value(), self.description.as_str()) }
     }

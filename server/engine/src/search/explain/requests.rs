@@ -1,4 +1,4 @@
-//! What one shard does for `_explain` and `_validate/query`.
+//! The shard-level part of `_explain` and `_validate/query`.
 
 use super::{describe, explain};
 use crate::search::query::{Built, QueryContext};
@@ -33,7 +33,7 @@ pub fn describe_query(shard: &ShardSearcher, source: &SearchSource, now_millis: 
     let query = build(&QueryContext::of(shard, settings, now_millis, source), source)?;
     let text = describe(shard, &*query);
     if query.is::<AllQuery>() {
-        // OpenSearch's text for a `match_all` that stops after the first hits, which it does here too.
+        // OpenSearch prints this for a `match_all` that terminates early. It terminates early here too.
         return Ok(format!("ApproximateScoreQuery(originalQuery={text}, approximationQuery=Approximate({text}))"));
     }
     Ok(text)

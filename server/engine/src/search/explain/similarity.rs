@@ -10,7 +10,7 @@ use tantivy::query::Query as IndexQuery;
 use tantivy::{Score, Term};
 
 const TERM_FREQUENCY: &str = "freq, occurrences of term within document";
-/// Norms store shorter field lengths exactly.
+/// Norms store field lengths below this exactly, and approximate the others.
 const APPROXIMATE_LENGTH: u32 = 40;
 
 impl Explainer<'_> {

@@ -1,4 +1,4 @@
-//! `docvalue_fields`: the values of a hit as its columns have them.
+//! `docvalue_fields`: reads a hit's values from doc values.
 
 use super::document::Document;
 use crate::search::SearchSource;
@@ -27,7 +27,7 @@ pub(super) fn docvalue_fields<'s>(context: &QueryContext<'s>, source: &'s Search
         if name.contains('*') {
             let mapping = context.shard.schema.mapping();
             let matching = mapping.leaves().iter().filter(|leaf| pattern::matches(name, &leaf.path));
-            let shown = matching.filter(|leaf| !leaf.field_type.is_range() && refusal(mapping, &leaf.path, leaf).is_none());
+            let shown = matching.filter(|leaf| !leaf.field_type.is_range() && unsupported_field_error(mapping, &leaf.path, leaf).is_none());
             fields.extend(shown.map(|leaf| (&*leaf.path, format.as_deref())));
         } else {
             fields.push((name.as_str(), format.as_deref()));
@@ -65,7 +65,7 @@ impl<'s> DocValueField<'s> {
         }
         let mapping = shard.schema.mapping();
         let leaf = mapping.field(name).map(|(_, leaf)| leaf);
-        if let Some(error) = leaf.and_then(|leaf| refusal(mapping, name, leaf)) {
+        if let Some(error) = leaf.and_then(|leaf| unsupported_field_error(mapping, name, leaf)) {
             return Err(error);
         }
         let below = mapping.flat_field(name).filter(|_| leaf.is_none()).map(|(_, flat, path)| (entries_name(&flat.path), path));
@@ -124,7 +124,7 @@ impl<'s> DocValueField<'s> {
             FieldType::Boolean => (raw > 0).into(),
             FieldType::Date => date_format().print(u64_to_i64(raw)).into(),
             FieldType::DateNanos => date_format().print_moment(Moment::of_nanos(u64_to_i64(raw))).into(),
-            // As in OpenSearch, a format does not apply to it.
+            // As in OpenSearch, `format` does not apply to `unsigned_long`.
             FieldType::UnsignedLong => return raw.into(),
             FieldType::Double | FieldType::Float | FieldType::HalfFloat => u64_to_f64(raw).into(),
             FieldType::ScaledFloat => (u64_to_i64(raw) as f64 * (1.0 / options.scaling_factor)).into(),
@@ -134,8 +134,8 @@ impl<'s> DocValueField<'s> {
     }
 }
 
-/// Returns why a field cannot be shown, if it cannot. Only root documents have a source to take terms from.
-fn refusal(mapping: &Mapping, name: &str, leaf: &LeafField) -> Option<Error> {
+/// Returns the error for a field that cannot be fetched. Fielddata terms come from the source, which only root documents have.
+fn unsupported_field_error(mapping: &Mapping, name: &str, leaf: &LeafField) -> Option<Error> {
     let is_nested = || leaf.path.match_indices('.').any(|(dot, _)| mapping.is_nested(leaf.path.split_at(dot).0));
     if has_words(leaf) && !is_nested() { None } else { no_columns(name, leaf) }
 }

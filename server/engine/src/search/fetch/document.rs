@@ -20,7 +20,7 @@ pub(super) struct Document {
     pub(super) id: String,
     pub(super) routing: Option<String>,
     pub(super) ignored: Vec<String>,
-    /// The source before the filters of the request. That of a nested document is its object under its full path, so that field names apply unchanged.
+    /// The unfiltered source. For a nested document it is the nested object under its full path, so that field names apply unchanged.
     pub(super) source: Bytes,
     /// `_nested`
     pub(super) nested: Option<Value>,

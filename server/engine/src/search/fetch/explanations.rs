@@ -33,7 +33,7 @@ impl<'s> Explanations<'s> {
     /// Returns the `_explanation` of a hit.
     pub(super) fn of(&self, context: &QueryContext<'_>, top_doc: &TopDoc, windows: &Windows) -> Result<Box<RawValue>> {
         let mut explanation = self.explain(context, top_doc, windows)?;
-        // The search may have added the same terms in another order. Only such a rounding difference is evened out.
+        // The search may have summed the term scores in another order. Only a difference small enough to come from rounding is corrected.
         if let Some(score) = top_doc.score.filter(|score| (score - explanation.value()).abs() <= score.abs() * 8.0 * f32::EPSILON) {
             explanation.set_value(score);
         }

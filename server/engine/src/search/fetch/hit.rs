@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
-/// A search hit. What few hits have is boxed, because a page of them is moved several times.
+/// A search hit. Rarely used fields are boxed, because a page of hits is moved several times.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Hit {
     /// The document id; empty with `stored_fields: _none_`.

@@ -37,7 +37,7 @@ use serde_json::{Map, Value};
 use tandem_common::{Error, Result, Settings};
 use tantivy::DocId;
 
-/// From so many hits on, a second thread loads half of them. Low in tests, so that they use two threads too.
+/// With at least this many hits, a second thread loads half of them. Low in tests, so that they use two threads too.
 const LARGE_PAGE: usize = if cfg!(test) { 4 } else { 500 };
 
 /// Loads the hits for `top_docs`, in the same order. `shard` and `now_millis` must be those used in the query phase.
@@ -65,7 +65,7 @@ pub fn fetch_phase(
     Ok(hits)
 }
 
-/// Checks the options that OpenSearch rejects before the query phase, so even if nothing matches.
+/// Validates the options that OpenSearch checks before the query phase. They are rejected even if nothing matches.
 pub(super) fn check_fetch(context: &QueryContext<'_>, source: &SearchSource) -> Result<()> {
     StoredValues::of_search(context.shard, source.stored_fields.as_ref())?;
     docvalue_fields(context, source)?;

@@ -2,7 +2,7 @@
 
 use tandem_common::json::{Node, NodeValue};
 
-/// Returns the values at a dotted path, in source order. Arrays among them are not taken apart.
+/// Returns the values at a dotted path, in source order. Values that are arrays are not flattened.
 pub(super) fn values_at<'n, 't>(root: &'n Node<'t>, path: &str) -> Vec<&'n Node<'t>> {
     let mut found = Vec::new();
     find(root, path, &mut found);

@@ -48,7 +48,7 @@ impl InColumn {
         let overlaps = |group: &usize| self.column.group_bounds(*group).0.is_some_and(|(low, high)| high >= self.low && low <= self.high);
         let groups = (first / GROUP..self.blocks.div_ceil(GROUP)).filter(overlaps);
         let blocks = groups.flat_map(move |group| first.max(group * GROUP)..self.blocks.min((group + 1) * GROUP));
-        blocks.filter(|block| self.known(*block) != Some(false))
+        blocks.filter(|block| self.check_bounds(*block) != Some(false))
     }
 
     fn has(&self, number: u64) -> bool {
@@ -56,7 +56,7 @@ impl InColumn {
     }
 
     /// Checks the block's bounds: `Some(true)` if all its values match, `Some(false)` if none do, `None` if they must be read.
-    fn known(&self, block: usize) -> Option<bool> {
+    fn check_bounds(&self, block: usize) -> Option<bool> {
         let (low, high) = self.column.bounds(block);
         if high < self.low || low > self.high {
             return Some(false);
@@ -66,7 +66,7 @@ impl InColumn {
 }
 
 /// Packs 64 flags into a bitmask. Each flag must be 0 or 1.
-fn word_of(flags: &[u8; 64]) -> u64 {
+fn pack_flags(flags: &[u8; 64]) -> u64 {
     let (bytes, _) = flags.as_chunks::<8>();
     // The multiplication moves the flag in byte i to bit i of the highest byte.
     let packed = bytes.iter().map(|bytes| u64::from_le_bytes(*bytes).wrapping_mul(0x0102_0408_1020_4080) >> 56);
@@ -80,7 +80,7 @@ fn keep_fitting<T: Copy>(bits: &mut BlockBits, values: &[T; BLOCK], fits: impl F
         if *word != 0 {
             let mut flags = [0; 64];
             flags.iter_mut().zip(part).for_each(|(flag, value)| *flag = u8::from(fits(*value)));
-            *word &= word_of(&flags);
+            *word &= pack_flags(&flags);
         }
     }
 }
@@ -94,7 +94,7 @@ impl Matcher for InColumn {
             bits.iter_mut().zip(present).for_each(|(bits, present)| *bits &= present);
             return Ok(());
         }
-        match self.known(block) {
+        match self.check_bounds(block) {
             Some(true) => return Ok(()),
             Some(false) => {
                 bits.fill(0);
@@ -178,12 +178,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn flags_become_bits_in_their_order() {
+    fn flags_are_packed_into_bits_in_order() {
         let mut flags = [0; 64];
         for place in [0, 1, 9, 30, 63] {
             flags[place] = 1;
         }
-        assert_eq!(word_of(&flags), 1 | 1 << 1 | 1 << 9 | 1 << 30 | 1 << 63);
-        assert_eq!(word_of(&[1; 64]), u64::MAX);
+        assert_eq!(pack_flags(&flags), 1 | 1 << 1 | 1 << 9 | 1 << 30 | 1 << 63);
+        assert_eq!(pack_flags(&[1; 64]), u64::MAX);
     }
 }

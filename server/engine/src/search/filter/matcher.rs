@@ -1,4 +1,4 @@
-//! The documents of one segment that match, a block at a time.
+//! Matchers, which find the matching documents of one segment, a block at a time.
 
 use super::super::sort_keys::index_error;
 use crate::shard::columns::{BLOCK, BlockBits, KeptMatches};
@@ -225,7 +225,7 @@ impl Matcher for Not<'_> {
 pub(super) struct Scanned {
     scorer: Box<dyn Scorer>,
     buffer: [DocId; COLLECT_BLOCK_BUFFER_LEN],
-    /// The documents of the buffer that are still to come.
+    /// The range of the buffer that has not been consumed yet.
     pending: std::ops::Range<usize>,
     found: Vec<BlockBits>,
     most: u32,
@@ -238,7 +238,7 @@ impl Scanned {
         Scanned { scorer, buffer: [0; COLLECT_BLOCK_BUFFER_LEN], pending: 0..0, found: Vec::new(), most }
     }
 
-    /// The next document that is in no block yet.
+    /// Returns the next match that has not been added to a block yet.
     fn peek(&mut self) -> DocId {
         if self.pending.is_empty() {
             self.pending = 0..self.scorer.fill_buffer(&mut self.buffer);

@@ -67,7 +67,6 @@ impl Matcher for Postings {
     }
 
     fn next(&mut self, block: usize) -> usize {
-        // Frequent terms are in each block.
         let Ok(first) = u32::try_from(block * BLOCK) else { return NO_BLOCK };
         match self.seek(first) {
             Ok(at) => block_of(self.cursor.doc(at)),

@@ -1,4 +1,4 @@
-//! Word and sentence boundaries where Java's `BreakIterator` puts them, which is not where Unicode's rules do.
+//! Word and sentence boundaries as in Java's `BreakIterator`, whose rules differ from Unicode's.
 
 use super::text::Text;
 use regex::Regex;
@@ -19,7 +19,7 @@ static WORD: LazyLock<Regex> = LazyLock::new(|| {
     compile(&format!("^(?:{blanks}|[{han}]+|[{katakana}{voicing}]+|[{hiragana}{voicing}]+|{mixed})"))
 });
 
-/// Punctuation that may end a sentence, with the closing brackets and blanks behind it.
+/// Punctuation that may end a sentence, with the closing brackets and spaces after it.
 static TERMINATOR: LazyLock<Regex> = LazyLock::new(|| {
     let (closing, blank) = (r#".．\p{Pe}\p{Pf}"'"#, r"[\t\r\f\n\u2028\p{Zs}]");
     compile(&format!(r"[!?。！？][!?。！？{closing}]*{blank}*\u2029?|[.．][{closing}]*{blank}*|[।॥]{blank}*|\u2029"))
@@ -51,14 +51,14 @@ impl Unit {
     }
 }
 
-/// A period may belong to an abbreviation or a number, so the text behind it decides.
+/// A period may belong to an abbreviation or a number, so this checks the text after it.
 fn ends_sentence(terminator: &str, rest: &str) -> bool {
     let blanks = terminator.chars().rev().take_while(|letter| letter.is_whitespace()).count();
     let starts_anew = |next: char| next.is_alphabetic() && blanks > usize::from(next.is_lowercase());
     !terminator.starts_with(['.', '．']) || rest.starts_with(starts_anew) || OPENING.is_match(rest)
 }
 
-/// The boundaries of one text, found as far as they are asked for.
+/// The boundaries of one text, computed lazily.
 pub(super) struct Boundaries<'b> {
     text: &'b Text<'b>,
     unit: Unit,

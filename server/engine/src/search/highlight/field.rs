@@ -117,7 +117,7 @@ impl<'h> FieldHighlighter<'h> {
             false => (document.doc.to_string(), ""),
         };
         let (field, index) = (self.name, &self.shard.shard.index);
-        Err(exceeded(&format!("The length of [{field}] field of [{doc}] doc of [{index}] index"), limit, advice))
+        Err(too_long_error(&format!("The length of [{field}] field of [{doc}] doc of [{index}] index"), limit, advice))
     }
 }
 
@@ -152,12 +152,12 @@ fn checked_kind(name: &str, leaf: &LeafField, options: &Options) -> Result<Kind>
 fn checked_offset(asked: i32, limit: usize) -> Result<usize> {
     match usize::try_from(asked) {
         Ok(0) | Err(_) => Err(Error::illegal_argument(format!("the value [{asked}] of max_analyzer_offset is invalid"))),
-        Ok(offset) if offset > limit => Err(exceeded("max_analyzer_offset", limit, "")),
+        Ok(offset) if offset > limit => Err(too_long_error("max_analyzer_offset", limit, "")),
         Ok(offset) => Ok(offset),
     }
 }
 
-fn exceeded(subject: &str, limit: usize, advice: &str) -> Error {
+fn too_long_error(subject: &str, limit: usize, advice: &str) -> Error {
     Error::illegal_argument(format!(
         "{subject} has exceeded [{limit}] - maximum allowed to be analyzed for highlighting. This maximum can be set by changing the \
          [index.highlight.max_analyzed_offset] index level setting. For large texts, indexing with offsets or term vectors{advice} is \

@@ -10,7 +10,7 @@ use std::cmp::Reverse;
 use std::ops::Range;
 use tandem_common::mapping::LeafField;
 
-/// An occurrence of a term or phrase. Offsets run through all values, with one separator between each two.
+/// An occurrence of a term or phrase. Offsets refer to all values joined by a one-character separator.
 struct Match {
     range: Range<usize>,
     /// Its runs of adjacent tokens.
@@ -36,7 +36,7 @@ pub(super) fn highlight(field: &FieldHighlighter<'_>, values: &[Text<'_>]) -> Ve
     let starts: Vec<usize> = values.iter().scan(0, |next, text| Some(std::mem::replace(next, *next + text.len() + 1))).collect();
     let mut matches: Vec<Match> = field.matchers.iter().flat_map(|matcher| find_matches(matcher, values, &starts, options)).collect();
     matches.sort_by_key(|found| (found.range.start, found.range.end));
-    // A place that matches in several of the `matched_fields` scores for each.
+    // Text that matches in several of the `matched_fields` scores once for each.
     matches.dedup_by(|next, kept| {
         let overlaps = kept.absorb(next);
         kept.boost += if overlaps { next.boost } else { 0.0 };
@@ -48,7 +48,7 @@ pub(super) fn highlight(field: &FieldHighlighter<'_>, values: &[Text<'_>]) -> Ve
         fragments.sort_by(|a, b| b.score.total_cmp(&a.score));
     }
     fragments.truncate(options.fragments_max());
-    // OpenSearch gives no summary that would reach into a second value.
+    // OpenSearch returns no fragment for `no_match_size` if it would extend into the second value.
     if fragments.is_empty() && (1..=starts.get(1).copied().unwrap_or(usize::MAX)).contains(&options.no_match_size) {
         fragments.push(Fragment { value: 0, range: 0..options.no_match_size, marks: Vec::new(), score: 0.0 });
     }
@@ -77,7 +77,7 @@ impl Match {
     }
 }
 
-/// Returns the matches in one field. Of those that start together, the longest counts.
+/// Returns the matches in one field. Of several matches with the same start, the longest wins.
 fn find_matches(matcher: &Matcher, values: &[Text<'_>], starts: &[usize], options: &Options) -> Vec<Match> {
     let tokens = matcher.tokens(values);
     let mut occurrences: Vec<Occurrences<'_>> = matcher.occurrences(&tokens).collect();
@@ -150,7 +150,7 @@ fn split_by_value(window: &Range<usize>, matches: &[Match], starts: &[usize]) ->
     fragments
 }
 
-/// Moves the ends of the fragments to boundaries, which are sought in the values with a space behind each.
+/// Moves the ends of the fragments to boundaries. Boundaries are searched in the joined values, each followed by a space.
 fn render(fragments: Vec<Fragment>, values: &[Text<'_>], starts: &[usize], options: &Options) -> Vec<String> {
     let text = Text::new(values.iter().flat_map(|value| [value.as_str(), " "]).collect());
     let unit = if options.boundary_scanner == Some(BoundaryScanner::Word) { Unit::Word } else { Unit::Sentence };

@@ -30,7 +30,7 @@ use values::Document;
 /// The highlighters of all requested fields, for the hits of one shard.
 pub(super) struct Highlighter<'h> {
     fields: Vec<FieldHighlighter<'h>>,
-    /// What the mapping keeps of `_source`.
+    /// The mapping's `_source` filter.
     kept: SourceFilter,
 }
 

@@ -12,7 +12,7 @@ use std::ops::Range;
 struct TermMatches {
     boost: f32,
     positions: HashSet<usize>,
-    /// The end of each phrase or span that has the term, by its start.
+    /// Maps the start of each phrase or span that contains the term to its end.
     spans: HashMap<usize, usize>,
 }
 
@@ -36,7 +36,7 @@ pub(super) fn highlight(field: &FieldHighlighter<'_>, values: &[Text<'_>]) -> Ve
         return summary(matcher, values, options.no_match_size).into_iter().collect();
     }
     if options.orders_by_score {
-        // Between values, OpenSearch ignores small differences.
+        // OpenSearch compares the fragments of different values by rounded score.
         best.sort_by(|a, b| b.1.score.round().total_cmp(&a.1.score.round()));
     }
     best.truncate(options.fragments_max());

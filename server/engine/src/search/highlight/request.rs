@@ -12,7 +12,7 @@ use tandem_common::{Error, Result};
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(into = "Value", try_from = "Value")]
 pub struct Highlight {
-    /// Field names or patterns, each with its own options laid over the global ones.
+    /// Field names or patterns, each with its options. These override the global options.
     pub(super) fields: Vec<(String, Arc<Options>)>,
     json: Arc<Value>,
 }
@@ -24,7 +24,7 @@ pub(super) enum BoundaryScanner {
     Sentence,
 }
 
-/// The options of one field. What may be large is shared between the fields.
+/// The options of one field. Potentially large values are shared between fields.
 #[derive(Clone, Debug)]
 pub(super) struct Options {
     /// `type`

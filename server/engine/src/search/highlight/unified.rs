@@ -39,7 +39,7 @@ struct Passage<'t> {
     score: f32,
 }
 
-/// Returns the length of the values with one separator between each two.
+/// Returns the length of the values when joined by a one-character separator.
 pub(super) fn joined_length(values: &[Text<'_>]) -> usize {
     values.iter().map(|text| text.len() + 1).sum::<usize>().saturating_sub(1)
 }
@@ -118,7 +118,7 @@ fn passages<'t>(field: &FieldHighlighter<'_>, values: &'t [Text<'t>], mut rest: 
 struct Cutter<'t> {
     words: Boundaries<'t>,
     sentences: Boundaries<'t>,
-    /// What the last passage left of its sentence.
+    /// The rest of the sentence after the last passage.
     remainder: Range<usize>,
 }
 

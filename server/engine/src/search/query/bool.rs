@@ -59,7 +59,7 @@ fn clauses(key: &str, value: &Node<'_>, depth: usize, into: &mut Vec<Query>) -> 
 }
 
 /// tantivy leaves a match-all clause out of the score, so this wraps it in a constant score.
-fn counted_in(query: Built) -> Built {
+fn keep_match_all_score(query: Built) -> Built {
     if query.is::<AllQuery>() { super::constant(query) } else { query }
 }
 
@@ -74,17 +74,17 @@ impl BoolQuery {
         let must: Vec<Result<Built>> = self.must.iter().map(|query| query.build(context)).collect();
         let filter: Vec<Result<Built>> = self.filter.iter().map(|query| query.build(context)).collect();
         if must.iter().chain(&filter).any(|built| built.as_ref().is_ok_and(|built| built.is::<EmptyQuery>())) {
-            // It then does not matter whether the other clauses use unmapped fields.
+            // A required clause matches nothing, so errors in the other clauses, such as unmapped fields, are ignored.
             return Ok(super::nothing());
         }
         let must = must.into_iter().collect::<Result<Vec<Built>>>()?;
         let filter = filter.into_iter().collect::<Result<Vec<Built>>>()?;
-        let mut clauses: Vec<(Occur, Built)> = must.into_iter().map(|built| (Occur::Must, counted_in(built))).collect();
+        let mut clauses: Vec<(Occur, Built)> = must.into_iter().map(|built| (Occur::Must, keep_match_all_score(built))).collect();
         for query in &self.should {
-            clauses.push((Occur::Should, counted_in(query.build(context)?)));
+            clauses.push((Occur::Should, keep_match_all_score(query.build(context)?)));
         }
         for query in &self.must_not {
-            clauses.push((Occur::MustNot, excluded(counted_in(query.build(context)?))));
+            clauses.push((Occur::MustNot, excluded(keep_match_all_score(query.build(context)?))));
         }
         clauses.extend(filter.into_iter().map(|built| (Occur::Must, Constant::of(built, 0.0))));
         if clauses.is_empty() {

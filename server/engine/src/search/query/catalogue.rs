@@ -1,4 +1,4 @@
-//! The list of queries, and what a query implements.
+//! The catalogue of query types, and the trait that they implement.
 
 use super::{Built, Query, QueryContext};
 use crate::search::Lookup;
@@ -20,7 +20,7 @@ pub(in crate::search) trait QueryBuilder: Any + Debug + Send + Sync {
         Vec::new()
     }
 
-    /// Whether its children match other documents than it does.
+    /// Whether this is a joining query, whose inner queries match different documents than the query itself.
     fn is_join(&self) -> bool {
         false
     }

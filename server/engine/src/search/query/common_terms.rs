@@ -25,7 +25,7 @@ struct CommonTermsQuery {
 /// Splits terms by their document frequency. Each side has its own operator and `minimum_should_match`.
 #[derive(Debug)]
 pub(super) struct Cutoff {
-    /// A share of the documents, or from 1 on a number of them.
+    /// A fraction of the documents if below 1, otherwise an absolute document count.
     pub(super) frequency: f32,
     pub(super) rare: MatchOptions,
     pub(super) frequent: MatchOptions,
@@ -42,7 +42,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             "low_freq_operator" => cutoff.rare.all_words = is_and_operator(value)?,
             "high_freq_operator" => cutoff.frequent.all_words = is_and_operator(value)?,
             "minimum_should_match" => cutoff.read_minimums(value)?,
-            // Without effect in OpenSearch too.
+            // This has no effect in OpenSearch either.
             "disable_coord" => drop(flag(value)?),
             _ => return common.take(key, value),
         }

@@ -128,7 +128,7 @@ fn blended<'w>(
     terms.sort_by_key(|(frequency, ..)| Reverse(*frequency));
     let highest = terms.first().map_or(0, |(frequency, ..)| *frequency);
     let fewest_tokens = terms.iter().filter(|(frequency, ..)| *frequency > 0).map(|(_, counts, ..)| counts.occurrences).min().unwrap_or(0);
-    // Each step down in true frequency adds one, so that the field where the word is most usual wins.
+    // Add one to the blended frequency for each step down in true frequency, so that the field where the word is most frequent wins.
     for (rank, equals) in (0..).zip(terms.chunk_by(|one, next| one.0 == next.0)) {
         for (frequency, counts, leaf, term, boost) in equals {
             let blended = if *frequency == 0 { 0 } else { (highest.min(fewest_tokens) + rank).min(counts.documents) };

@@ -92,8 +92,8 @@ impl ExistsQuery {
     }
 }
 
-/// Documents with a value in a leaf, scored as its term in OpenSearch's `_field_names`, which names the fields that have neither doc values
-/// nor norms. The pattern `*` on a `wildcard` field is rewritten to this.
+/// Matches documents with a value in `leaf`, scored like a term query on OpenSearch's `_field_names`. That field lists the fields that have
+/// neither doc values nor norms. The pattern `*` on a `wildcard` field is rewritten to this query.
 ///
 /// # Errors
 /// The index cannot be read.
@@ -109,7 +109,7 @@ pub(super) fn scored_by_field_names(context: &QueryContext<'_>, leaf: &LeafField
     Ok(Constant::of(any_value(schema, [&*leaf.path]), Model::DEFAULT.score(&term, 1.0, 1.0) as f32))
 }
 
-/// Documents with a value in any of these leaves: by their columns, and by `_field_names` where there are none.
+/// Matches documents with a value in any of these fields. Uses doc values, or `_field_names` for fields without them.
 pub(super) fn any_value<'p>(schema: &ShardSchema, paths: impl IntoIterator<Item = &'p str>) -> Built {
     let (counted, named): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| schema.is_counted(path));
     let mut queries: Vec<Built> = counted.into_iter().map(|path| Box::new(ColumnExists::new(path.to_owned(), false)) as Built).collect();

@@ -41,7 +41,7 @@ impl<'m> FieldTarget<'m> {
         match name {
             "_id" => FieldTarget::Raw(id_field(context)),
             "_routing" => FieldTarget::Raw(schema.routing()),
-            // Their terms name the hidden fields too.
+            // The terms of these two would reveal the names of fields that are hidden from the user.
             "_ignored" | "_field_names" if context.shard.has_field_rules() => FieldTarget::Unmapped,
             "_ignored" => FieldTarget::Raw(schema.ignored()),
             "_field_names" => FieldTarget::Raw(schema.field_names()),
@@ -84,7 +84,7 @@ pub(super) fn normalized(context: &QueryContext<'_>, leaf: &LeafField, text: &st
     normalized_by(context.shard.searcher.index().tokenizers(), leaf, text)
 }
 
-/// As [`normalized`], by the tokenizers of an index.
+/// As [`normalized`], using the tokenizers of an index.
 pub(in crate::search) fn normalized_by(tokenizers: &TokenizerManager, leaf: &LeafField, text: &str) -> String {
     let Some(normalizer) = &leaf.options().normalizer else { return text.to_owned() };
     let name = crate::analysis::AnalyzerRegistry::normalizer_tokenizer_name(normalizer);

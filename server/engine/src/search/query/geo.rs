@@ -451,7 +451,7 @@ mod tests {
     }
 
     #[test]
-    fn distances_go_over_the_earth() {
+    fn distances_follow_great_circles() {
         assert!((distance(at(0.0, 0.0), at(1.0, 2.0)) - 248_629.652_7).abs() < 0.1);
         assert!((distance(at(0.0, 179.9), at(0.0, -179.9)) - 22_239.0).abs() < 1.0);
         assert!((distance(at(89.9, 0.0), at(90.0, 100.0)) - 11_119.5).abs() < 1.0);
@@ -466,7 +466,7 @@ mod tests {
     }
 
     #[test]
-    fn boxes_reach_around_the_date_line_and_outlines_close() {
+    fn boxes_cross_the_date_line_and_polygons_are_closed() {
         let date_line = Shape::Box { top: 1.0, left: 179.0, bottom: -1.0, right: -179.0 };
         assert!(date_line.holds(at(0.0, 179.9)) && date_line.holds(at(0.0, -179.9)) && !date_line.holds(at(0.0, 0.0)));
         let square = Shape::Outline(vec![at(0.0, 0.0), at(0.0, 5.0), at(5.0, 5.0), at(5.0, 0.0)]);

@@ -3,7 +3,7 @@
 use super::automaton::TermAutomaton;
 use std::sync::Arc;
 
-/// If fewer characters can start a term, walking the term dictionary with the automaton is faster than testing each term.
+/// If fewer characters than this can follow the prefix, walking the term dictionary with the automaton is faster than testing each term.
 const BRANCHES_MIN: usize = 16;
 
 /// A pattern for whole terms.
@@ -30,7 +30,7 @@ impl Glob {
         Glob { parts, automaton: None }
     }
 
-    /// Any other pattern, unless it rules out most terms at once.
+    /// Wraps the automaton of any other pattern. Returns `None` if it is so selective that walking the term dictionary is faster.
     pub(super) fn of_automaton(automaton: &Arc<TermAutomaton>) -> Option<Glob> {
         let (prefix, branches) = automaton.common_prefix();
         (branches >= BRANCHES_MIN).then(|| Glob { parts: vec![prefix], automaton: Some(Arc::clone(automaton)) })
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn stars_stand_for_anything() {
+    fn a_star_matches_any_substring() {
         for (pattern, fitting, others) in [
             ("*-dev", vec!["-dev", "lib-dev"], vec!["lib-devel", "dev"]),
             ("a*b*c", vec!["abc", "a-b-b-c"], vec!["ab", "acb", "bc"]),

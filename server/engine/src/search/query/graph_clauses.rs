@@ -25,7 +25,7 @@ pub(super) struct FieldClauses<'f> {
     pub(super) options: &'f MatchOptions,
 }
 
-/// What the last word of a phrase is.
+/// Whether the last word of a phrase is complete or a prefix.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Ending {
     Word,
@@ -33,7 +33,7 @@ pub(super) enum Ending {
 }
 
 impl Clauses for FieldClauses<'_> {
-    /// As in Lucene, stacked words are not fuzzy.
+    /// As in Lucene, stacked words (several at one position) are not fuzzy.
     fn word(&self, stacked: &[&str]) -> Result<Built> {
         let FieldClauses { context, leaf, field, options } = *self;
         let [word] = stacked else {
@@ -56,7 +56,7 @@ impl Clauses for FieldClauses<'_> {
 }
 
 impl FieldClauses<'_> {
-    /// Builds `match_bool_prefix`. Stacked words at the end are no prefixes, nor are those of a path that is not a phrase.
+    /// Builds `match_bool_prefix`. The last word is not treated as a prefix if it is stacked, or if it ends a path that is not a phrase.
     pub(super) fn bool_prefix(&self, graph: &TokenGraph) -> Result<Built> {
         let parts = graph.parts(self.context.clauses_max)?;
         let mut clauses: Vec<Built> = Vec::with_capacity(parts.len());
@@ -73,7 +73,7 @@ impl FieldClauses<'_> {
         graph.join(clauses, self.options)
     }
 
-    /// Builds a prefix under `analyze_wildcard`, which goes by positions alone. All words at the last one are prefixes.
+    /// Builds a prefix query for `analyze_wildcard`, which considers only token positions. All words at the last position are prefixes.
     pub(super) fn analyzed_prefix(&self, graph: &TokenGraph) -> Result<Built> {
         let mut stacks = graph.stacks();
         let last = stacks.pop().unwrap_or_default();

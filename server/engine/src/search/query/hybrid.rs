@@ -46,7 +46,7 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     common.builder(HybridQuery { subqueries: subqueries.collect::<Result<_>>()?, pagination_depth })
 }
 
-/// Adds a filter to a subquery. A `knn` query takes it in, so that it still finds `k` documents.
+/// Adds a filter to a subquery. For `knn` it is pushed into the query, so that the search still finds `k` documents.
 fn restricted(mut subquery: Value, filter: &Value) -> Value {
     let knn = subquery.get_mut("knn").and_then(Value::as_object_mut).and_then(|knn| knn.values_mut().find_map(Value::as_object_mut));
     let Some(knn) = knn else { return json!({"bool": {"must": subquery, "filter": filter}}) };

@@ -1,4 +1,4 @@
-//! `match_bool_prefix`: the words of a text, the last of which may be the beginning of one.
+//! `match_bool_prefix`: matches the words of a text, and treats the last one as a prefix.
 
 use super::field::{FieldTarget, term_query, word_query};
 use super::fuzzy::fuzzy_query;
@@ -23,7 +23,7 @@ pub(super) struct MatchBoolPrefixQuery {
     pub(super) options: MatchOptions,
 }
 
-/// What it takes beside its text.
+/// The options other than the query text.
 const OPTIONS: [&str; 11] = [
     "query",
     "analyzer",
@@ -64,7 +64,7 @@ impl MatchBoolPrefixQuery {
 pub(super) fn build_bool_prefix(context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Option<Built>> {
     let whole_prefix = |value: String| PatternQuery::new(field, value, PatternKind::Prefix).build(context);
     let leaf = match FieldTarget::find(context, field) {
-        // A keyword is one word, which may be the beginning of one.
+        // A keyword is a single term, so the whole text is the prefix.
         FieldTarget::Leaf(_, leaf)
             if leaf.field_type.is_keyword() && leaf.field_type != FieldType::Join && !leaf.options().splits_queries =>
         {
@@ -119,8 +119,8 @@ fn word_of(term: &Term) -> String {
     term.value().as_str().unwrap_or_default().to_owned()
 }
 
-/// The beginning of words as the term that `search_as_you_type` keeps for it; `None` for other fields, and for a beginning
-/// that is too long to be kept.
+/// Returns the term that `search_as_you_type` indexes for a prefix. Returns `None` for other field types, and for a prefix that is too long
+/// to be indexed.
 pub(super) fn typed_prefix_term<'c>(context: &QueryContext<'c>, leaf: &LeafField, word: &str) -> Option<(&'c LeafField, Term)> {
     let path = match leaf.field_type {
         FieldType::SearchAsYouType => format!("{}._index_prefix", leaf.path),
@@ -140,7 +140,7 @@ pub(super) fn typed_prefix_term<'c>(context: &QueryContext<'c>, leaf: &LeafField
 pub(super) fn typed_prefix(context: &QueryContext<'_>, leaf: &LeafField, word: &str) -> Option<Built> {
     let (_, term) = typed_prefix_term(context, leaf, word)?;
     if leaf.field_type == FieldType::Prefix {
-        // Asked for by its own name it is a text like others.
+        // A prefix subfield that is queried by its own name is scored like any text field.
         return Some(scored(context, leaf, std::slice::from_ref(&term), word_query(context, leaf, &term)));
     }
     Some(constant(Box::new(TermQuery::new(term, IndexRecordOption::Basic))))

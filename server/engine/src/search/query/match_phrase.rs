@@ -1,4 +1,4 @@
-//! `match_phrase`: the words of a text next to each other.
+//! `match_phrase`: matches the words of a text at consecutive positions.
 
 use super::field::word_query;
 use super::graph_clauses::{Ending, FieldClauses};
@@ -68,7 +68,7 @@ pub(super) fn build_phrase(context: &QueryContext<'_>, field: &str, text: &Value
     phrase_of_terms(context, field, leaf, terms, options).map(Some)
 }
 
-/// Builds the phrase of one or more terms at their offsets. `field` is the name by which `leaf` was asked for.
+/// Builds a phrase query from one or more terms with their offsets. `field` is the name of `leaf` in the request.
 pub(super) fn phrase_of_terms(
     context: &QueryContext<'_>,
     field: &str,

@@ -1,4 +1,4 @@
-//! `match_phrase_prefix`: a phrase whose last word may be the beginning of a term.
+//! `match_phrase_prefix`: a phrase whose last word is a prefix.
 
 use super::automaton::AutomatonQuery;
 use super::field::{FieldTarget, not_searchable};
@@ -71,7 +71,8 @@ pub(super) fn build_phrase_prefix(context: &QueryContext<'_>, name: &str, text: 
     phrase_prefix_of_terms(context, name, (leaf, field), terms, options).map(Some)
 }
 
-/// Builds the phrase of terms at their offsets, of which the last are prefixes. `name` is the name by which `leaf` was asked for.
+/// Builds a phrase query from terms with their offsets. The terms at the last offset are prefixes. `name` is the name of `leaf` in the
+/// request.
 pub(super) fn phrase_prefix_of_terms(
     context: &QueryContext<'_>,
     name: &str,

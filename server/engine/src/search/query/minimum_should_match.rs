@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_form_is_understood() {
+    fn every_form_is_parsed() {
         for (spec, clauses, expected) in [
             ("2", 3, 2),
             ("-1", 3, 2),

@@ -345,7 +345,7 @@ impl Query {
         }
     }
 
-    /// Whether its children match other documents than it does.
+    /// Whether this is a joining query, whose inner queries match different documents than the query itself.
     pub(super) fn is_join(&self) -> bool {
         matches!(self.kind, Kind::Nested(_)) || self.builder().is_some_and(QueryBuilder::is_join)
     }

@@ -85,7 +85,7 @@ pub(super) fn read_value(
 }
 
 impl PatternQuery {
-    /// A pattern that minds case and scores 1.
+    /// Creates a case-sensitive pattern query that scores 1.
     pub(super) fn new(field: &str, value: String, kind: PatternKind) -> Self {
         PatternQuery { field: field.to_owned(), value, kind, case_insensitive: false, rewrite: None }
     }

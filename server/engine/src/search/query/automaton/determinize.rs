@@ -19,7 +19,7 @@ pub(super) const STEPS_MAX: usize = 8_000_000;
 /// How many steps a node of the nondeterministic automaton counts as.
 const NODE_STEPS: usize = 32;
 
-/// How many nodes the subsets may have on average before they count as more than one state each.
+/// The average subset size that is allowed per state of `max_determinized_states`.
 const NODES_PER_STATE: usize = 10;
 
 pub(super) struct Dfa {
@@ -154,7 +154,7 @@ impl Nfa {
         })
     }
 
-    /// Returns the nodes that read or accept, of those that `pending` reaches without input. Empties `pending`.
+    /// Returns the epsilon closure of `pending`, keeping only nodes that consume input or accept. Empties `pending`.
     fn closure(&mut self, pending: &mut Vec<usize>) -> Result<Rc<[usize]>> {
         let (visit, mut subset) = (self.steps, Vec::new());
         while let Some(number) = pending.pop() {
@@ -176,7 +176,7 @@ impl Nfa {
         let mut targets = vec![Vec::new(); self.alphabet.len()];
         let (mut transitions, mut accepting, mut effort) = (Vec::new(), Vec::new(), 0);
         while let Some(subset) = subsets.get(accepting.len()).cloned() {
-            // A part that is deterministic already takes no effort.
+            // A subset of one node is already deterministic, and adds no effort.
             effort += subset.len().saturating_sub(1);
             if effort > self.states_max.saturating_mul(NODES_PER_STATE) {
                 return Err(too_complex(&format!("{} effort", self.states_max)));

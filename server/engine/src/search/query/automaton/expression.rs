@@ -55,12 +55,12 @@ impl Expression {
         Expression::Complement(Box::new(self))
     }
 
-    /// Matches the numbers from `low` to `high` with exactly `digits` digits, or else with any leading zeros.
+    /// Matches the numbers from `low` to `high`, zero-padded to `digits` digits. Without `digits`, any number of leading zeros is allowed.
     pub(super) fn numbers(low: u64, high: u64, digits: Option<usize>) -> Self {
         let mut blocks = Vec::new();
         let mut first = low;
         while first <= high {
-            // The largest block that starts here and whose last digits are free, such as 1200 to 1299.
+            // Find the largest block that starts here and allows any trailing digits, such as 1200 to 1299.
             let fits = |size: u64| first > 0 && first.is_multiple_of(size) && first + size - 1 <= high;
             let free = (1..10).take_while(|power| fits(10_u64.pow(*power))).count();
             let shown = first.to_string();

@@ -13,10 +13,10 @@ use tantivy::query::{AutomatonWeight, EnableScoring, Query as IndexQuery, Weight
 use tantivy::schema::Field;
 use tantivy::{SegmentReader, Term};
 
-/// What the automata of one query may cost together.
+/// The total step limit for all automata of one query.
 const QUERY_STEPS_MAX: usize = 4 * STEPS_MAX;
 
-/// The automata of one query: a query string asks for the same one in each of its fields.
+/// Caches the automata of one query, because a query string needs the same automaton for each of its fields.
 #[derive(Default)]
 pub(in crate::search) struct Automata {
     by_key: HashMap<String, Result<Arc<TermAutomaton>>>,
@@ -24,7 +24,7 @@ pub(in crate::search) struct Automata {
 }
 
 impl Automata {
-    /// Fails for a pattern that is too complex, alone or with those before it.
+    /// Fails if the pattern is too complex, on its own or together with the query's earlier patterns.
     pub(in crate::search::query) fn get(
         &mut self,
         key: String,
@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_query_builds_an_automaton_once_and_none_beyond_its_budget() {
+    fn a_query_caches_its_automata_and_enforces_its_budget() {
         let mut automata = Automata { steps: QUERY_STEPS_MAX - 1, ..Automata::default() };
         let mut get = |pattern: &str| automata.get(pattern.to_owned(), || TermAutomaton::regexp(pattern, RegexpOptions::default()));
         assert!(Arc::ptr_eq(&get("a.*").unwrap(), &get("a.*").unwrap()));

@@ -23,7 +23,7 @@ pub(in crate::search) fn level(shard: &ShardSearcher, segment: &SegmentReader, p
     })
 }
 
-/// The documents of a level: those with a term of `_nested_path`, or the outermost ones, which have none.
+/// Returns the documents of a level: those whose `_nested_path` is `scope`, or the root documents, which have no `_nested_path`.
 pub(in crate::search) fn around(reader: &SegmentReader, nested_path: Field, scope: Option<&Term>) -> tantivy::Result<Bits> {
     if let Some(scope) = scope {
         return bits_of(reader, scope);
@@ -76,7 +76,7 @@ impl Bits {
         self.words.get(doc as usize / 64).is_some_and(|word| word >> (doc % 64) & 1 == 1)
     }
 
-    /// The bits that both have.
+    /// Returns the intersection of two bitsets.
     pub(in crate::search) fn and(mut self, other: &Bits) -> Bits {
         for (word, other) in self.words.iter_mut().zip(other.words.iter().chain(std::iter::repeat(&0))) {
             *word &= other;

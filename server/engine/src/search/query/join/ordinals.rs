@@ -33,7 +33,8 @@ impl SegmentOrdinals {
 }
 
 impl GlobalOrdinals {
-    /// They are cached with the smallest segment, which is the first to be merged away once they are out of date.
+    /// Returns the global ordinals of a column. They are cached on the smallest segment, which is merged away first, so stale entries are
+    /// freed soon.
     pub(in crate::search) fn of(shard: &ShardSearcher, column: &str) -> Result<Arc<Self>> {
         let Some(smallest) = SegmentContext::all(shard).min_by_key(|place| place.segment.max_doc()) else { return Ok(Arc::default()) };
         let segments: String = SegmentContext::all(shard).map(|place| place.segment.segment_id().uuid_string()).collect();

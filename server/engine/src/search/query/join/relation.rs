@@ -10,14 +10,14 @@ use tantivy::query::{BooleanQuery, EnableScoring, Query as _};
 use tantivy::schema::Field;
 use tantivy::{DocAddress, Term};
 
-/// Leads from parents to their children of one name, or from all children to their parents.
+/// A join from parents to their children with one relation name, or from all children to their parents.
 #[derive(Clone, Debug)]
 pub(in crate::search) struct Join {
     /// The column of each document's relation name.
     pub(in crate::search) name_column: String,
     /// The column in which a parent and its children have the parent's id.
     pub(in crate::search) id_column: String,
-    /// The relation names of the documents that it leads from.
+    /// The relation names on the source side of the join.
     pub(in crate::search) from: Vec<String>,
     to: String,
     pub(in crate::search) parent: String,
@@ -48,12 +48,12 @@ impl Join {
         })
     }
 
-    /// Matches the documents that it leads from.
+    /// Matches the documents on the source side of the join.
     pub(in crate::search) fn origins(&self) -> Built {
         any_of(self.from.iter().map(|name| self.name_term(name)))
     }
 
-    /// Matches the documents that it leads to.
+    /// Matches the documents on the target side of the join.
     pub(in crate::search) fn targets(&self) -> Built {
         any_of([self.name_term(&self.to)])
     }
@@ -66,7 +66,7 @@ impl Join {
         Term::from_field_text(self.id_field, id)
     }
 
-    /// Returns the live documents that a parent's id leads to, in index order.
+    /// Returns the live target documents for a parent id, in index order.
     pub(in crate::search) fn targets_of(&self, shard: &ShardSearcher, id: &str) -> Result<Vec<DocAddress>> {
         let query = BooleanQuery::intersection(vec![any_of([self.id_term(id)]), self.targets()]);
         let weight = query.weight(EnableScoring::disabled_from_searcher(&shard.searcher)).map_err(index_error)?;

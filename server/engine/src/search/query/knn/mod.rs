@@ -1,6 +1,6 @@
 //! `knn`: the documents of a shard whose vectors are nearest to the query's.
 //!
-//! The search runs while the query is built. To the queries around it, it is a fixed list of documents with scores.
+//! The search runs while the query is built. Enclosing queries see a fixed list of documents with scores.
 
 mod found;
 mod nearest;

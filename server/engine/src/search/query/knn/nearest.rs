@@ -111,7 +111,8 @@ impl<'n> Nearest<'n> {
             && self.query.min_score.is_none_or(|min| score(self.space, found.distance) >= min)
     }
 
-    /// Searches the graph, ever wider until it has enough roots or leaves the radius. Returns `None` where an exact search is better.
+    /// Searches the graph with growing `ef`, until it has enough root documents or leaves the radius. Returns `None` if an exact search is
+    /// better.
     fn approximate(&self, segment: &Candidates<'_>) -> Option<Vec<Neighbor>> {
         let (count, mut ef) = (segment.vectors.docs().len(), self.ef);
         let mut accepted = count;
@@ -149,7 +150,7 @@ impl<'n> Nearest<'n> {
     }
 }
 
-/// Keeps the `limit` nearest, and those as near as the last of them.
+/// Keeps the `limit` nearest neighbors, and any that tie with the last one.
 fn cut_after_ties(found: &mut Vec<Neighbor>, limit: usize) {
     if found.len() > limit {
         let worst = found.select_nth_unstable(limit.saturating_sub(1)).1.distance;

@@ -109,7 +109,7 @@ impl MoreLikeThis {
         Ok(names)
     }
 
-    /// Analyzes free texts as for the `first` field; with the default analyzer if that is unmapped.
+    /// Analyzes free texts with the analyzer of the `first` field, or with the default analyzer if that field is unmapped.
     fn of_texts(&self, context: &QueryContext<'_>, texts: &[String], first: &str, names: &[String]) -> Frequencies {
         let Some((number, leaf)) = names.iter().find_map(|name| context.shard.schema.mapping().field(name)) else {
             return Frequencies::new();

@@ -1,4 +1,4 @@
-//! What documents must have for a stored query to match: a cheap test that may say yes too often, but never no.
+//! A cheap necessary condition for a stored query to match. It may give false positives, but never false negatives.
 
 use crate::search::index_error;
 use crate::search::query::positional::PositionalQuery;
@@ -49,7 +49,7 @@ impl Contents {
     }
 }
 
-/// Dates do not count: their ranges may depend on `now`.
+/// Dates are excluded, because their ranges may depend on `now`.
 fn is_number_column(index: &ShardSearcher, field: Field) -> bool {
     let entry = index.schema.tantivy().get_field_entry(field);
     entry.is_fast() && index.schema.mapping().field(entry.name()).is_some_and(|(_, leaf)| leaf.field_type.is_number())
@@ -135,7 +135,7 @@ impl Condition {
         }
     }
 
-    /// Terms of which at least one is needed, with their lengths; `None` if it can hold without any.
+    /// Returns terms, with their lengths, of which a match needs at least one. Returns `None` if the condition can hold without any term.
     pub(super) fn needed_terms(&self) -> Option<Vec<(TermKey, usize)>> {
         match self {
             Condition::Always | Condition::Range(..) => None,

@@ -37,7 +37,7 @@ impl Documents {
         }
         let index = ShardSearcher::in_memory(shard.shard.clone(), schema, Arc::clone(&shard.analysis), &sources)?;
         let slots = index.views()[0].numbers(index.searcher.segment_reader(0), "_seq_no")?;
-        // The statistics of a dfs round are those of the stored queries' index.
+        // Leave out the dfs statistics: they describe the index of the stored queries, not these documents.
         let resolved = Arc::new(Resolved { scripts: context.resolved.scripts.clone(), ..Resolved::default() });
         Ok(Documents {
             sources,

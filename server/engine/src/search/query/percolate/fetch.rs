@@ -20,7 +20,7 @@ pub(in crate::search) struct Percolations<'p> {
 }
 
 struct Percolated {
-    /// Only where a search has several.
+    /// Set only if the search has several `percolate` queries.
     name: Option<String>,
     path: Arc<str>,
     documents: Documents,

@@ -1,4 +1,4 @@
-//! The tantivy query of `percolate`. It runs the candidates of a segment once, when that is first searched.
+//! The tantivy query of `percolate`. It runs a segment's candidate queries once, when the segment is first searched.
 
 use super::Documents;
 use super::condition::Contents;

@@ -1,6 +1,6 @@
 //! `percolate`: the stored queries that match given documents.
 //!
-//! - *What it is*: the documents are indexed in memory. Their terms select candidates among the stored queries, and these are run on them.
+//! - *What it is*: the documents are indexed in memory. Their terms select candidate queries, which are then run against that index.
 //! - *Types to know*: [`Percolate`], [`Documents`], [`stored::StoredQueries`], [`condition::Condition`].
 //! - **Invariants**: selection never drops a query that matches. A stored query scores as its best document does.
 //! - *How it fails*: an invalid query is rejected when it is indexed. A document that does not fit the mapping fails the shard.
@@ -33,7 +33,7 @@ const FIELDS: [&str; 9] = ["field", "name", "document", "documents", "index", "i
 #[derive(Debug, Default)]
 struct Percolate {
     field: String,
-    /// Tells its slots and highlights from those of other `percolate` queries.
+    /// Distinguishes its slots and highlights from those of other `percolate` queries.
     name: Option<String>,
     sources: Vec<Bytes>,
     lookup: Option<Lookup>,
@@ -54,7 +54,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             "id" => id = Some(text(value)?),
             "version" => version = Some(whole(value)?),
             "routing" => routing = Some(text(value)?),
-            // A realtime get reads the primary.
+            // Ignored, because a realtime get reads the primary.
             "preference" => {}
             _ if common.take_strictly(NAME, key, value)? => {}
             _ => return Err(unknown_field(NAME, key, value, &FIELDS)),

@@ -12,7 +12,7 @@ use tandem_common::mapping::field_types::unpack_query;
 use tandem_common::settings::catalogue::QUERY_DEFAULT_FIELD;
 use tantivy::{DocId, SegmentReader};
 
-/// An estimate of the memory of a parsed query, per word of its column.
+/// The estimated memory of a parsed query, per `u64` of its stored form.
 const BYTES_PER_WORD: usize = 96;
 
 pub(super) fn parse_stored(words: impl Iterator<Item = u64>) -> Result<Query> {
@@ -38,10 +38,10 @@ pub(super) struct StoredQueries {
 }
 
 impl StoredQueries {
-    /// `documents` lend their mapping to the conditions.
+    /// Returns the stored queries of a segment. Their conditions are built with the mapping of `documents`.
     pub(super) fn of(shard: &ShardSearcher, segment: &SegmentReader, path: &str, documents: &Documents) -> Result<Arc<Self>> {
         let view = shard.view(segment);
-        // Fields that were mapped only for these documents are not the same next time, so no condition can rely on them.
+        // Fields that were mapped dynamically for these documents may differ next time, so no cached condition may rely on them.
         let mapping_version = Arc::ptr_eq(&shard.schema, &documents.index.schema).then_some(shard.schema.mapping().version);
         let read = || {
             let mut stored = StoredQueries::default();
