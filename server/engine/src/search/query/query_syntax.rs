@@ -72,7 +72,7 @@ pub(super) fn parse_syntax(text: &str, all_words: bool) -> Result<Vec<Clause>, S
     Ok(clauses)
 }
 
-/// The text with a backslash before each character of the syntax. As in Lucene, `AND`, `OR`, `NOT`, `<` and `>` keep their meaning.
+/// Escapes each special character with a backslash. As in Lucene, `AND`, `OR`, `NOT`, `<` and `>` keep their meaning.
 pub(super) fn escaped(text: &str) -> String {
     text.chars().flat_map(|letter| r#"\+-!():^[]"{}~*?|&/"#.contains(letter).then_some('\\').into_iter().chain([letter])).collect()
 }
@@ -321,7 +321,7 @@ impl Parser<'_> {
         Ok(Node::Regexp(pattern))
     }
 
-    /// Reads a term. Returns it without and with its backslashes.
+    /// Reads a term. Returns both its unescaped and its raw text.
     fn word(&mut self) -> Result<(String, String), Syntax> {
         let (mut word, mut raw) = (String::new(), String::new());
         while let Some(letter) = self.peek() {

@@ -137,7 +137,7 @@ impl RangeQuery {
             FieldType::ScaledFloat => Ok(column_range(field, self.scaled_bounds(leaf.options().scaling_factor)?)),
             FieldType::UnsignedLong => self.unsigned_range(field),
             FieldType::Boolean => self.bool_range(context, field, leaf),
-            FieldType::Date | FieldType::DateNanos => Ok(column_range(field, self.moments_inside(self.date_ends(context, leaf)?))),
+            FieldType::Date | FieldType::DateNanos => Ok(column_range(field, self.instant_bounds(self.date_ends(context, leaf)?))),
             FieldType::Ip => self.ip_range(field),
             field_type if field_type.is_whole_number() => Ok(column_range(field, self.whole_bounds(field_type)?)),
             field_type if field_type.is_range() => self.range_field(context, leaf),
@@ -182,7 +182,7 @@ impl RangeQuery {
     }
 
     fn unsigned_range(&self, field: Field) -> Result<Built> {
-        // The integer at or next to a bound, and whether the bound is that number.
+        // Rounds a bound to an integer, and returns whether it already was one.
         let read = |value: &Value, up: bool| -> Result<(u64, bool)> {
             match query_unsigned(&text_of(value))? {
                 Some(FieldValue::Unsigned(whole)) => Ok((whole, true)),
@@ -252,7 +252,7 @@ impl RangeQuery {
                 {
                     return Err(Error::illegal_argument(format!("Range query `from` value ({from}) is greater than `to` value ({to})")));
                 }
-                self.moments_inside(ends).map(|(low, high)| RangeBounds::Number(low, high))
+                self.instant_bounds(ends).map(|(low, high)| RangeBounds::Number(low, high))
             }
             Some(bound) => self.number_bounds(bound)?.map(|(low, high)| RangeBounds::Number(low, high)),
             None => None,
@@ -372,7 +372,7 @@ impl RangeQuery {
     }
 
     /// The first and last instant in the range; `None` if it is empty.
-    fn moments_inside(&self, (lower, upper): (Option<i64>, Option<i64>)) -> Option<(i64, i64)> {
+    fn instant_bounds(&self, (lower, upper): (Option<i64>, Option<i64>)) -> Option<(i64, i64)> {
         let low = lower.map_or(Some(i64::MIN), |end| end.checked_add(i64::from(!self.include_lower)))?;
         let high = upper.map_or(Some(i64::MAX), |end| end.checked_sub(i64::from(!self.include_upper)))?;
         (low <= high).then_some((low, high))

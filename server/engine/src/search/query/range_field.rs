@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn relations_are_told_by_the_ends() {
+    fn relations_are_decided_by_the_bounds() {
         let cases = [
             ((10, 20), (true, true, false)),
             ((12, 15), (true, true, false)),

@@ -27,10 +27,10 @@ pub(super) enum Rewrite {
 }
 
 impl Rewrite {
-    /// `None` for `null`.
+    /// Parses a rewrite method. Returns `None` for `null`.
     ///
     /// # Errors
-    /// A method that does not exist.
+    /// The method is unknown.
     pub(super) fn read(value: &Node<'_>) -> Result<Option<Rewrite>> {
         if value.is_null() {
             return Ok(None);
@@ -47,10 +47,10 @@ impl Rewrite {
         }))
     }
 
-    /// The query for terms of a field with their boosts, the best first.
+    /// Builds the query for the expanded terms of a field, given with their boosts, best first.
     ///
     /// # Errors
-    /// More scoring terms than a query may have clauses.
+    /// The number of scoring terms exceeds the clause limit.
     pub(super) fn build(self, context: &QueryContext<'_>, leaf: &LeafField, field: Field, mut terms: Vec<(f32, Term)>) -> Result<Built> {
         match self {
             _ if terms.is_empty() => return Ok(nothing()),
@@ -63,7 +63,7 @@ impl Rewrite {
         let frequencies: Vec<u64> = terms.iter().map(|(_, term)| context.shard.doc_freq(term).unwrap_or(0)).collect();
         let highest = frequencies.iter().copied().max().unwrap_or(0);
         let counts = (field, field_counts(context, leaf, field));
-        // An expanded term has a score also in fields where a plain one has none. Those have no term frequencies.
+        // Expanded terms are scored even in fields where a plain term is not. Those fields have no term frequencies.
         let found = |term: &Term| match leaf.field_type {
             FieldType::MatchOnlyText | FieldType::Keyword => by_bm25(any_of([term.clone()])),
             _ => word_query(context, leaf, term),

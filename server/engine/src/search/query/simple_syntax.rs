@@ -93,7 +93,7 @@ pub(super) enum Part<L> {
     Leaf(L),
     /// A negation.
     Not(Box<Part<L>>),
-    /// Parts with how each is joined, and how many levels that makes.
+    /// The parts, each with its operator, and the nesting depth of the group.
     Group(Vec<(Join, Part<L>)>, usize),
 }
 
@@ -107,7 +107,7 @@ impl<L> Part<L> {
     }
 }
 
-/// Makes a query of a token; `None` for one without terms, which is read as if it were not there.
+/// Builds the query for a token. Returns `None` for a token without terms, which is then ignored.
 type MakeLeaf<'m, L> = &'m dyn Fn(Token) -> Result<Option<L>>;
 
 /// Parses a text. Returns `None` if it has no terms.
@@ -165,7 +165,7 @@ struct Level<L> {
 
 impl<L> Level<L> {
     fn add(&mut self, part: Option<Part<L>>, usual: Join) {
-        // An operator before a stop word waits for the next part.
+        // An operator before a stop word applies to the next part.
         let Some(part) = part else { return };
         let part = if self.negations % 2 == 1 { Part::Not(Box::new(part)) } else { part };
         self.top = Some(match self.top.take() {
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn marks_stand_for_phrases_prefixes_and_changes() {
+    fn phrases_prefixes_and_fuzzy_terms_are_parsed() {
         for (text, expected) in [
             ("\"a b\"~3 c", "(\"a b\"~3 c)"),
             ("\"a b\"~ c", "(\"a b\"~2 c)"),
@@ -427,7 +427,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_take_meanings_away() {
+    fn flags_disable_operators() {
         assert_eq!(Flags::parse("and|Prefix"), Ok(Flags(9)));
         assert_eq!(Flags::parse("AND|NONE|OR"), Ok(Flags(0)));
         assert_eq!(Flags::parse("FOO"), Err("FOO".to_owned()));
@@ -436,7 +436,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nests_too_deep_is_refused_and_what_is_not_closed_is_read_once() {
+    fn deep_nesting_is_rejected_and_unclosed_parentheses_are_scanned_once() {
         assert!(parse_simple(&format!("{}a{}", "(".repeat(60), ")".repeat(60)), Flags::ALL, Join::Any, &|token| Ok(Some(token))).is_err());
         assert_eq!(read(&format!("{}a", "(".repeat(100_000)), Flags::ALL, Join::Any), "a");
     }

@@ -17,7 +17,7 @@ pub(in crate::search) struct Sought {
     pub(in crate::search) field: Field,
     /// The product of the boosts around it.
     boost: f32,
-    /// Its terms. A phrase has one slot of alternatives per position, a pattern has none, all others have one.
+    /// The terms of the leaf. A phrase has one slot of alternatives per position, a pattern has no slots, and any other leaf has one.
     pub(in crate::search) slots: Vec<Vec<String>>,
     pub(in crate::search) kind: SoughtKind,
 }

@@ -60,7 +60,7 @@ impl QueryBuilder for TermsLookupQuery {
     }
 }
 
-/// Collects the scalars at a path. It leads through arrays, and keys may contain dots.
+/// Collects the scalars at a path. The path descends into arrays, and keys may contain dots.
 fn collect(value: &Value, path: &str, into: &mut Vec<Value>) {
     match value {
         Value::Array(items) => items.iter().for_each(|item| collect(item, path, into)),

@@ -23,9 +23,9 @@ pub(in crate::search) struct FieldScored {
     tokens: u64,
     /// Overrides the document frequency of every term.
     pub(in crate::search) frequency: Option<u64>,
-    /// Has the document frequencies of all shards, after a dfs phase.
+    /// Supplies the document frequencies across all shards, after a dfs phase.
     resolved: Arc<Resolved>,
-    /// Has the document frequencies if documents are hidden.
+    /// Supplies the document frequencies when document-level security hides documents.
     visible: Option<Arc<VisibleCounts>>,
 }
 
@@ -119,7 +119,7 @@ pub(super) fn scored(context: &QueryContext<'_>, leaf: &LeafField, terms: &[Term
     FieldScored::of(context, (field, counts), None, inner)
 }
 
-/// Wraps `inner` to score it with the given counts of its field, and as if each of its `terms` were in `frequency` documents.
+/// Wraps `inner` to score it with the given field counts, and with `frequency` as the document frequency of each of its `terms`.
 pub(super) fn with_frequency<'t>(
     context: &QueryContext<'_>,
     (field, counts): (Field, Counts),
@@ -189,7 +189,7 @@ pub(super) fn normalized_pattern(context: &QueryContext<'_>, analyzer: &str, tex
     context.shard.analysis.analyzer(name).map_or_else(|| text.to_owned(), |analyzer| analyzer.normalize(text))
 }
 
-/// As [`normalized_pattern`], by `analyzer` or else by the search analyzer of a text field.
+/// As [`normalized_pattern`], using `analyzer` if given, or else the search analyzer of a text field.
 pub(super) fn normalized_for(context: &QueryContext<'_>, field: &str, analyzer: Option<&str>, text: &str) -> String {
     let leaf = context.shard.schema.mapping().field(field).filter(|(_, leaf)| leaf.field_type.is_text());
     let analyzer = analyzer.or(leaf.map(|(_, leaf)| leaf.options().search_analyzer.as_str()));

@@ -1,7 +1,7 @@
-//! The tokens of a query text in which some are alternatives to others, as with synonyms.
+//! The token graph of a query text, in which some tokens are alternatives to others, as with synonyms.
 //!
-//! A token leads from one state to a later one, so that "ny" runs beside "new" and "york". The graph is cut at the states that every path
-//! passes, and each part becomes one clause.
+//! Each token is an edge from one state to a later one, so "ny" runs parallel to "new" and "york". The graph is split at its articulation
+//! points (the states that every path passes through), and each part becomes one clause.
 
 use super::match_::MatchOptions;
 use super::text::Word;
@@ -13,16 +13,16 @@ use tantivy::query::BooleanQuery;
 
 pub(super) struct TokenGraph {
     words: Vec<Word>,
-    /// Whether tokens span several positions. If not, they are only stacked.
+    /// Whether any token spans several positions. Otherwise, alternatives are only stacked at the same position.
     pub(super) is_branched: bool,
 }
 
 /// Words that follow each other, with their offsets.
 pub(super) type Path<'g> = Vec<(usize, &'g str)>;
 
-/// What lies between two states that every path passes.
+/// The subgraph between two articulation points.
 pub(super) enum Part<'g> {
-    /// One word, or several that stand for each other.
+    /// One word, or several alternatives at the same position.
     Stacked(Vec<&'g str>),
     /// Two or more paths.
     Paths(Vec<Path<'g>>),
@@ -48,14 +48,14 @@ struct Edge<'g> {
 }
 
 impl TokenGraph {
-    /// Returns `None` if the `words`, which `analyzer` made of `text`, simply follow each other.
+    /// Builds the graph of `words`, the tokens that `analyzer` produced for `text`. Returns `None` if they form a plain sequence.
     pub(super) fn of(context: &QueryContext<'_>, analyzer: &str, text: &str, words: &[Word]) -> Option<Self> {
         let is_branched = words.len() > 1 && words.iter().any(|word| word.length > 1) && has_paths(context, analyzer, text);
         let is_stacked = words.windows(2).any(|pair| pair[0].position == pair[1].position);
         (is_branched || is_stacked).then(|| TokenGraph { words: words.to_vec(), is_branched })
     }
 
-    /// Returns the words by position, whatever they span.
+    /// Groups the words by position, ignoring their position lengths.
     pub(super) fn stacks(&self) -> Vec<Vec<&str>> {
         let stacks = self.words.chunk_by(|one, next| one.position == next.position);
         stacks.map(|stacked| stacked.iter().map(|word| word.text.as_str()).collect()).collect()
@@ -92,13 +92,13 @@ impl TokenGraph {
         self.join(built, options)
     }
 
-    /// Joins the clauses of the parts. As in Lucene, `minimum_should_match` applies even to a single one, unless the text is one word.
+    /// Joins the clauses of the parts. As in Lucene, `minimum_should_match` applies even to a single clause, unless the text is one word.
     pub(super) fn join(&self, mut clauses: Vec<Built>, options: &MatchOptions) -> Result<Built> {
         let is_one_word = !self.is_branched && self.words.iter().all(|word| word.position == 0);
         if is_one_word && clauses.len() == 1 { Ok(clauses.remove(0)) } else { options.join(clauses) }
     }
 
-    /// Returns the edges that are on a path from the start to the end, ordered by `from`. A removed stop word can cut others off.
+    /// Returns the edges that are on a path from the start to the end, ordered by `from`. A removed stop word can disconnect other edges.
     fn edges(&self) -> Vec<Edge<'_>> {
         let mut edges: Vec<Edge<'_>> = Vec::with_capacity(self.words.len());
         let mut from = 0;
@@ -137,13 +137,13 @@ impl Part<'_> {
     }
 }
 
-/// Shingles and CJK bigrams overlap all along a text, so their paths would be countless. OpenSearch treats them as only stacked.
+/// Shingles and CJK bigrams overlap throughout a text, so they would have too many paths. OpenSearch treats them as stacked tokens.
 fn has_paths(context: &QueryContext<'_>, analyzer: &str, text: &str) -> bool {
     let Some(analyzer) = context.shard.analysis.analyzer(analyzer) else { return false };
     analyzer.tokens(text).iter().all(|token| ![TokenKind::SHINGLE, TokenKind::DOUBLE].contains(&token.kind))
 }
 
-/// Keeps the edges that can be reached from `start`. `ends` returns where an edge is entered and where it is left.
+/// Keeps the edges that are reachable from `start`. `ends` returns the source and target states of an edge.
 fn retain_connected(edges: &mut Vec<Edge<'_>>, start: usize, ends: fn(&Edge<'_>) -> (usize, usize)) {
     let mut reached = HashSet::from([start]);
     edges.retain(|edge| {
@@ -173,7 +173,7 @@ fn paths_of<'g>(edges: &[Edge<'g>], limit: usize) -> Result<Vec<Path<'g>>> {
             offset += edge.gap + 1;
         }
         paths.push(path);
-        // Goes back to the last state that has another edge.
+        // Backtrack to the last state that has an untried edge.
         untried = std::iter::from_fn(|| taken.pop()).find(|number| leaves(*number + 1, edges[*number].from)).map(|number| number + 1);
     }
     Ok(paths)

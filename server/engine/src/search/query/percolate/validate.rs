@@ -12,13 +12,13 @@ use tandem_common::script::StoredScripts;
 use tandem_common::settings::catalogue::PERCOLATE_UNMAPPED_AS_TEXT;
 use tandem_common::{Error, Result, Settings};
 
-/// Queries that need other documents than the percolated ones, or vector graphs.
+/// Queries that need documents other than the percolated ones, or that need vector graphs.
 const UNSUPPORTED: [&str; 5] = ["has_child", "has_parent", "percolate", "knn", "hybrid"];
 
 /// Replaces each operation that has an invalid query in a `percolator` field with its error.
 ///
 /// # Errors
-/// No index can be made in memory.
+/// The in-memory index cannot be created.
 pub fn check_stored_queries(
     shard: &IndexShard,
     settings: &Settings,

@@ -11,7 +11,7 @@ use tandem_common::mapping::LeafField;
 use tantivy::Term;
 use tantivy::schema::Field;
 
-/// With `expansions_max` the last words are prefixes, each of at most so many terms.
+/// With `expansions_max`, the last words are prefixes, and each expands to at most that many terms.
 pub(in crate::search::query) fn graph_phrase(
     context: &QueryContext<'_>,
     (leaf, field): (&LeafField, Field),
@@ -59,7 +59,7 @@ impl Builder<'_> {
         let mut clauses = Vec::with_capacity(path.len());
         for (number, (offset, word)) in path.iter().enumerate() {
             let next = path.get(number + 1);
-            // OpenSearch puts the gap of a stop word one word too early, and none between parts.
+            // OpenSearch inserts the gap of a stop word one word too early, and inserts no gap between parts.
             let gap = next.map_or(0, |(later, _)| *later - *offset - 1) + if number == 0 { *offset } else { 0 };
             clauses.push((gap, self.word(word, expansions_max.filter(|_| next.is_none()))?));
         }

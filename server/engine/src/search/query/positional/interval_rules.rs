@@ -21,7 +21,7 @@ pub(super) enum RuleKind {
     Fuzzy,
 }
 
-/// The rules with their options, of which the first is required.
+/// The rules and their options. The first option of each rule is required.
 const RULES: [(&str, RuleKind, &[&str]); 7] = [
     ("match", RuleKind::Match, &["query", "max_gaps", "ordered", "mode", "analyzer", "filter", "use_field"]),
     ("any_of", RuleKind::AnyOf, &["intervals", "filter"]),

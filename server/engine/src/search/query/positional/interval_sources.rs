@@ -69,7 +69,7 @@ pub(super) fn related(source: Source, relation: Relation, other: Source) -> Resu
     }
 }
 
-/// Joins sources so that equal ones need different occurrences.
+/// Builds a conjunction in which equal sources must match different occurrences.
 fn conjunction(operator: Operator, sources: Vec<Source>) -> Source {
     let mut counted: Vec<(Source, usize)> = Vec::new();
     let reach = if operator == Operator::Ordered { 1 } else { usize::MAX };
@@ -104,7 +104,7 @@ fn distribute(source: &Source, chosen: fn(usize) -> bool) -> Result<Vec<Source>>
     let mut size = 1;
     for (number, input) in source.inputs.iter().enumerate() {
         let choices = if chosen(number) { alternatives(input)? } else { vec![input.clone()] };
-        // Single terms cannot hide each other, so they stay together.
+        // One single-term interval cannot hide another, so these stay in one disjunction.
         let (single, mut choices): (Vec<_>, Vec<_>) = choices.into_iter().partition(|choice| choice.least_length() == 1);
         choices.extend((!single.is_empty()).then(|| any_of(single)));
         size = size * choices.len() + copies.len() * choices.iter().map(Source::size).sum::<usize>();

@@ -103,7 +103,7 @@ impl Rule {
         let (mut sources, mut next_position) = (Vec::new(), 0);
         for stacked in words.chunk_by(|one, next| one.position == next.position) {
             let source = any_of(stacked.iter().map(|word| Source::terms([Term::from_field_text(field, &word.text)])));
-            // The positions of removed stop words are no gaps.
+            // The positions of removed stop words do not count as gaps.
             let removed = stacked[0].position.saturating_sub(next_position);
             sources.push(if removed > 0 && words.len() > 1 { Operator::Extended(removed as i64).of([source]) } else { source });
             next_position = stacked[0].position + 1;
@@ -133,7 +133,7 @@ impl Rule {
         };
         if terms.len() > limit {
             let reason = format!("Automaton [{}] expanded to too many terms (limit {limit})", self.pattern());
-            // OpenSearch notices this while it searches, so it is no error of creating the query.
+            // OpenSearch detects this during the search, so it is not reported as a failure to create the query.
             context.failure.record(Error::IllegalState { reason });
             terms.clear();
         }

@@ -20,7 +20,7 @@ pub(super) struct Matcher {
 
 /// An operator with the state that it needs.
 enum Step {
-    /// The number of a set of terms. Equal sets share their postings.
+    /// The index of a term set. Equal sets share their postings.
     Leaf(usize),
     Phrase(PhraseMatcher),
     /// The runner is dropped after its first error.
@@ -29,7 +29,7 @@ enum Step {
 }
 
 impl Matcher {
-    /// Adds the sets of terms that it reads to `leaves`.
+    /// Creates a matcher, and adds the term sets that it reads to `leaves`.
     pub(super) fn new<'s>(source: &'s Source, leaves: &mut Vec<&'s [Term]>, failure: &Failure) -> Matcher {
         let step = match &source.operator {
             Operator::Terms(terms) => Step::Leaf(leaves.iter().position(|known| **known == **terms).unwrap_or_else(|| {
@@ -49,7 +49,7 @@ impl Matcher {
         }
     }
 
-    /// Lets the rarest inputs lead. Returns an upper bound on the number of matching documents.
+    /// Orders the required inputs rarest first. Returns an upper bound on the number of matching documents.
     pub(super) fn plan(&mut self, postings: &[UnionPostings]) -> u32 {
         if let Step::Leaf(leaf) = self.step {
             return postings[leaf].cost();

@@ -4,7 +4,7 @@ use super::source::Span;
 use smallvec::SmallVec;
 use std::cmp::Reverse;
 
-/// How many starts a leading `span_gap` tries before one span, whatever the slop.
+/// The maximum number of start positions that a leading `span_gap` tries before a span, regardless of the slop.
 const LEADING_STARTS_MAX: i64 = 1_024;
 
 /// The spans of one input, with a cursor that only moves forward.
@@ -53,7 +53,8 @@ pub(super) fn any_of(lists: &[List], out: &mut Vec<Span>) {
     out.dedup_by(|later, kept| later.start <= kept.start);
 }
 
-/// Continues from `end` with the nearest span of each list, after its gap. Returns the new end and the positions left unfilled.
+/// Extends a match from `end` with the nearest span of each list, skipping the gap before it. Returns the new end and the number of
+/// uncovered positions.
 fn chain(lists: &mut [List], gaps: &[i64], mut end: i64) -> Option<(i64, i64)> {
     let mut slack = 0;
     for (number, list) in lists.iter_mut().enumerate() {
@@ -97,9 +98,10 @@ pub(super) fn span_ordered(lists: &mut [List], gaps: &[i64], slop: i64, out: &mu
     }
 }
 
-/// Visits the window around the current spans of all lists, each time moving the leftmost on. Its slack is what they leave unfilled.
+/// Visits the window that encloses the current spans of all lists, advancing the leftmost span after each visit. The slack of a window is
+/// the number of positions that its spans do not cover.
 ///
-/// Which of two equal spans moves on changes the number of windows. This heap swaps only unequal entries, so that scores equal Lucene's.
+/// The number of windows depends on which of two equal spans advances. This heap swaps only unequal entries, so that scores match Lucene's.
 fn windows(lists: &mut [List], order: impl Fn(&Span) -> (i64, i64), mut visit: impl FnMut(Span)) {
     let (mut heap, mut end, mut covered) = (SmallVec::<[((i64, i64), usize); 8]>::new(), 0, 0);
     for (number, list) in lists.iter().enumerate() {

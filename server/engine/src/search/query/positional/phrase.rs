@@ -1,8 +1,8 @@
 //! Matches a phrase with slop or with alternative terms, as Lucene does.
 //!
-//! Each slot of the phrase stands on one of its positions in a document, slots with a common term on different ones. Less its offset in the
-//! phrase, that says where the phrase would start; the distance between the first and the last of these starts must be within the slop.
-//! tantivy's phrase query knows neither repeats nor distances.
+//! Each slot of the phrase has a cursor on one of its positions in the document. Slots that share a term must use different positions. A
+//! slot's position minus its offset in the phrase gives the implied start of the phrase. The phrase matches if the lowest and the highest
+//! implied start differ by at most the slop. tantivy's phrase query handles neither repeated terms nor match distances.
 
 use super::operators::List;
 use super::source::{Source, Span};
@@ -50,7 +50,7 @@ impl PhraseMatcher {
         while has_more {
             let Some(first) = slots().min_by_key(|slot| start(lists, *slot)) else { break };
             let second_start = slots().filter(|slot| *slot != first).map(|slot| start(lists, slot)).min().unwrap_or(start(lists, first));
-            // As long as the first slot stays the first, moving it on only narrows the same match.
+            // While this slot has the lowest start, advancing it only narrows the same match.
             let mut best: Option<Span> = None;
             while has_more && start(lists, first) <= second_start {
                 let slack = slots().map(|slot| start(lists, slot)).fold(second_start, i64::max) - start(lists, first);
@@ -65,7 +65,7 @@ impl PhraseMatcher {
         }
     }
 
-    /// After `slot` has moved, moves slots on until no two use the same occurrence. Returns `None` when one has no position left.
+    /// After `slot` has advanced, advances slots until no two use the same occurrence. Returns `None` if a slot runs out of positions.
     fn separate(&self, lists: &mut [List], mut slot: usize) -> Option<()> {
         loop {
             let taken = lists[slot].current()?;

@@ -9,9 +9,9 @@ use tantivy::{DocId, DocSet, SegmentReader, TERMINATED, Term};
 pub(super) struct UnionPostings {
     postings: Vec<SegmentPostings>,
     doc: DocId,
-    /// The postings that are on `doc`.
+    /// The postings that are positioned on `doc`.
     current: Vec<usize>,
-    /// The others, by their document.
+    /// The remaining postings, ordered by their current document.
     ahead: BinaryHeap<Reverse<(DocId, usize)>>,
     /// The positions in `doc`; empty until they are asked for.
     positions: Vec<u32>,

@@ -26,14 +26,14 @@ use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError, Ter
 pub(in crate::search) struct PositionalQuery {
     /// The field whose norms it is scored with.
     pub(in crate::search) field: Field,
-    /// What the last word of a phrase prefix was expanded from.
+    /// The prefix that the last word of a phrase prefix query was expanded from.
     pub(in crate::search) prefix: Option<String>,
     source: Arc<Source>,
     /// `None` for intervals, whose score depends on their frequency alone.
     weights: Option<TermWeights>,
     description: Arc<str>,
     failure: Failure,
-    /// Whether deleted documents must not be looked at, because the error of an intervals script could tell of them.
+    /// Whether deleted documents must be skipped, because an error from an intervals script could reveal them.
     hides_documents: bool,
 }
 
@@ -213,7 +213,7 @@ impl PositionalScorer {
         self.doc
     }
 
-    /// Counts the matches, a loose one as less than 1.
+    /// Returns the sloppy frequency: the number of matches, where a loose match counts as less than 1.
     fn frequency(&self) -> f32 {
         let slack = |span: &Span| if self.weights.is_some() { span.slack } else { (span.length() - self.least_length).max(0) };
         self.spans.iter().map(|span| 1.0 / (1.0 + slack(span) as f32)).sum()

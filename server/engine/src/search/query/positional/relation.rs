@@ -39,12 +39,12 @@ impl Relation {
         }
     }
 
-    /// Whether it holds when there are no other spans.
+    /// Whether the relation holds when there are no other spans.
     pub(super) fn is_negative(self) -> bool {
         matches!(self, Relation::NotContaining | Relation::NotContainedBy | Relation::Apart { .. })
     }
 
-    /// Returns whether it holds for `span`, or `None` if `other` lies too far left to decide for this span and for later ones.
+    /// Returns whether the relation holds for `span`, or `None` if `other` is too far left to affect this span or any later one.
     fn decide(self, span: &Span, other: &Span) -> Option<bool> {
         match self {
             Relation::Containing => (other.start >= span.start).then_some(other.end <= span.end),
@@ -54,7 +54,7 @@ impl Relation {
             Relation::NotContainedBy => (other.end >= span.end).then_some(other.start > span.start),
             Relation::Overlapping => (other.end > span.start).then_some(other.start < span.end),
             Relation::Apart { pre, post } => (other.end > span.start - pre).then_some(other.start >= span.end + post),
-            // In Lucene the first position lies before itself.
+            // Lucene treats position 0 as being before itself.
             Relation::Before => (other.start.max(1) >= span.end).then_some(true),
             Relation::After => Some(other.end <= span.start),
         }

@@ -5,7 +5,7 @@ use crate::script::{Compiled, Script};
 use std::sync::Arc;
 use tantivy::Term;
 
-/// The positions from `start` up to, but without, `end`.
+/// The positions from `start` (inclusive) to `end` (exclusive).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Span {
     pub(super) start: i64,
@@ -34,7 +34,7 @@ pub(super) struct Source {
 pub(super) enum Operator {
     /// The occurrences of any of these terms of one field.
     Terms(Arc<[Term]>),
-    /// Its inputs, which are terms, at ascending offsets.
+    /// A phrase: its inputs are terms, at ascending offsets.
     Phrase {
         offsets: Vec<usize>,
         slop: u32,
@@ -53,17 +53,17 @@ pub(super) enum Operator {
     SpanFirst {
         end: i64,
     },
-    /// This and the following produce minimal intervals: none contains another.
+    /// This operator and those below it produce minimal intervals: no interval contains another.
     AnyOf,
     Ordered,
     Unordered,
-    /// The terms of this pattern. Different patterns are no repetition, even if they have the same terms.
+    /// The terms that this pattern expands to. Different patterns do not count as a repetition, even if they expand to the same terms.
     Expanded(String),
     /// In order and without gaps.
     Block,
-    /// So many successive intervals of its input.
+    /// The given number of successive intervals of its input.
     Repeated(usize),
-    /// Its input with so many positions before it.
+    /// Its input, extended to the left by the given number of positions.
     Extended(i64),
     MaxGaps(i64),
     Scripted(Arc<FilterScript>),
@@ -101,7 +101,7 @@ impl Source {
         if let Operator::Terms(terms) = &self.operator { terms } else { &[] }
     }
 
-    /// Returns its inputs without the one that it excludes.
+    /// Returns the inputs, except the excluded input of a negative relation.
     pub(super) fn positive_inputs(&self) -> &[Source] {
         match self.operator {
             Operator::Related(relation) if relation.is_negative() => &self.inputs[..1],

@@ -1,6 +1,7 @@
 //! Expands multi-term queries to spans.
 //!
-//! `index_prefixes` writes no prefix field here. A prefix that it covers expands to all its terms instead, and scores as one term.
+//! Unlike OpenSearch, Tandem writes no prefix field for `index_prefixes`. A prefix that the option covers expands to all matching terms
+//! instead, and is scored as one term.
 
 use super::query::PositionalQuery;
 use super::source::Operator;
@@ -89,7 +90,7 @@ fn has_indexed_prefix(leaf: &LeafField, prefix: &str) -> bool {
     leaf.options().index_prefixes.is_some_and(|(least, most)| (least..=most).contains(&prefix.encode_utf16().count()))
 }
 
-/// Returns all terms with a prefix, where OpenSearch has no `max_expansions`.
+/// Returns all terms with a prefix, for the cases in which OpenSearch applies no `max_expansions`.
 pub(in crate::search::query) fn all_prefix_terms(context: &QueryContext<'_>, field: Field, prefix: &str) -> Result<Vec<Term>> {
     let terms = terms_with_prefix(context, field, prefix, PREFIX_TERMS_MAX + 1)?;
     if terms.len() > PREFIX_TERMS_MAX {

@@ -54,7 +54,7 @@ pub(super) enum SpanKind {
 
 /// A span query on one shard.
 pub(super) struct Spans {
-    /// The field that it claims to be on.
+    /// The field that the query reports, which `field_masking_span` can override.
     pub(super) field: String,
     /// The field whose statistics and norms score it, if it is the outermost query.
     pub(super) scoring_field: String,
@@ -140,7 +140,7 @@ impl Spans {
                 if context.shard.doc_freq(&term).map_err(index_error)? > 0 {
                     let term = text_of_term(&term);
                     let reason = format!("field \"{field}\" was indexed without position data; cannot run SpanTermQuery (term={term})");
-                    // OpenSearch notices this while it searches, so it is no error of creating the query.
+                    // OpenSearch detects this during the search, so it is not reported as a failure to create the query.
                     context.failure.record(Error::IllegalState { reason });
                 }
             }
@@ -178,7 +178,7 @@ impl Spans {
     pub(super) fn into_query(self, context: &QueryContext<'_>) -> Result<Option<PositionalQuery>> {
         let Some((leaf, field)) = searchable(context, &self.scoring_field)? else { return Ok(None) };
         let mut weights = TermWeights::of(context, leaf, field, self.scoring_terms.iter())?;
-        // OpenSearch scores a prefix on its own by the prefix field, which has no norms.
+        // OpenSearch scores a standalone prefix with the prefix field, which has no norms.
         weights.omits_norms = !self.scoring_prefixes.is_empty() && self.source.inputs.is_empty();
         for (prefix, documents) in &self.scoring_prefixes {
             weights.add(prefix, context.shared_term_counts(prefix, Counts { documents: *documents, occurrences: 0 }));

@@ -17,7 +17,7 @@ pub(super) struct TermWeights {
     pub(super) model: Option<Model>,
     pub(super) omits_norms: bool,
     field: Counts,
-    /// The terms that occur at all, with their document frequencies.
+    /// The terms that occur in the index, with their document frequencies.
     pub(super) terms: Vec<(Term, u64)>,
     words: Vec<WordStatistics>,
     /// The sum of the IDFs, as a multiple of the first.

@@ -53,7 +53,7 @@ impl QueryBuilder for BoostingQuery {
     }
 }
 
-/// The factor for the matches of the only filter.
+/// The score factor for documents that match the negative query, which is the formula's only filter.
 #[derive(Debug)]
 struct Demotion(Score);
 

@@ -56,7 +56,7 @@ impl Shape {
 struct DecayBuilder {
     shape: Shape,
     field: String,
-    /// Their syntax depends on the type of the field.
+    /// The unparsed options. Their syntax depends on the type of the field.
     options: Map<String, Value>,
     mode: SortMode,
 }

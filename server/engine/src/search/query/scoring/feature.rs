@@ -95,7 +95,7 @@ impl Cursor {
 
 #[derive(Clone, Debug)]
 pub(in crate::search) struct FeatureQuery {
-    /// Has the same matches.
+    /// A query that matches the same documents.
     pub(in crate::search) present: Arc<dyn IndexQuery>,
     feature: Feature,
     curve: Arc<dyn Curve>,
@@ -116,8 +116,8 @@ impl FeatureQuery {
         Box::new(FeatureQuery { present, feature, curve, shard: Arc::new(shard.clone()), boost: 1.0 })
     }
 
-    /// Returns the first document of the block whose worse end scores highest, if the values are in a column. The highest upper bound would
-    /// often be that of a block with a wide range, where two merged segments meet.
+    /// Returns the first document of the block with the highest minimum score, if the values are in a column. Choosing by maximum score
+    /// would often pick a block with a wide value range, at the boundary of two merged segments.
     pub(in crate::search) fn best_block(&self, segment: &SegmentReader) -> Result<Option<DocId>> {
         let Some(Source::Column(column)) = self.feature.open(&self.shard, segment)?.source else { return Ok(None) };
         let worse_end = |(low, high): (u64, u64)| self.curve.bound(low, low).min(self.curve.bound(high, high));

@@ -28,7 +28,7 @@ pub(in crate::search) trait Formula: Debug + Send + Sync {
 
     fn describe(&self, query: &FormulaQuery, shard: &ShardSearcher) -> String;
 
-    /// Explains the boosted score of a document that the inner query matches, as `inner` explains.
+    /// Explains the boosted score of a document that the inner query matches. `inner` is the explanation of that match.
     fn explain(&self, query: &FormulaQuery, at: Explainer<'_>, inner: Explanation) -> Result<Explanation>;
 }
 

@@ -41,7 +41,7 @@ pub(super) fn parse(name: &str, body: &Node<'_>) -> Result<Box<dyn FunctionBuild
         _ => {
             let (line, column) = body.place;
             Err(Error::Parsing {
-                // OpenSearch blames the query, and names the function only in the cause.
+                // OpenSearch reports an unknown query, and names the function only in the cause.
                 reason: "unknown query [function_score] did you mean any of [random_score, script_score]?".to_owned(),
                 position: Some(body.place),
                 cause: Some(Box::new(Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{name}]") })),

@@ -1,8 +1,8 @@
-//! Keeps formulas away from documents that cannot be hits.
+//! Prevents formulas from running on documents that cannot be hits.
 //!
-//! Lucene runs a script only after the cheaper clauses have matched, and queries rely on it: `exists` beside a script that reads the
-//! field. tantivy advances and scores each clause ahead of the others. So a formula is given the clauses around it as guards, and
-//! intersects its matches with them first. That does not change the matches of the whole query.
+//! Lucene runs a script only after the cheaper clauses have matched. Queries rely on this, for example by combining `exists` with a script
+//! that reads the field. tantivy advances and scores each clause ahead of the others. So a formula is given its surrounding clauses as
+//! guards, and intersects its matches with them first. That does not change the matches of the whole query.
 
 use super::FormulaQuery;
 use crate::search::query::{Boosted, Built, Constant, DisMax, Excluded, QueryContext, any_of, constant, everything, without_nested};
@@ -12,7 +12,7 @@ use tantivy::query::{AllQuery, BooleanQuery, Occur, Query as IndexQuery};
 
 type Shared = Arc<dyn IndexQuery>;
 
-/// Guards the formulas in the clauses of a boolean query by its other clauses. `minimum` of the optional clauses must match.
+/// Guards each formula in a boolean query with the query's other clauses. `minimum` of the optional clauses must match.
 pub(in crate::search::query) fn guard_formulas(clauses: &mut [(Occur, Built)], minimum: usize) {
     if !clauses.iter().any(|(_, clause)| has_formula(&**clause)) {
         return;

@@ -69,7 +69,7 @@ impl Function for Seeded {
     }
 
     fn explain(&self, _: Explainer<'_>, value: Score, label: &str, _: &Explanation) -> Result<Explanation> {
-        // Here the name joins the other parameters.
+        // For this function, `_name` is shown among the other parameters.
         Ok(Explanation::new(value, format!("{}{label}", self.describe()).replace(")(_name", ", _name")))
     }
 }

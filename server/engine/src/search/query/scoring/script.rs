@@ -44,7 +44,7 @@ impl QueryBuilder for ScriptQuery {
     }
 }
 
-/// 1 where the script returns true, otherwise 0.
+/// A formula that yields 1 if the script returns true, and 0 otherwise.
 #[derive(Debug)]
 struct Test {
     script: Script,

@@ -2,7 +2,7 @@
 
 use tandem_common::mapping::geometry::Bounds;
 
-/// The most boxes in a leaf.
+/// The maximum number of boxes in a leaf.
 const LEAF_BOXES: usize = 16;
 
 pub(super) type Entry = (Bounds, u32);
@@ -51,7 +51,7 @@ impl BoxTree {
             }
     }
 
-    /// Hands all entries to `take`, in groups of the same overlap.
+    /// Passes all entries to `take`, in groups that have the same overlap.
     pub(super) fn classify(&self, overlap: &dyn Fn(Bounds) -> Overlap, take: &mut dyn FnMut(Overlap, &[Entry])) {
         let mut pending = vec![(0, self.entries.as_slice())];
         while let Some((node, entries)) = pending.pop() {

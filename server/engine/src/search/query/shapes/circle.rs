@@ -9,7 +9,7 @@ pub(super) struct Circle {
     pub(super) center: Point,
     radius: f64,
     surface: Surface,
-    /// The center with the bounding box around it. Across the dateline there is a second one, a turn away.
+    /// The center and its bounding box. A circle that crosses the dateline has a second entry, shifted by 360 degrees.
     images: Vec<(Point, Bounds)>,
 }
 
@@ -18,7 +18,7 @@ impl Circle {
         let angle = radius / EARTH_RADIUS;
         let (reach_x, reach_y) = match surface {
             Surface::Plane => (radius, radius),
-            // Around a pole it reaches all longitudes.
+            // A circle that contains a pole spans all longitudes.
             Surface::Earth if center.y.abs() + angle.to_degrees() >= 90.0 => (180.0, angle.to_degrees()),
             Surface::Earth => ((angle.sin() / center.y.to_radians().cos()).min(1.0).asin().to_degrees(), angle.to_degrees()),
         };

@@ -6,7 +6,7 @@
 use super::box_tree::{BoxTree, Overlap};
 use tandem_common::mapping::geometry::{Bounds, Edge, PartKind, Point, Shape};
 
-/// How far beside an edge a hole is probed, as a share of the edge's length.
+/// The distance from an edge at which a hole is probed, as a fraction of the edge's length.
 const PROBE_DISTANCE: f64 = 1e-6;
 
 pub(super) struct Figure {
@@ -15,7 +15,7 @@ pub(super) struct Figure {
     tree: BoxTree,
 }
 
-/// Whether a point is in the area of a shape. For a point on the boundary, it may say either.
+/// Whether a point is inside the area of a shape. The result is unspecified for a point on the boundary.
 pub(super) fn encloses(shape: &Shape, point: Point) -> bool {
     shape.edges().filter(|(kind, _)| kind.is_ring()).map(|(_, edge)| edge.winding(point)).sum::<i32>() != 0
 }
@@ -68,7 +68,8 @@ impl Figure {
             || self.shape.parts().any(|(_, points)| bounds.covers(Bounds::of(&points[..1])) && encloses(other, points[0]))
     }
 
-    /// Whether it covers all of an edge. Between two contacts with its own edges, one point decides.
+    /// Whether the figure covers all of `edge`. The edge is split where it touches the figure's edges, and one point of each piece is
+    /// tested.
     pub(super) fn covers_edge(&self, edge: Edge) -> bool {
         if !self.covers_point(edge.0) || !self.covers_point(edge.1) {
             return false;
@@ -91,7 +92,7 @@ impl Figure {
         middles.all(|middle| self.covers_point(edge.at(middle)) || shared.iter().any(|stretch| stretch.contains(&middle)))
     }
 
-    /// Whether one of its holes lies in the area of a shape whose edges it covers.
+    /// Whether a hole of the figure lies inside `other`. The figure must cover the edges of `other`.
     pub(super) fn has_hole_in(&self, other: &Shape) -> bool {
         let holes = self.shape.parts().filter(|(kind, _)| *kind == PartKind::Hole);
         holes.filter_map(|(_, ring)| Edge::along(ring).next()).any(|edge| {

@@ -1,4 +1,4 @@
-//! `geo_shape` and `xy_shape`: documents whose shapes or points stand in a relation to a geometry.
+//! `geo_shape` and `xy_shape`: match documents whose shapes or points have a spatial relation to a geometry.
 //!
 //! - *What it is*: a tree of bounding boxes per segment decides most documents. The others are decoded and compared exactly.
 //! - *Types to know*: [`Region`], the geometry of a query; [`Relation`]; [`Related`], the tantivy query.

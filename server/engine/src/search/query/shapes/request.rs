@@ -45,7 +45,7 @@ fn read_target(object: &Node<'_>) -> Result<(Source, Relation)> {
                     _ => return Err(parsing_at(value.place, format!("Unknown shape operation [{} ]", text(value)?))),
                 }
             }
-            // It chooses among approximations by prefix trees.
+            // Ignored: this option only selects a prefix tree approximation.
             "strategy" if matches!(value.as_str(), Some("term" | "recursive")) => {}
             "strategy" => return Err(parsing_at(value.place, format!("Unknown strategy [{} ]", text(value)?))),
             _ => return Err(unsupported(key, value)),
