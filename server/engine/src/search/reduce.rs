@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn the_best_of_all_shards_come_first_and_equals_in_the_order_of_shards() {
+    fn hits_are_merged_by_score_with_ties_in_shard_order() {
         let source = SearchSource::parse(&json!({"from": 1, "size": 3})).unwrap();
         let first = result(2, vec![top_doc(3.0, 7, vec![]), top_doc(1.0, 9, vec![])]);
         let second = result(3, vec![top_doc(5.0, 1, vec![]), top_doc(3.0, 2, vec![]), top_doc(1.0, 3, vec![])]);
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn sort_values_decide_where_there_is_a_sort() {
+    fn sorted_hits_are_merged_by_sort_value() {
         let source = SearchSource::parse(&json!({"sort": [{"n": "desc"}]})).unwrap();
         assert_eq!(source.sort, [SortSpec { order: crate::search::SortOrder::Desc, ..SortSpec::by("n") }]);
         let first = result(1, vec![top_doc(0.0, 1, vec![SortValue::Long(3)])]);

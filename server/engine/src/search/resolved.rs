@@ -20,7 +20,7 @@ pub struct Lookup {
     pub(super) purpose: LookupPurpose,
 }
 
-/// What a document is looked up for, which decides what happens without it.
+/// The purpose of a lookup, which determines how a missing document is handled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum LookupPurpose {
     #[default]
@@ -31,10 +31,10 @@ pub(super) enum LookupPurpose {
 }
 
 impl Lookup {
-    /// Decides whether the search goes on with the outcome of the get.
+    /// Checks the outcome of the get, and decides whether the search can continue.
     ///
     /// # Errors
-    /// The get failed or found nothing, and the query cannot do without the document.
+    /// The get failed or found nothing, and the query requires the document.
     pub fn accept<T>(&self, outcome: Result<Option<T>>) -> Result<Option<T>> {
         match (self.purpose, outcome) {
             (LookupPurpose::MoreLikeThis, Err(Error::IndexNotFoundForWrite { .. } | Error::VersionConflict { .. })) => Ok(None),

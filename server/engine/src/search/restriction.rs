@@ -15,7 +15,8 @@ use tandem_common::security::Restrictions;
 use tandem_common::{Error, Result, Settings};
 use tantivy::{DocId, TERMINATED};
 
-/// What a user's roles hide of one index, with what their queries refer to. It travels with the requests to the shards.
+/// The restrictions of a user's roles on one index, with the documents and scripts that their queries refer to. Sent with each shard
+/// request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Restriction {
     /// The rules.
@@ -25,7 +26,7 @@ pub struct Restriction {
 }
 
 impl Restriction {
-    /// Returns a search for the documents that the rules show.
+    /// Returns a search for the documents that the rules make visible.
     ///
     /// # Errors
     /// A query cannot be parsed.
@@ -50,30 +51,30 @@ impl Restriction {
     /// Returns the compiled field rules, if there are any.
     ///
     /// # Errors
-    /// They are invalid.
+    /// The field rules are invalid.
     pub fn field_rules(&self) -> Result<Option<FieldRules>> {
         FieldRules::of(&self.rules).map_err(Self::failed)
     }
 
-    /// Returns a text that is equal for restrictions that show the same.
+    /// Returns a cache key that is equal for equivalent restrictions.
     pub fn key(&self) -> String {
         json!(self).to_string()
     }
 
-    /// Returns the searcher that shows what the rules allow of `shard`. Blocking.
+    /// Returns a searcher on `shard` that exposes only what the rules allow. Blocking.
     ///
     /// # Errors
     /// A rule is invalid, or does not fit the mapping.
     pub fn apply(&self, shard: &ShardSearcher, settings: &Settings) -> Result<ShardSearcher> {
         let (mut key, now_millis) = (self.key(), clock::wall_millis());
         shard.aliases.iter().for_each(|alias| key.extend([",", alias.as_str()]));
-        if self.rules.dls.iter().any(|query| names_now(&query.to_string())) {
+        if self.rules.dls.iter().any(|query| mentions_now(&query.to_string())) {
             key.push_str(&(now_millis / 1_000).to_string());
         }
         shard.restrict(&key, &|| self.shown(shard, settings, now_millis)).map_err(Self::failed)
     }
 
-    /// The queries see every field, so that a rule can depend on one that is hidden.
+    /// Computes the visible documents and fields. The rules' queries see every field, so that a rule can depend on a hidden field.
     fn shown(&self, shard: &ShardSearcher, settings: &Settings, now_millis: i64) -> Result<Shown> {
         let fields = FieldRules::of(&self.rules)?;
         let mut hidden_paths = Vec::new();
@@ -84,7 +85,7 @@ impl Restriction {
                 hidden_paths.retain(|path| !narrowed.is_nested(path));
             }
         }
-        // A rule knows an index by its own name, not by `cluster:index`.
+        // Rules refer to an index by its local name, not by `cluster:index`.
         let mut whole = shard.clone();
         whole.shard.index = shard.shard.index.rsplit(':').next().unwrap_or_default().to_owned();
         let search = SearchSource { resolved: Arc::clone(&self.resolved), ..Self::search_of(&self.rules)? };
@@ -103,7 +104,7 @@ impl Restriction {
 }
 
 /// Whether `now` occurs as a word.
-fn names_now(text: &str) -> bool {
+fn mentions_now(text: &str) -> bool {
     text.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == "now")
 }
 

@@ -152,8 +152,8 @@ impl<'p> Scored<'p> {
         failed.map_or_else(|| self.collect_ties(place, &ties, &sequence, &mut admitted), Err)
     }
 
-    /// Returns a score that all top docs exceed, from the best block of a feature query. Without it, scores that rise with the doc id, as
-    /// those of recency do, would never be pruned.
+    /// Uses the best block of a feature query to find a score that all top docs exceed. Without this initial threshold, nothing would be
+    /// pruned when scores rise with the doc id, as recency scores do.
     fn floor(&self, place: SegmentContext<'_>, admitted: &mut Admitted<'_>) -> Result<Score> {
         let scored = &*self.split.scored;
         let feature = scored.downcast_ref::<Boosted>().map_or(scored, |boosted| &*boosted.inner).downcast_ref::<FeatureQuery>();

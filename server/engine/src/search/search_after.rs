@@ -1,4 +1,4 @@
-//! The values of `search_after` as keys of one segment.
+//! Converts the values of `search_after` to the sort keys of one segment.
 
 use super::key_reader::{KeyReader, NumberKind, key_of_long};
 use super::sort_keys::{SortKey, text_of};
@@ -6,7 +6,7 @@ use serde_json::Value;
 use smallvec::SmallVec;
 use tandem_common::Result;
 
-/// The keys up to which documents were on earlier pages; `None` where none of the segment can have been.
+/// Returns the sort keys after which the page begins, or `None` if no document of the segment can have been on an earlier page.
 ///
 /// # Errors
 /// A value is not valid for its field.
@@ -27,7 +27,7 @@ pub(super) fn keys_after(keys: &[SortKey<'_>], readers: &[KeyReader], values: Op
         // No document equals a fraction, so the later sort values do not matter. The search continues after the preceding integer.
         let before = if key.is_ascending() { number.floor() } else { number.ceil() };
         if before.abs() > i64::MAX as f64 && (before < 0.0) == key.is_ascending() {
-            // There is no such integer. A prefix of a document's keys sorts before all its keys.
+            // No integer precedes the value. Return the keys so far: as a prefix, they sort before every document that shares them.
             return Ok(Some(after).filter(|after| !after.is_empty()));
         }
         after.push(key.turned(key_of_long(before as i64)));
@@ -37,7 +37,7 @@ pub(super) fn keys_after(keys: &[SortKey<'_>], readers: &[KeyReader], values: Op
     Ok(Some(after))
 }
 
-/// A value that an integer field cannot have: that of a hit from an index which maps the field as a floating-point number.
+/// Returns `value` if an integer field cannot hold it. Such a value comes from a hit in an index that maps the field as floating-point.
 fn between_integers(reader: &KeyReader, value: &Value) -> Option<f64> {
     match reader {
         KeyReader::Nested(inner, _) => between_integers(inner, value),

@@ -117,7 +117,7 @@ fn is_close(a: &Value, b: &Value) -> bool {
 }
 
 #[test]
-fn searches_find_and_score_what_opensearch_finds_and_scores() {
+fn hits_and_scores_match_opensearch() {
     let shard = shard();
     let mut wrong = Vec::new();
     for (body, expected) in CASES {
@@ -164,7 +164,7 @@ fn two_hundred() -> Vec<Value> {
 }
 
 #[test]
-fn skipping_finds_what_looking_at_all_finds() {
+fn pruning_finds_the_same_hits_as_a_full_scan() {
     let shard = build(&json!({"properties": {"t": {"type": "text"}, "n": {"type": "long"}}}), &two_hundred());
     for query in [
         json!({"match": {"t": "word"}}),
@@ -216,7 +216,7 @@ fn pages_follow_one_another() {
 }
 
 #[test]
-fn hits_show_what_was_asked_for() {
+fn hits_include_the_requested_parts() {
     let shard = shard();
     let show = |body: Value| {
         let source = SearchSource::parse(&body).unwrap();

@@ -29,7 +29,7 @@ pub(super) fn shape_of(text: &[u8]) -> u64 {
     shape.finish()
 }
 
-/// A string and what comes after its closing quotation mark.
+/// Splits the input at the closing quotation mark of a string, into the string and the rest.
 fn split_string(text: &[u8]) -> (&[u8], &[u8]) {
     let mut is_escaped = false;
     let end = text.iter().position(|byte| {
@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_have_no_part_in_a_shape() {
+    fn values_do_not_affect_the_shape() {
         let shape = |text: &str| shape_of(text.as_bytes());
         let one = shape(r#"{"query": {"term": {"user": "kim"}}, "size": 10}"#);
         assert_eq!(one, shape(r#"{"query": {"term": {"user" : "a \"b\": c"}}, "size": 25}"#));

@@ -402,7 +402,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_survive_the_wire_and_print_as_opensearch_prints_them() {
+    fn values_round_trip_and_render_as_in_opensearch() {
         for (value, printed) in [
             (SortValue::Null, json!(null)),
             (SortValue::Long(i64::MAX), json!(i64::MAX)),
@@ -420,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_texts_come_where_they_were_asked_to() {
+    fn missing_strings_sort_first_or_last_as_requested() {
         let mut spec = SortSpec::by("tag");
         let text = SortValue::Text("a".to_owned());
         for order in [SortOrder::Asc, SortOrder::Desc] {

@@ -215,7 +215,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn several_values_become_one() {
+    fn multiple_values_are_reduced_by_the_sort_mode() {
         for (mode, expected) in [(SortMode::Min, 3), (SortMode::Max, 30), (SortMode::Sum, 33), (SortMode::Avg, 17), (SortMode::Median, 17)]
         {
             assert_eq!(pick_long([30, 3].into_iter(), mode), Some(expected), "{mode:?}");
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn unsigned_values_keep_their_digits() {
+    fn unsigned_values_lose_no_precision() {
         let large = (1 << 53) + 1;
         for (values, expected) in
             [(vec![large], [large; 3]), (vec![1, 2], [3, 2, 2]), (vec![1, 2, 1], [4, 1, 1]), (vec![u64::MAX, 3], [2, 1, 1])]

@@ -163,7 +163,7 @@ fn plane_distance(a: GeoPoint, b: GeoPoint) -> f64 {
     east.hypot(b.latitude - a.latitude).to_radians() * EARTH_RADIUS
 }
 
-/// Returns a lower bound on the distance in meters: that of the two parallels, less a margin for rounding.
+/// Returns a lower bound on the distance in meters: the distance between the two latitudes, minus a margin for rounding.
 pub(super) fn distance_at_least(a: GeoPoint, b: GeoPoint) -> f64 {
     (a.latitude - b.latitude).abs().to_radians() * (EARTH_RADIUS * 0.999_999)
 }

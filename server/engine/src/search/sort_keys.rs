@@ -149,7 +149,7 @@ impl<'s> SortKey<'s> {
         self.spec.effective_mode()
     }
 
-    /// Whether missing values stand at the low end.
+    /// Whether missing values sort as the lowest values.
     fn missing_is_low(&self) -> bool {
         (self.spec.missing == Missing::First) == self.is_ascending()
     }

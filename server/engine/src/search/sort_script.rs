@@ -127,8 +127,9 @@ impl ScriptKeys {
     }
 }
 
-/// Encodes a string as 64-bit words that compare as it does. Each has up to seven bytes and their count, and the last is never full. So no
-/// encoding is a prefix of another, and the words can be inverted for a descending sort, or followed by those of the next sort key.
+/// Encodes a string as 64-bit words that sort in the same order as the string. Each word holds up to seven bytes and their count, and the
+/// last word is never full. So no encoding is a prefix of another. The words can therefore be inverted for a descending sort, or followed
+/// by the words of the next sort key.
 fn words_of(text: &str) -> impl Iterator<Item = u64> + '_ {
     let full = text.as_bytes().chunks_exact(WORD_BYTES);
     let rest = full.remainder();

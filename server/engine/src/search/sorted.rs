@@ -22,7 +22,8 @@ use tantivy::DocId;
 /// If fewer than one in this many documents match, nearly every block is competitive but has at most one match.
 const RARE: u64 = 100;
 
-/// If so many blocks have not ended a search, their bounds are loose. The rest is visited in doc id order, which postings are read in.
+/// If the search has not ended after this many blocks, the block bounds are too loose to help. The remaining blocks are visited in doc id
+/// order, which is the order of the postings.
 const BEST_FIRST_BLOCKS: usize = if cfg!(test) { 1 } else { 64 };
 
 /// One segment that is searched.
@@ -50,10 +51,10 @@ enum Level {
     Block,
 }
 
-/// A block that is still to be visited, or the group that starts with it.
+/// A block that has not been visited yet, or a group of blocks identified by its first block.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Promise {
-    /// No document of it has a lower key.
+struct PendingBlock {
+    /// A lower bound on the keys of its documents.
     low: u64,
     segment: u32,
     block: u32,
@@ -133,7 +134,7 @@ impl Sorting<'_, '_> {
         self.keys.first()?.blocks(segment.readers.first()?)
     }
 
-    /// Looks at every match.
+    /// Visits every match.
     fn each(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, patience: &Patience<'_>) -> Result<()> {
         for segment in segments {
             let mut block = segment.found.matches()?.next(0);
@@ -155,7 +156,7 @@ impl Sorting<'_, '_> {
     fn best_first(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, patience: &Patience<'_>) -> Result<()> {
         let mut groups = Vec::new();
         for (ord, segment) in (0..).zip(segments.iter()) {
-            groups.extend(self.promises(segment, ord, Level::Group, (0..segment.block_count()).step_by(GROUP)));
+            groups.extend(self.pending_blocks(segment, ord, Level::Group, (0..segment.block_count()).step_by(GROUP)));
         }
         let mut queue = BinaryHeap::from(groups);
         let (mut keys, mut visited) = (Box::new([0; BLOCK]), 0);
@@ -167,11 +168,11 @@ impl Sorting<'_, '_> {
             match promise.level {
                 Level::Group => {
                     let blocks = (promise.block..segment.block_count()).take(GROUP);
-                    let promises = self.promises(segment, promise.segment, Level::Block, blocks);
+                    let promises = self.pending_blocks(segment, promise.segment, Level::Block, blocks);
                     queue.extend(promises.filter(|Reverse(block)| block.low <= best.worst_key()));
                 }
                 Level::Block => {
-                    self.look_at(segment, &promise, &mut keys, best)?;
+                    self.visit_block(segment, &promise, &mut keys, best)?;
                     visited += 1;
                 }
             }
@@ -185,7 +186,7 @@ impl Sorting<'_, '_> {
     fn in_doc_order(
         &self,
         segments: &mut [Segment<'_, '_>],
-        mut queued: Vec<Reverse<Promise>>,
+        mut queued: Vec<Reverse<PendingBlock>>,
         keys: &mut [u64; BLOCK],
         best: &mut impl SegmentCollector,
         patience: &Patience<'_>,
@@ -195,40 +196,40 @@ impl Sorting<'_, '_> {
         for Reverse(promise) in queued {
             let Some(segment) = segments.get_mut(promise.segment as usize) else { continue };
             let blocks = (promise.block..segment.block_count()).take(if promise.level == Level::Group { GROUP } else { 1 });
-            for Reverse(block) in self.promises(segment, promise.segment, Level::Block, blocks).collect::<Vec<_>>() {
+            for Reverse(block) in self.pending_blocks(segment, promise.segment, Level::Block, blocks).collect::<Vec<_>>() {
                 if patience.ends() {
                     return Ok(());
                 }
                 if block.low <= best.worst_key() {
-                    self.look_at(segment, &block, keys, best)?;
+                    self.visit_block(segment, &block, keys, best)?;
                 }
             }
         }
         Ok(())
     }
 
-    /// The blocks, or the groups that begin with them, less those that lie wholly before `search_after`.
-    fn promises(
+    /// Returns the queue entries for `blocks`, or for the groups that start at them. Omits those that lie entirely before `search_after`.
+    fn pending_blocks(
         &self,
         segment: &Segment<'_, '_>,
         ord: u32,
         level: Level,
         blocks: impl Iterator<Item = u32>,
-    ) -> impl Iterator<Item = Reverse<Promise>> {
+    ) -> impl Iterator<Item = Reverse<PendingBlock>> {
         let (keys, after) = (self.blocks(segment), segment.first_key_after());
         blocks.filter_map(move |block| {
             let (low, high) = match level {
                 Level::Group => keys.as_ref()?.group_bounds(block as usize / GROUP),
                 Level::Block => keys.as_ref()?.bounds(block as usize),
             };
-            (high >= after).then_some(Reverse(Promise { low: low.max(after), segment: ord, block, level }))
+            (high >= after).then_some(Reverse(PendingBlock { low: low.max(after), segment: ord, block, level }))
         })
     }
 
-    fn look_at(
+    fn visit_block(
         &self,
         segment: &mut Segment<'_, '_>,
-        promise: &Promise,
+        promise: &PendingBlock,
         keys: &mut [u64; BLOCK],
         best: &mut impl SegmentCollector,
     ) -> Result<()> {

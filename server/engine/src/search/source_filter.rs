@@ -159,7 +159,8 @@ impl SourceFilter {
         match &mut node.value {
             NodeValue::Object(fields) => fields.retain_mut(|(key, value)| {
                 let path = if path.is_empty() { key.to_string() } else { format!("{path}.{key}") };
-                !names(&self.excludes, &path, key) && self.prune(value, &path, is_included || names(&self.includes, &path, key), depth + 1)
+                !matches_path(&self.excludes, &path, key)
+                    && self.prune(value, &path, is_included || matches_path(&self.includes, &path, key), depth + 1)
             }),
             NodeValue::Array(items) => items.retain_mut(|item| self.prune(item, path, is_included, depth + 1) && !is_empty(item)),
             _ => return is_included,
@@ -169,7 +170,7 @@ impl SourceFilter {
 }
 
 /// Whether a pattern matches the path that ends with `key`, or a prefix of it that ends before a dot in the key.
-fn names(patterns: &[String], path: &str, key: &str) -> bool {
+fn matches_path(patterns: &[String], path: &str, key: &str) -> bool {
     let start = path.len() - key.len();
     let mut ends = key.match_indices('.').map(|(at, _)| start + at).chain([path.len()]);
     !patterns.is_empty() && ends.any(|end| patterns.iter().any(|pattern| matches(pattern, &path[..end])))
@@ -203,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_are_shown_as_opensearch_shows_them() {
+    fn filtering_matches_opensearch() {
         let source = r#"{"a":1,"o":{"x":"u","y":{"z":2}},"list":[{"p":1,"q":2},{"q":3},5],"a.b":7}"#;
         for (filter, expected) in [
             (json!(["o.*", "a"]), r#"{"a":1,"o":{"x":"u","y":{"z":2}},"a.b":7}"#),
@@ -225,20 +226,20 @@ mod tests {
     }
 
     #[test]
-    fn deep_sources_are_filtered_all_the_same() {
+    fn deeply_nested_sources_are_filtered() {
         let source = format!("{}1{}", r#"{"a":"#.repeat(300), "}".repeat(300));
         assert_eq!(filtered(json!("b"), &source), "{}");
         assert_eq!(filtered(json!("a"), &source), source);
     }
 
     #[test]
-    fn bytes_stay_untouched_where_nothing_is_taken_out() {
+    fn bytes_are_unchanged_if_nothing_is_removed() {
         let source = b"{ \"a\" : 1.50e2 }";
         assert_eq!(SourceFilter::default().apply(source).unwrap(), &source[..]);
     }
 
     #[test]
-    fn urls_and_bodies_say_the_same() {
+    fn url_parameters_and_bodies_give_the_same_filter() {
         assert_eq!(SourceFilter::from_url(None, None, None), None);
         assert!(SourceFilter::from_url(Some("false"), None, None).unwrap().is_off());
         assert_eq!(

@@ -27,7 +27,7 @@ struct FieldCounts {
     terms: BTreeMap<String, Counts>,
 }
 
-/// How frequent a term is, or all terms of a field together.
+/// The frequency counts of one term, or of all terms of a field together.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Counts {
     pub(super) documents: u64,

@@ -47,7 +47,7 @@ impl StoredFields {
         }
     }
 
-    /// Whether the source is among them.
+    /// Whether `_source` is among the requested fields.
     pub(super) fn has_source(&self) -> bool {
         matches!(self, StoredFields::Named(names) if names.iter().any(|name| name == "_source"))
     }
@@ -63,7 +63,7 @@ impl StoredFields {
 /// The stored fields to return for each document.
 pub struct StoredValues<'m> {
     mapping: &'m Mapping,
-    /// The number of each, and the name that it is shown under.
+    /// The leaf number of each field, and the name that it is returned under.
     fields: Vec<(u32, String)>,
     tokenizers: TokenizerManager,
 }
@@ -111,7 +111,7 @@ impl<'m> StoredValues<'m> {
         Ok(StoredValues { mapping, fields, tokenizers })
     }
 
-    /// Whether there are none.
+    /// Whether there are no fields to return.
     pub fn is_empty(&self) -> bool {
         self.fields.is_empty()
     }
@@ -154,7 +154,7 @@ impl<'m> StoredValues<'m> {
             (FieldValue::Long(nanos), FieldType::DateNanos) => date(nanos.div_euclid(1_000_000)),
             (FieldValue::Long(steps), FieldType::ScaledFloat) => (*steps as f64 / options.scaling_factor).into(),
             (FieldValue::Long(value), _) => (*value).into(),
-            // The shortest number that means the same float.
+            // Use the shortest decimal form that parses to the same float.
             (FieldValue::Double(value), FieldType::Float | FieldType::HalfFloat) => (*value as f32).to_string().parse::<f64>().ok()?.into(),
             (FieldValue::Double(value), _) => (*value).into(),
             (FieldValue::Unsigned(value), _) => (*value).into(),

@@ -95,7 +95,7 @@ impl Scored {
     fn add(&mut self, place: SegmentContext<'_>, seq_nos: Option<&NumberColumn>, doc: DocId, score: Score) {
         self.total += 1;
         self.max_score = Some(self.max_score.map_or(score, |max| max.max(score)));
-        // Most ties lose by the lowest sequence number of their block, without their own being read.
+        // The lowest sequence number of the block rejects most ties, without reading the document's own sequence number.
         let lowest =
             || seq_nos.and_then(|column| column.document_bounds(doc as usize / BLOCK).0).map_or(i64::MIN, |(low, _)| u64_to_i64(low));
         if score >= self.best.score_wanted(i64::MIN) && score > self.best.score_wanted(lowest()) {

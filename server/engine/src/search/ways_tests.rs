@@ -154,7 +154,7 @@ fn with(body: &Value, more: Value) -> Value {
 }
 
 #[test]
-fn every_way_of_a_search_finds_what_a_plain_scan_finds() {
+fn every_fast_path_gives_the_same_result_as_a_plain_scan() {
     for seed in 0..12 {
         let random = &mut Random(seed);
         let count = *random.of(&[40, 700, 1_500]);

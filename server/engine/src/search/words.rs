@@ -28,7 +28,7 @@ const RARER: u32 = 64;
 /// How many postings a full block has.
 const POSTINGS: usize = 128;
 
-/// With `dis_max`, windows pay off once there is a posting per this many documents.
+/// With `dis_max`, windows are faster if there is at least one posting per this many documents.
 const DOCUMENTS_PER_POSTING: u64 = 64;
 
 /// A disjunction of terms with positive scores.

@@ -21,7 +21,8 @@ use tandem_common::{Error, Result};
 use tantivy::DocId;
 use tantivy::columnar::Cardinality;
 
-/// When ranking by score, the groups are first looked for among this many top docs per group, which can be found without visiting every match.
+/// When ranking by score, a first pass looks for the groups in this many top docs per requested group. That pass need not visit every
+/// match.
 const OVERSAMPLING: usize = 10;
 
 /// The resolved field of `collapse`.
@@ -103,7 +104,7 @@ struct Groups {
     limit: usize,
     heads: HashMap<Group, Candidate>,
     ranked: BTreeMap<Candidate, Group>,
-    /// The highest first key with which a new group could be kept.
+    /// The highest first sort key that a new group can have and still be competitive.
     worst_key: u64,
     /// The group of the document that is being collected.
     current: Group,

@@ -61,7 +61,7 @@ pub fn query_phase_cancellable(
     let _searching = Searching::begin();
     source.check(settings)?;
     if source.profile && shard.is_restricted() {
-        // Its counts include the hidden documents that were skipped.
+        // The counts in a profile would include the hidden documents that were skipped.
         return Err(Error::named("security_exception", 500, "Profiling is not supported when FLS or DLS or Fieldmasking is activated"));
     }
     let profile = Profile::new(source);
@@ -137,7 +137,7 @@ struct Selection {
     unsliced: Built,
     /// The slice, and the query restricted to it.
     sliced: Option<(SliceQuery, Built)>,
-    /// The whole query with timers, which then runs instead.
+    /// The whole query wrapped with timers. If set, it runs instead of the plain query.
     profiled: Option<Built>,
 }
 

@@ -1,4 +1,4 @@
-//! The order of the hits on one shard, and where in it a page begins.
+//! The order of the hits on one shard, and the position in that order at which a page begins.
 
 use super::{TopDoc, sort_top_docs};
 use crate::search::collect::Candidate;
@@ -61,7 +61,7 @@ impl<'c> Ranking<'c> {
         Ok(())
     }
 
-    /// Begins the page right after `last`. It does not carry the values that only break ties, so those are read again.
+    /// Begins the page right after `last`. A top doc does not carry its tiebreaker values, so they are read again.
     pub(super) fn resume(&mut self, context: &QueryContext<'c>, last: &TopDoc) -> Result<()> {
         self.keys.push(SortKey::resolve(context, &BY_SEQ_NO)?);
         let readers = self.readers(context, segment_of(context.shard, last.address())?.segment)?;

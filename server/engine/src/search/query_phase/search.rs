@@ -1,4 +1,4 @@
-//! Chooses the cheapest way to the top docs of a shard, and runs it.
+//! Chooses the cheapest strategy for finding the top docs of a shard, and runs it.
 
 use super::ranking::Ranking;
 use super::{QueryResult, Selection, TopDoc, counted, segments};
@@ -77,7 +77,7 @@ impl<'c> Search<'c> {
         let is_top_by_score = self.ranking.by_score && self.source.search_after.is_none();
         let mut top_docs = match self.same_score {
             Some(score) if may_skip && (is_top_by_score || !self.ranking.needs_scores()) => self.unscored(score, limit)?,
-            // All pages of a scroll take the same way, because another one may round a sum of scores differently.
+            // All pages of a scroll use the same strategy, because another strategy may round a sum of scores differently.
             None if may_skip && is_top_by_score && self.source.scroll.is_none() => self.scored(limit)?,
             _ => self.scan(|_| Ok(Best::new(limit)))?,
         };

@@ -24,7 +24,7 @@ const ID_HASH_SEED: u32 = 7_919;
 pub(super) struct SliceQuery {
     /// Identifies the slice in the caches of a segment.
     key: String,
-    /// Empty if the slice has no part of this shard.
+    /// Empty if the slice includes no part of this shard.
     segments: HashMap<SegmentId, Arc<Bits>>,
 }
 

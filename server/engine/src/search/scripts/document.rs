@@ -53,7 +53,7 @@ impl SegmentDocument {
         }
     }
 
-    /// Whether no script may run on a document: its errors could quote it.
+    /// Whether a document is hidden. No script may run on it, because a script error could quote its contents.
     pub(super) fn hides(&self, doc: DocId) -> bool {
         self.shard.hides(&self.segment, doc)
     }

@@ -85,7 +85,7 @@ struct FieldScript {
 }
 
 impl FieldScripts {
-    /// Adds the values for one hit to its `fields`. Without `source`, a script that needs it loads it.
+    /// Adds the values for one hit to its `fields`. If `source` is not given, it is loaded when a script needs it.
     pub(in crate::search) fn add_to(
         &mut self,
         fields: &mut Map<String, Value>,
@@ -98,7 +98,7 @@ impl FieldScripts {
             let script = segments.entry(segment).or_insert_with(|| script.open(script.shard.searcher.segment_reader(segment)));
             script.document.source.clone_from(&source);
             let values = match script.run(doc, 0.0).and_then(|value| value.to_json().map(|json| (json, value.is_array()))) {
-                // A collection is the values of the field, but an array is one value.
+                // The elements of a collection become the field's values, but an array counts as one value.
                 Ok((Value::Array(values), false)) => values,
                 Ok((value, _)) => vec![value],
                 Err(_) if *ignore_failure => continue,

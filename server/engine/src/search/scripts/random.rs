@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 use tandem_common::{Error, Result};
 use tantivy::{DocId, SegmentReader};
 
-/// The number of different scores: as many as an `f32` can space evenly.
+/// The number of distinct scores: the number of evenly spaced values that an `f32` can represent in [0, 1).
 const SCORES: u32 = 1 << f32::MANTISSA_DIGITS;
 
 /// The random scores of a segment's documents: a hash of a field's first value, or else of the doc id.

@@ -1,4 +1,4 @@
-//! The terms of a segment's documents, by way of their ordinals.
+//! Looks up the terms of a segment's documents by their ordinals.
 
 use crate::search::index_error;
 use crate::shard::searcher::ShardSearcher;
@@ -8,9 +8,9 @@ use tantivy::columnar::StrColumn;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, InvertedIndexReader, SegmentReader, TERMINATED};
 
-/// The terms that are read together. Reading one decompresses its whole block, so its neighbours cost little.
+/// The number of terms that are read together. Reading one term decompresses its whole block, so its neighbours cost little.
 const PAGE: usize = 256;
-/// The size of the cached terms of one dictionary. Beyond it, each term is read when it is needed.
+/// The size limit of the term cache of one dictionary. Beyond it, each term is read on demand.
 const CACHE_BYTES_MAX: usize = 64 << 20;
 /// The memory of a cached term besides its text.
 const TERM_BYTES: usize = 32;

@@ -50,7 +50,7 @@ impl InnerHitsRequest {
         read_object("inner_hits", node, &KEYS, &mut |key, value| {
             match key {
                 "name" => name = Some(string(value)?),
-                // As in OpenSearch, the query's own option of this name decides.
+                // As in OpenSearch, this is ignored in favour of the query's own `ignore_unmapped`.
                 "ignore_unmapped" => drop(value.flag()?),
                 "from" | "size" if integer(value)? < 0 => {
                     return Err(Error::illegal_argument(format!("illegal {key} value, at least 0 or higher")));

@@ -38,7 +38,7 @@ pub const TRACK_TOTAL_HITS_DEFAULT: u64 = 10_000;
 /// The default of `size`.
 const SIZE_DEFAULT: usize = 10;
 
-/// A request that contains one of these may depend on the time or on chance. `andom` covers both `random` and `Random`.
+/// A request that contains one of these strings may depend on the time or on random numbers. `andom` covers both `random` and `Random`.
 const VOLATILE: [&str; 5] = ["now", "andom", "currentTimeMillis", "nanoTime", "new Date"];
 
 /// How accurately hits are counted.

@@ -92,8 +92,8 @@ impl Slice {
         self.for_shard(position, count).part_of_shard().is_some()
     }
 
-    /// Returns which part of the shard belongs to the slice, and how many parts the shard has; `None` if no part does. Shards are dealt
-    /// out whole, and divided only if there are more slices than shards.
+    /// Returns which part of the shard belongs to the slice and how many parts the shard has, or `None` if no part belongs to it. Whole
+    /// shards are assigned to slices, and are divided only if there are more slices than shards.
     pub(in crate::search) fn part_of_shard(&self) -> Option<(u32, u32)> {
         let (position, count) = (self.shard_position, self.shard_count.max(1));
         if self.max < count {

@@ -49,7 +49,7 @@ fn bodies_of_the_wrong_shape_are_refused() {
 }
 
 #[test]
-fn what_is_wrong_first_is_told_with_its_place() {
+fn the_first_error_is_reported_with_its_location() {
     for (body, place, expected) in [
         (r#"{"qury":{},"#, (1, 9), "Unknown key for a START_OBJECT in [qury]."),
         ("{\n \"query\": {\"mach\": {}}}", (2, 20), "unknown query [mach] did you mean [match]?"),
@@ -123,7 +123,7 @@ fn a_negative_boost_is_refused_with_the_query() {
 }
 
 #[test]
-fn a_body_survives_the_way_to_another_node() {
+fn a_body_round_trips_through_json() {
     let body = json!({"query": {"term": {"a": "x"}}, "from": 5, "size": 3, "sort": [{"n": {"order": "desc", "missing": "_first"}}, "_score"],
         "_source": {"includes": ["a*"], "excludes": ["b"]}, "track_total_hits": 5, "min_score": 0.5, "version": true, "track_scores": true,
         "timeout": "1500ms", "terminate_after": 7, "docvalue_fields": ["a", {"field": "d", "format": "yyyy"}]});

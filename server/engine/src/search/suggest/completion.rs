@@ -1,7 +1,7 @@
-//! The `completion` suggester: the heaviest inputs that start with a prefix.
+//! The `completion` suggester: finds the highest-weighted inputs that start with a prefix.
 //!
-//! Each input is a term of a field of its own: its context, its analyzed form, its weight and its text. The inputs with one prefix are
-//! therefore a range of term ordinals.
+//! Each input is indexed as one term in a separate field. The term consists of the input's context, analyzed form, weight and text. The
+//! inputs that share a prefix therefore form a range of term ordinals.
 
 use super::contexts::ContextFilter;
 use super::prefix::{FuzzyOptions, Prefix};
@@ -111,7 +111,7 @@ fn keys(input: &Input<'_>) -> BTreeSet<String> {
     let tokens = input.analyze(input.text).into_iter().take(TOKENS_MAX);
     let tokens: Vec<_> =
         tokens.map(|token| PlacedWord { text: token.text, position: token.position, length: token.position_length }).collect();
-    // Older versions indexed one key, with all synonyms in a row and all gaps kept.
+    // Older versions indexed a single key, with all synonyms concatenated and all gaps kept.
     let in_a_row: Vec<_> = tokens.iter().map(|token| (token.position, token.text.clone())).collect();
     input.leaf.completion_keys(&tokens).into_iter().chain([completion_key(&in_a_row, input.leaf.options().preserve_separators)]).collect()
 }

@@ -1,4 +1,4 @@
-//! The `contexts` of a completion request: which category values and geohash cells count, and with which boost.
+//! The `contexts` of a completion request: the category values and geohash cells to match, and their boosts.
 
 use super::weights::past;
 use crate::search::object_field::ObjectField;
@@ -11,7 +11,7 @@ use tandem_common::mapping::field_types::{CompletionContext, GeoPoint, geohash, 
 use tandem_common::{Error, Result};
 use tantivy::termdict::TermDictionary;
 
-/// The boosts by the start of the entries that they apply to; `None` for a field without contexts.
+/// Maps entry prefixes to their boosts; `None` for a field without contexts.
 pub(super) struct ContextFilter(Option<BTreeMap<String, u32>>);
 
 impl ContextFilter {
@@ -38,7 +38,7 @@ impl ContextFilter {
         Ok(ContextFilter(Some(boosts)))
     }
 
-    /// Returns the matching contexts of a segment as the prefixes of its entries, each with the boost of the longest clause.
+    /// Returns the matching contexts of a segment as entry prefixes. Each has the boost of the longest clause that matches it.
     pub(super) fn matching(&self, dictionary: &TermDictionary) -> Result<BTreeMap<String, u32>> {
         let Some(boosts) = &self.0 else { return Ok(BTreeMap::from([(String::new(), 0)])) };
         let mut matching = BTreeMap::new();

@@ -38,7 +38,7 @@ impl StringDistance {
     }
 }
 
-/// The edit distance over bigrams, where replacing one costs the share of its characters that differ.
+/// The edit distance over bigrams. Substituting a bigram costs the fraction of its characters that differ.
 fn bigram_distance(a: &str, b: &str) -> f32 {
     let bigrams = |text: &str| -> Vec<_> { std::iter::once(None).chain(text.chars().map(Some)).zip(text.chars()).collect() };
     let columns = bigrams(b);

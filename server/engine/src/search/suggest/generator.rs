@@ -76,11 +76,11 @@ impl<'g> Generator<'g> {
         Ok((candidate, self.dictionary.doc_freq(&indexed)?))
     }
 
-    /// Returns the replacements for a term that `doc_freq` documents have.
+    /// Returns the replacements for a term whose document frequency is `doc_freq`.
     pub(super) fn replacements(&self, term: &str, doc_freq: u64) -> Result<Vec<Candidate>> {
         let mut spelling = self.options.spelling;
         if spelling.mode != Mode::Always {
-            // The more documents have the term, the greater the factor by which a replacement must be more frequent.
+            // A replacement must be more frequent than the term, by a factor that grows with the term's document frequency.
             let excess = doc_freq as f64 - f64::from(self.dictionary.documents_for(spelling.min_doc_freq).floor());
             let threshold = if excess > 0.0 { (doc_freq as f64 * excess.log(5.0) + 1.0).round() as f32 } else { 0.0 };
             spelling.min_doc_freq = spelling.min_doc_freq.max(threshold);

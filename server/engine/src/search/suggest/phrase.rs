@@ -10,7 +10,7 @@ use crate::search::query::QueryContext;
 use std::collections::{BTreeMap, HashSet};
 use tandem_common::{Error, Result};
 
-/// Bounds the time and memory of one suggestion: the terms in all partial phrases that are scored.
+/// The maximum total number of terms in the partial phrases scored for one suggestion. Bounds its time and memory.
 const SCORED_TERMS_MAX: usize = 10_000_000;
 
 /// The candidates for one position. The first is the term of the text.
@@ -132,7 +132,7 @@ impl PathSearch<'_> {
     fn best(&mut self, errors_max: usize) -> Result<Vec<Path>> {
         let mut paths = vec![Path::default()];
         for slot in self.slots {
-            // Paths with the same last terms and number of errors have the same future, so only their best can win.
+            // Paths with the same last terms and error count have the same continuations, so only the best of them need to be kept.
             let mut by_state: BTreeMap<(usize, Vec<usize>), Vec<Path>> = BTreeMap::new();
             for path in &paths {
                 for choice in 0..if path.errors() < errors_max { slot.len() } else { 1 } {

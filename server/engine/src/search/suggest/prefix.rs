@@ -1,4 +1,4 @@
-//! What the key of a completion must start with: an exact prefix, a fuzzy one, or a match of a regular expression.
+//! Matches the start of a completion key against an exact prefix, a fuzzy prefix or a regular expression.
 
 use super::weights::past;
 use crate::search::object_field::ObjectField;
@@ -46,7 +46,7 @@ impl FuzzyOptions {
         Ok(options)
     }
 
-    /// Splits UTF-8 into the units that an edit changes.
+    /// Splits UTF-8 into the units that edits operate on: bytes or characters.
     fn units(self, text: &[u8]) -> impl Iterator<Item = &[u8]> {
         text.chunk_by(move |_, next| self.unicode_aware && next & 0xc0 == 0x80)
     }
@@ -58,8 +58,8 @@ pub(super) enum Prefix<'p> {
     Regex(TermAutomaton),
 }
 
-/// What follows from the first `length` bytes of a key for all keys that start with them.
-struct Verdict {
+/// The match result for all keys that share the first `length` bytes of a key.
+struct PrefixMatch {
     length: usize,
     /// `None` if they do not match.
     boost: Option<usize>,
@@ -82,7 +82,7 @@ impl<'p> Prefix<'p> {
         let mut terms = dictionary.range().ge(&start).into_stream()?;
         let (mut ranges, mut has_term) = (Vec::new(), terms.advance());
         while has_term && let Some(entry) = terms.key().strip_prefix(start.as_slice()) {
-            let (first, verdict) = (terms.term_ord() as usize, self.judge(entry.split(|byte| *byte == 0).next().unwrap_or_default()));
+            let (first, verdict) = (terms.term_ord() as usize, self.match_key(entry.split(|byte| *byte == 0).next().unwrap_or_default()));
             if let Some(verdict) = &verdict {
                 let next = past(terms.key().split_at(start.len() + verdict.length).0);
                 terms = dictionary.range().ge(next).into_stream()?;
@@ -94,12 +94,12 @@ impl<'p> Prefix<'p> {
         Ok(ranges)
     }
 
-    /// Judges a key without its exact part. Returns `None` if it does not match, but a longer one may.
-    fn judge(&self, key: &[u8]) -> Option<Verdict> {
+    /// Matches a key whose exact prefix has been stripped. Returns `None` if the key does not match but a longer key could.
+    fn match_key(&self, key: &[u8]) -> Option<PrefixMatch> {
         match self {
-            Prefix::Exact(_) => Some(Verdict { length: 0, boost: Some(0) }),
+            Prefix::Exact(_) => Some(PrefixMatch { length: 0, boost: Some(0) }),
             Prefix::Fuzzy { exact, rest, options } => {
-                judge_fuzzy(rest, key, *options).map(|it| Verdict { boost: it.boost.map(|boost| exact.len() + boost), ..it })
+                match_fuzzy(rest, key, *options).map(|it| PrefixMatch { boost: it.boost.map(|boost| exact.len() + boost), ..it })
             }
             Prefix::Regex(automaton) => {
                 let (mut state, mut length) = (automaton.start(), 0);
@@ -107,20 +107,21 @@ impl<'p> Prefix<'p> {
                     state = automaton.accept(&state, *key.get(length)?);
                     length += 1;
                 }
-                Some(Verdict { length, boost: automaton.is_match(&state).then_some(0) })
+                Some(PrefixMatch { length, boost: automaton.is_match(&state).then_some(0) })
             }
         }
     }
 }
 
-/// Reads `key` until it is within the allowed edits of `typed`, or cannot get there. The boost is the length of their common prefix.
-fn judge_fuzzy(typed: &[&[u8]], key: &[u8], options: FuzzyOptions) -> Option<Verdict> {
-    // A state is how many typed units are consumed, the edits that this took, and the unit that would complete a transposition.
+/// Reads `key` until it is within the allowed edit distance of `typed`, or can no longer match. The boost is the length of their common
+/// prefix.
+fn match_fuzzy(typed: &[&[u8]], key: &[u8], options: FuzzyOptions) -> Option<PrefixMatch> {
+    // Each state holds the number of typed units consumed, the number of edits used, and the unit that would complete a transposition.
     let mut states: Vec<(usize, usize, Option<&[u8]>)> = vec![(0, 0, None)];
     let (mut units, mut length) = (options.units(key), 0);
     while !states.iter().any(|(consumed, edits, owed)| owed.is_none() && typed.len() + edits <= consumed + options.edits) {
         if states.is_empty() {
-            return Some(Verdict { length, boost: None });
+            return Some(PrefixMatch { length, boost: None });
         }
         let unit = units.next()?;
         length += unit.len();
@@ -143,5 +144,5 @@ fn judge_fuzzy(typed: &[&[u8]], key: &[u8], options: FuzzyOptions) -> Option<Ver
         states.dedup();
     }
     let common = typed.iter().copied().flatten().zip(key).take(length).take_while(|(a, b)| a == b).count();
-    Some(Verdict { length, boost: Some(common) })
+    Some(PrefixMatch { length, boost: Some(common) })
 }

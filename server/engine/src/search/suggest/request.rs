@@ -14,7 +14,7 @@ use tandem_common::{Error, Result};
 
 pub(super) const SIZE_DEFAULT: usize = 5;
 
-/// The most options that one entry can have.
+/// The maximum number of options in one entry.
 pub(super) const SIZE_MAX: usize = 10_000;
 
 /// One entry of `suggest`.

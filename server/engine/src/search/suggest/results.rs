@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashSet};
 use tandem_common::{Error, Result};
 
-/// The result of one entry of `suggest`. It has no tag, because older nodes send and expect completions as a bare array.
+/// The result of one entry of `suggest`. Serialized untagged, because older nodes send and expect completions as a bare array.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Suggested {
-    /// Of the completion suggester, best first.
+    /// The results of the completion suggester, best first.
     Completions(Vec<Suggestion>),
-    /// Of the term and phrase suggesters.
+    /// The results of the term or phrase suggester.
     Corrections {
         /// One per token for `term`, one for the whole text for `phrase`.
         entries: Vec<CorrectionEntry>,
@@ -47,7 +47,7 @@ pub struct CorrectionEntry {
     pub text: String,
     /// Its start, in UTF-16 code units.
     pub offset: usize,
-    /// Its length, likewise.
+    /// Its length, in UTF-16 code units.
     pub length: usize,
     /// The corrections, best first.
     pub options: Vec<Correction>,
@@ -98,7 +98,7 @@ pub(super) fn boosted(weight: u32, boost: Option<u32>) -> u64 {
 /// Merges the results of several shards into one per request.
 ///
 /// # Errors
-/// Indices that analyze the text of a term suggester differently.
+/// The indices analyze the text of a term suggester differently.
 pub fn reduce_suggestions(requests: &[SuggestRequest], shards: Vec<Vec<Suggested>>) -> Result<Vec<Suggested>> {
     let mut shards: Vec<_> = shards.into_iter().map(Vec::into_iter).collect();
     let reduce = |request: &SuggestRequest| {

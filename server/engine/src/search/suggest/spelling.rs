@@ -14,7 +14,7 @@ use tantivy::query::FuzzyTermQuery;
 use tantivy::schema::Field;
 use tantivy::{InvertedIndexReader, Term};
 
-/// The most tokens that one suggester corrects.
+/// The maximum number of tokens that one suggester corrects.
 pub(super) const TOKENS_MAX: usize = 1_024;
 
 /// Longer tokens, in characters, get no corrections. The automaton for a token grows with its length.
@@ -55,9 +55,9 @@ pub(super) struct SpellingOptions {
     pub(super) max_inspections: usize,
     pub(super) prefix_length: usize,
     pub(super) min_word_length: usize,
-    /// A number of documents or, below 1, a share of them.
+    /// A number of documents, or a fraction of all documents if below 1.
     pub(super) max_term_freq: f32,
-    /// Likewise.
+    /// A number or a fraction, like `max_term_freq`.
     pub(super) min_doc_freq: f32,
 }
 
@@ -151,7 +151,7 @@ impl Dictionary {
             .map_or(self.documents, |visible| visible.map_or(only.terms().num_terms() as u64, |sums| sums.terms))
     }
 
-    /// Converts a number of documents or, below 1, a share of them to a number.
+    /// Converts a threshold to a number of documents. A value below 1 is a fraction of all documents.
     pub(super) fn documents_for(&self, frequency: f32) -> f32 {
         if frequency >= 1.0 { frequency } else { frequency * self.documents as f32 }
     }
@@ -179,7 +179,7 @@ impl Dictionary {
         if is_correct || !(options.min_word_length..=TOKEN_LENGTH_MAX).contains(&token.chars().count()) {
             return Ok(Vec::new());
         }
-        // A share must be reached, a number exceeded.
+        // The threshold is inclusive if given as a fraction, and exclusive if given as a number.
         let required = self.documents_for(options.min_doc_freq) as u64;
         let required = required.saturating_add(u64::from(options.min_doc_freq >= 1.0));
         let required = if options.mode == Mode::Popular { required.max(own + 1) } else { required };

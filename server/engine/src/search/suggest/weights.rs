@@ -1,4 +1,4 @@
-//! Finds the heaviest completion entries in ranges of a segment's term dictionary, without reading the ranges.
+//! Finds the highest-weighted completion entries in ranges of a segment's term dictionary, without scanning the ranges.
 
 use std::cmp::Reverse;
 use std::ops::Range;
@@ -34,7 +34,7 @@ impl Weights {
         size_of::<u32>() * (self.entries.len() + self.blocks.len())
     }
 
-    /// Returns the ordinal and weight of the first of the heaviest entries in `range`.
+    /// Returns the ordinal and weight of the highest-weighted entry in `range`. The first entry wins a tie.
     pub(super) fn heaviest(&self, range: Range<usize>) -> Option<(usize, u32)> {
         let whole = range.start.div_ceil(BLOCK)..range.end / BLOCK;
         let Some((best, _)) = first_maximum(&self.blocks, whole.clone()) else { return first_maximum(&self.entries, range) };
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn blocks_find_what_a_scan_finds() {
+    fn block_maxima_give_the_same_result_as_a_scan() {
         let weights = Weights::new((0..1_500).map(|ordinal| ordinal * 7_919 % 613).collect());
         for start in (0..1_500).step_by(64) {
             for end in (start..=1_500).step_by(97) {

@@ -1,4 +1,4 @@
-//! The form in which a [`SuggestRequest`] travels between nodes. Older nodes know plain completions only, and read all but `entry`.
+//! The wire format of a [`SuggestRequest`]. Older nodes support only plain completions, and ignore the `entry` field.
 
 use super::request::{SuggestRequest, Suggester};
 use serde::{Deserialize, Serialize};

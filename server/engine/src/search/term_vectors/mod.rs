@@ -21,10 +21,10 @@ use tandem_common::mapping::ParseMode;
 use tandem_common::{Result, SeqNo, pattern};
 use terms::{Occurrence, Terms};
 
-/// What a term vectors request asks about its document.
+/// The options of a term vectors request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct TermVectorOptions {
-    /// Names and patterns. Without any: the fields with `term_vector`, or all of an artificial document.
+    /// Field names and patterns. If empty, selects the fields with `term_vector`, or all fields of an artificial document.
     pub fields: Vec<String>,
     /// Whether tokens have positions.
     pub positions: bool,
@@ -45,11 +45,11 @@ pub struct TermVectorOptions {
 pub struct TermFilter {
     /// How many of the best terms are kept per field.
     pub terms_max: usize,
-    /// The least and the most occurrences in the text.
+    /// The minimum and maximum term frequency in the text.
     pub term_freq: (usize, usize),
-    /// The least and the most documents with the term.
+    /// The minimum and maximum document frequency.
     pub doc_freq: (usize, usize),
-    /// The least and the most UTF-16 code units. A maximum of 0 is no limit.
+    /// The minimum and maximum length, in UTF-16 code units. A maximum of 0 means no limit.
     pub word_length: (usize, usize),
 }
 
@@ -69,7 +69,7 @@ impl TermFilter {
         (self.doc_freq.0.max(1)..=self.doc_freq.1).contains(&(documents as usize))
     }
 
-    /// Keeps the best terms, in descending order of score. Of equal ones, the first stay.
+    /// Keeps the best terms, in descending order of score. Earlier terms win ties.
     pub(super) fn keep_best<T>(&self, scored: &mut Vec<(T, f32)>) {
         scored.sort_by(|(_, one), (_, other)| other.total_cmp(one));
         scored.truncate(self.terms_max);
@@ -133,7 +133,7 @@ fn render_field(terms: &Terms, statistics: &FieldStatistics<'_>, options: &TermV
             entry["tokens"] = occurrences.iter().map(|occurrence| render_token(occurrence, options)).collect();
         }
         if let Some(scores) = &scores {
-            // Through its text, so that the float is not printed with the digits of a double.
+            // Convert through a string, so that the `f32` is not printed with the extra digits of an `f64`.
             entry["score"] = scores[term].to_string().parse::<f64>().ok().into();
         }
         rendered.insert(term.clone(), entry);

@@ -18,7 +18,7 @@ pub(super) struct FieldStatistics<'s> {
     pub(super) shard: &'s ShardSearcher,
     pub(super) leaf: &'s LeafField,
     pub(super) field: Field,
-    /// The terms of the requested document, if the searcher does not have it yet. They count too.
+    /// The terms of the requested document, if it is not refreshed yet. They are included in the statistics.
     pub(super) unrefreshed: Terms,
 }
 
