@@ -58,7 +58,7 @@ impl FieldData {
         self.ends.get(doc as usize).filter(|(first, _)| *first != NONE).map(|(first, last)| (u64::from(*first), u64::from(*last)))
     }
 
-    /// The term with an ordinal.
+    /// Returns the term with this ordinal.
     pub fn word(&self, ord: u64) -> Option<String> {
         let mut bytes = Vec::new();
         let found = self.index.terms().ord_to_term(ord, &mut bytes).ok()?;
@@ -109,7 +109,7 @@ impl FieldDataCache {
         Ok(loaded)
     }
 
-    /// The bytes that are kept, by field.
+    /// Returns the cached bytes, by field.
     pub fn bytes(&self, searcher: &Searcher) -> BTreeMap<Field, u64> {
         let mut sums = BTreeMap::new();
         for ((id, field), data) in self.kept.lock().iter() {
@@ -120,7 +120,7 @@ impl FieldDataCache {
         sums
     }
 
-    /// How many bytes the terms of a field have in all segments. Blocking where a segment was not measured before.
+    /// Returns the total size of a field's terms in all segments. Blocks if a segment has not been measured yet.
     ///
     /// # Errors
     /// The index cannot be read.

@@ -14,7 +14,7 @@ pub struct IndexDocument(Box<Content>);
 
 #[derive(Debug)]
 struct Content {
-    /// In the order of the fields; a field may occur several times.
+    /// Sorted by field. A field may occur several times.
     values: Vec<(Field, IndexValue)>,
     /// The document as it was sent. Nested objects have none of their own.
     source: Option<(Field, Bytes)>,
@@ -24,7 +24,7 @@ struct Content {
 #[derive(Clone, Debug)]
 pub(super) enum IndexValue {
     Text(String),
-    /// A text that many documents have.
+    /// A string that many documents share.
     Shared(Arc<str>),
     Long(i64),
     Unsigned(u64),
@@ -36,9 +36,9 @@ pub(super) enum IndexValue {
 }
 
 impl IndexDocument {
-    /// The order of the values of one field is kept.
+    /// Sorts the values by field, preserving the order within each field.
     pub(super) fn new(mut values: Vec<(Field, IndexValue)>, source: Option<(Field, Bytes)>) -> Self {
-        // The library sorts them, which costs little when they are in order.
+        // tantivy sorts the values too, which is cheap if they are already sorted.
         values.sort_by_key(|(field, _)| *field);
         IndexDocument(Box::new(Content { values, source }))
     }
@@ -47,14 +47,14 @@ impl IndexDocument {
         self.0.values.retain(|(of, _)| *of != field);
     }
 
-    /// The fields in their order, each with its values; without the source.
+    /// Returns the fields in order, each with its values. Excludes the source.
     pub(super) fn fields(&self) -> impl Iterator<Item = (Field, &[(Field, IndexValue)])> {
         let of_one = self.0.values.chunk_by(|(field, _), (next, _)| field == next);
         of_one.filter_map(|values| Some((values.first()?.0, values)))
     }
 }
 
-/// A value as the library sees it.
+/// A value in the form that tantivy reads.
 #[derive(Clone, Copy, Debug)]
 pub enum ValueRef<'a> {
     #[doc(hidden)]
@@ -63,7 +63,7 @@ pub enum ValueRef<'a> {
     Source(&'a [u8]),
 }
 
-/// A value that lies in a document.
+/// A value borrowed from a document.
 #[derive(Clone, Copy, Debug)]
 pub struct Borrowed<'a>(&'a IndexValue);
 
@@ -83,7 +83,7 @@ impl<'a> Value<'a> for ValueRef<'a> {
                 IndexValue::Ip(value) => ReferenceValueLeaf::IpAddr(*value),
                 IndexValue::Words(words) => ReferenceValueLeaf::PreTokStr(words.clone()),
             },
-            // The library stores text as a whole and bytes one by one; reading them back is the same.
+            // tantivy stores a string in one write, but bytes one at a time. Both read back the same.
             ValueRef::Source(source) => match std::str::from_utf8(source) {
                 Ok(text) => ReferenceValueLeaf::Str(text),
                 Err(_) => ReferenceValueLeaf::Bytes(source),

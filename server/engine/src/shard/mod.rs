@@ -5,8 +5,8 @@
 //! - *Types to know*: [`IndexShard`], [`WriteOperation`], [`LoggedOperation`], [`ShardSearcher`], [`HistoryState`], [`CommitLease`],
 //!   [`CopiedLog`], [`IndexBuffer`], and the module [`delta`].
 //! - **Invariants**: the translog has no gaps. A write is acknowledged when the global checkpoint reaches it, and that checkpoint never
-//!   moves back. Operations above it go to replicas only, never to the index or to a follower. A ceiling keeps it behind on a delayed
-//!   follower. History is retained from the lowest retention lease on. Nothing here knows other nodes or the cluster state.
+//!   moves back. Operations above it go to replicas only, never to the index or to a follower. On a delayed follower, a ceiling limits
+//!   the global checkpoint. History is retained from the lowest retention lease on. Nothing here knows other nodes or the cluster state.
 //! - *How it fails*: a failed sync, corruption or a tantivy error fails the shard: later calls return that error, and open searchers keep
 //!   working. A full disk refuses only writes, until there is space.
 //! - *How it is tested*: `tests/` holds crashes, corruption, a model under random operations, a leader with a follower, and three copies
@@ -116,7 +116,7 @@ enum Role {
     Inactive,
     /// The primary: writes are sequenced here, under this term.
     Primary(PrimaryTerm),
-    /// The primary of a follower index: operations come sequenced from another cluster; the term only fences.
+    /// The primary of a follower index: operations arrive already sequenced from another cluster. The term is used only for fencing.
     Follower(PrimaryTerm),
     /// A replica: operations come from the primary of this term, in sequence order.
     Replica(PrimaryTerm),

@@ -87,7 +87,7 @@ pub(super) use switch::is;
 
 #[cfg(test)]
 pub(super) mod switch {
-    //! The switch, which exists in tests only.
+    //! Switches planted bugs on. Compiled only in tests.
 
     use super::{Bug, Path};
     use parking_lot::Mutex;

@@ -87,7 +87,7 @@ impl RequestCache {
         self.bytes.store(used, Ordering::Relaxed);
     }
 
-    /// Forgets everything.
+    /// Removes all entries.
     pub fn clear(&self) {
         self.kept.lock().clear();
         self.bytes.store(0, Ordering::Relaxed);

@@ -1,8 +1,8 @@
 //! Turns the store of one index into that of a shrunk, split or cloned one.
 //!
-//! The new store starts as the files of one source shard, on a fork of its history. A split then deletes the documents of the other
-//! target shards, and a shrink appends those of the other source shards with their versions. Both go through the translog as a
-//! follower's operations do: they were checked when they were first written.
+//! The new store starts as the files of one source shard, on a fork of its history. A split then deletes the documents of the other target
+//! shards, and a shrink appends those of the other source shards with their versions. Both go through the translog as replicated
+//! operations, because the documents were already validated when they were first written.
 
 use super::delta::DeltaDocument;
 use super::operation::{LoggedKind, LoggedOperation};
@@ -25,17 +25,17 @@ const FULL_PAUSE: Duration = Duration::from_millis(20);
 /// Whether the document with this id and routing belongs to the new shard.
 type Belongs = Arc<dyn Fn(&str, Option<&str>) -> bool + Send + Sync>;
 
-/// What becomes of the documents that are read.
+/// How the documents that are read are processed.
 #[derive(Clone)]
 enum Treatment {
-    /// They are the shard's own, and those that do not belong to it are deleted.
+    /// Reads the shard's own documents, and deletes those that do not belong to it.
     Sift(Belongs),
-    /// They are added to the shard, which has had the documents of this searcher so far.
+    /// Adds the documents to the shard. The searcher holds the shard's existing documents, to detect duplicate ids.
     Add(ShardSearcher),
 }
 
 impl Treatment {
-    /// Returns the operation for a document, if it needs one, without its place in the translog. Blocking.
+    /// Returns the operation for a document, if it needs one. The caller assigns its sequence number. Blocking.
     fn operation(&self, document: DeltaDocument) -> Result<Option<LoggedOperation>> {
         let DeltaDocument { id, routing, seq_no, op_term, version, source } = document;
         let (kind, fresh) = match self {
@@ -54,14 +54,14 @@ impl Treatment {
 }
 
 impl ShardSearcher {
-    /// Reads one batch of live documents from `from` on. Returns their operations, and where to go on if there are more. Blocking.
+    /// Reads one batch of live documents starting at `from`. Returns their operations, and the start of the next batch if any. Blocking.
     fn resize_batch(&self, from: DocAddress, treatment: &Treatment) -> Result<(Vec<LoggedOperation>, Option<DocAddress>)> {
         let (mut operations, mut bytes) = (Vec::new(), 0);
         for (ordinal, segment) in (0u32..).zip(self.searcher.segment_readers()).skip(from.segment_ord as usize) {
             let versions = segment.fast_fields().i64(self.name(self.schema.version()));
             let versions = versions.map_err(|error| Error::internal(format!("cannot read the index: {error}")))?;
             let first = if ordinal == from.segment_ord { from.doc_id } else { 0 };
-            // Nested documents have no version. They come and go with their root.
+            // Nested documents have no version. They are added and deleted with their root.
             for doc in (first..segment.max_doc()).filter(|doc| !segment.is_deleted(*doc) && versions.first(*doc).is_some()) {
                 let address = DocAddress::new(ordinal, doc);
                 if bytes >= BATCH_BYTES {
@@ -102,7 +102,7 @@ impl IndexShard {
         IndexShard::create_from_files(open, commit).await
     }
 
-    /// Moves a store that was made from another index's files onto a history of its own, ready for [`Self::keep_only`] and
+    /// Forks the history of a store that was created from another index's files, in preparation for [`Self::keep_only`] and
     /// [`Self::absorb`].
     ///
     /// # Errors

@@ -36,13 +36,13 @@ static SEARCHERS: AtomicU64 = AtomicU64::new(0);
 pub struct ShardSearcher {
     /// The shard.
     pub shard: ShardId,
-    /// The aliases of the index, and its data stream. The engine does not know them, so whoever searches fills them in.
+    /// The aliases of the index, and its data stream. The engine does not know them, so the caller sets them before a search.
     pub aliases: Arc<[String]>,
     /// The tantivy searcher.
     pub searcher: tantivy::Searcher,
     /// The tantivy schema and the mapping it was built from.
     pub schema: Arc<ShardSchema>,
-    /// Every operation up to here is in the index, and none above.
+    /// The index contains every operation up to this sequence number, and none above it.
     pub checkpoint: SeqNo,
     /// The analyzers of the index.
     pub analysis: Arc<AnalyzerRegistry>,
@@ -58,7 +58,7 @@ pub struct ShardSearcher {
     views: Arc<[Arc<SegmentView>]>,
     /// Set if it shows only what a user's roles allow.
     restricted: Option<Arc<Restricted>>,
-    /// The restricted searchers that were made of this one.
+    /// The cache of restricted searchers derived from this one.
     restrictions: Arc<Derived>,
 }
 

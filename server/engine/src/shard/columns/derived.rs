@@ -21,7 +21,8 @@ struct Entry {
 pub(crate) struct Derived(Mutex<Vec<Entry>>);
 
 impl Derived {
-    /// Returns the result under a key, which always has the same type. `make` computes it on a miss, and `bytes` returns its size.
+    /// Returns the cached result for a key. A key must always be used with the same type. `make` computes the result on a miss, and `bytes`
+    /// returns its size.
     ///
     /// # Errors
     /// `make` fails.

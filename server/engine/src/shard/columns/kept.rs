@@ -11,7 +11,7 @@ use tandem_common::env::memory;
 const REMEMBERED: usize = 128;
 /// A filter is cached after this many uses. One search uses it at most twice.
 const QUESTIONS: u32 = 4;
-/// All filter caches together take at most one part in this many of the memory.
+/// All filter caches together use at most `1 / MEMORY_PART` of the memory.
 const MEMORY_PART: u64 = 10;
 
 /// The bytes that the filter caches of this process use.
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_comes_again_is_kept_until_others_come_more_often() {
+    fn a_recurring_filter_is_cached_until_other_filters_evict_it() {
         let kept = KeptFilters::default();
         assert!((1..QUESTIONS).all(|_| matches!(kept.ask("a"), Asked::Seldom)));
         assert!(matches!(kept.ask("a"), Asked::Often));

@@ -1,4 +1,4 @@
-//! The column of a masked field: a copy in memory with every string masked, so that sorts, aggregations and scripts see only those.
+//! The column of a masked field: an in-memory copy with every string masked. Sorts, aggregations and scripts see only the masked strings.
 
 use super::files::SegmentFiles;
 use super::kept::Reserved;

@@ -1,7 +1,7 @@
 //! Numeric access to the doc values of segments. Columns stay open as long as a searcher uses the segment.
 //!
-//! Opening a column reads the headers of all its blocks, which takes longer than most searches do. A segment never changes, so what was
-//! opened for one searcher serves the next.
+//! Opening a column reads the headers of all its blocks, which takes longer than most searches do. A segment never changes, so its open
+//! columns are reused by later searchers.
 //!
 //! [`SegmentView::numbers`] returns a [`NumberColumn`]. It knows the minimum and maximum of each block of 512 rows without reading the
 //! block, and decodes a block at once. Code that visits many documents should work block by block.
@@ -38,12 +38,12 @@ fn failed(error: impl std::fmt::Display) -> Error {
     Error::internal(format!("cannot read the index: {error}"))
 }
 
-/// The sequence number of a document's last change, from the column that has them.
+/// Reads the sequence number of a document's last change from the `_seq_no` column.
 pub(crate) fn seq_no_of(numbers: Option<&NumberColumn>, doc: DocId) -> i64 {
     numbers.and_then(|numbers| numbers.first(doc)).map_or(i64::MAX, tantivy::u64_to_i64)
 }
 
-/// What field-level security makes of a column.
+/// How field-level security restricts a column.
 pub(crate) enum ColumnRule {
     Hidden,
     Masked(MaskedColumn),
@@ -78,7 +78,7 @@ impl SegmentView {
         }
     }
 
-    /// The column of a field as numbers; `None` where no document has a value. Blocking the first time.
+    /// Returns the column of a field as numbers, or `None` if no document has a value. The first call blocks.
     ///
     /// # Errors
     /// The index cannot be read.
@@ -95,7 +95,7 @@ impl SegmentView {
         Ok(opened)
     }
 
-    /// The column of a string field with its dictionary. Blocking the first time.
+    /// Returns the column of a string field with its dictionary. The first call blocks.
     ///
     /// # Errors
     /// The index cannot be read.
@@ -114,7 +114,7 @@ impl SegmentView {
         Ok(opened)
     }
 
-    /// The vectors of a field; `None` where no document has one. Blocking the first time.
+    /// Returns the vectors of a field, or `None` if no document has one. The first call blocks.
     ///
     /// # Errors
     /// The index cannot be read.
@@ -126,7 +126,7 @@ impl SegmentView {
         Ok(self.vectors.get().into_iter().flatten().find(|vectors| vectors.field() == field).cloned())
     }
 
-    /// The runs of documents whose sequence numbers rise; `None` where there are too many to be of use. Blocking the first time.
+    /// Returns the runs of documents with increasing sequence numbers, or `None` if there are too many to be useful. The first call blocks.
     ///
     /// # Errors
     /// The index cannot be read.

@@ -1,7 +1,7 @@
-//! A column of any kind as numbers that keep the order of its values.
+//! Reads a column of any type as numbers that preserve the order of its values.
 //!
-//! Numbers, dates and booleans become the `u64` that tantivy stores for them ([`tantivy::i64_to_u64`] and the like), strings their ordinals
-//! in the segment, and IP addresses their compact codes.
+//! Numbers, dates and booleans are read as the `u64` that tantivy stores for them ([`tantivy::i64_to_u64`] and the like). Strings are read
+//! as their ordinals in the segment, and IP addresses as their compact codes.
 
 use super::packed::{BLOCK, Packed, Steps};
 use std::io;
@@ -15,21 +15,21 @@ use tantivy::directory::OwnedBytes;
 /// A bit for each document of a block.
 pub(crate) type BlockBits = [u64; BLOCK / 64];
 
-/// Blocks in a group: the upper level of a column's skip index. Few in tests, so that their small segments have several groups.
+/// The number of blocks in a group, the upper level of a column's skip index. Low in tests, so that small segments have several groups.
 pub(crate) const GROUP: usize = if cfg!(test) { 2 } else { 32 };
 
-/// A column of one segment. Its rows are its values in order. If each document has one value, the rows are the documents.
+/// A column of one segment. It has one row per value, in document order. If each document has exactly one value, row numbers equal doc ids.
 pub(crate) struct NumberColumn {
     index: ColumnIndex,
     values: Values,
     documents: u32,
-    /// A bit for each document that has a value, where not all have one.
+    /// A bit for each document that has a value. Used only if some documents have none.
     present: OnceLock<Box<[u64]>>,
     document_bounds: OnceLock<Box<[DocumentBounds]>>,
     group_bounds: OnceLock<Box<[DocumentBounds]>>,
 }
 
-/// Of the values of the documents in a block, or in a group of blocks.
+/// The value bounds of the documents in a block or in a group of blocks.
 struct DocumentBounds {
     ends: Option<(u64, u64)>,
     all_present: bool,
@@ -37,11 +37,11 @@ struct DocumentBounds {
 
 enum Values {
     Packed(Packed),
-    /// A kind of file that only the library knows.
+    /// A column format that only tantivy can decode.
     Library(Arc<dyn ColumnValues<u64>>),
 }
 
-/// The numbers of a column file, and whether each document has one; `None` where the library has to find them.
+/// Returns the encoded values of a column file, and whether each document has exactly one. Returns `None` if tantivy must decode the file.
 fn numbers_of(handle: &DynamicColumnHandle) -> io::Result<Option<(OwnedBytes, bool)>> {
     if handle.column_type() == ColumnType::IpAddr {
         return Ok(None);
@@ -63,7 +63,7 @@ fn numbers_of(handle: &DynamicColumnHandle) -> io::Result<Option<(OwnedBytes, bo
 }
 
 impl NumberColumn {
-    /// Opens a column of a segment with this many documents; `None` where it has no numbers.
+    /// Opens a column of a segment with the given document count. Returns `None` if the column cannot be read as numbers.
     pub(super) fn open(handle: &DynamicColumnHandle, documents: u32) -> io::Result<Option<NumberColumn>> {
         let new = |index, values| {
             Ok(Some(NumberColumn {
@@ -115,7 +115,7 @@ impl NumberColumn {
         }
     }
 
-    /// No number is lower.
+    /// Returns a lower bound on the values.
     pub(crate) fn least(&self) -> u64 {
         match &self.values {
             Values::Packed(packed) => packed.least(),
@@ -123,7 +123,7 @@ impl NumberColumn {
         }
     }
 
-    /// No number is higher.
+    /// Returns an upper bound on the values.
     pub(crate) fn most(&self) -> u64 {
         match &self.values {
             Values::Packed(packed) => packed.most(),
@@ -131,7 +131,7 @@ impl NumberColumn {
         }
     }
 
-    /// Between which numbers the rows of a block lie, the ends included. Costs next to nothing.
+    /// Returns inclusive bounds on the values in a block of rows. Cheap.
     pub(crate) fn bounds(&self, block: usize) -> (u64, u64) {
         match &self.values {
             Values::Packed(packed) => packed.bounds(block),
@@ -139,7 +139,7 @@ impl NumberColumn {
         }
     }
 
-    /// The number of a block's first row, where each row has one more than the row before.
+    /// Returns the first value of a block if its values are consecutive integers.
     pub(crate) fn counted_from(&self, block: usize) -> Option<u64> {
         match &self.values {
             Values::Packed(packed) => packed.counted_from(block),
@@ -147,7 +147,7 @@ impl NumberColumn {
         }
     }
 
-    /// The number of a row.
+    /// Returns the value of a row.
     pub(crate) fn get(&self, row: u32) -> u64 {
         match &self.values {
             Values::Packed(packed) => packed.get(row),
@@ -155,8 +155,8 @@ impl NumberColumn {
         }
     }
 
-    /// The documents whose numbers lie between two, the ends included, by blocks; for kinds of files that only the library knows, of
-    /// which it finds them faster than it reads numbers.
+    /// Returns the documents with a value in `low..=high`, as one bit set per block. Applies only to single-valued columns that tantivy
+    /// decodes, because its range search is faster than reading their values. Returns `None` for other columns.
     pub(crate) fn find_between(&self, low: u64, high: u64) -> Option<Vec<BlockBits>> {
         let (Values::Library(values), ColumnIndex::Full) = (&self.values, &self.index) else { return None };
         let (low, high) = (low.max(values.min_value()), high.min(values.max_value()));
@@ -173,7 +173,7 @@ impl NumberColumn {
         Some(blocks)
     }
 
-    /// The numbers of the rows from `first_row` on, which must be there.
+    /// Reads the values of the rows starting at `first_row`. The rows must exist.
     pub(crate) fn read(&self, first_row: u32, into: &mut [u64]) {
         match &self.values {
             Values::Packed(packed) => packed.read(first_row, into),
@@ -181,7 +181,7 @@ impl NumberColumn {
         }
     }
 
-    /// The steps of its numbers, where they fit in 32 bits. Comparing and adding them up is half the work of doing so with numbers.
+    /// Returns a reader of the values as steps above the minimum, if the steps fit in 32 bits. Steps take half the work to compare and sum.
     pub(crate) fn steps(&self) -> Option<StepReader<'_>> {
         match &self.values {
             Values::Packed(packed) if packed.has_steps() => Some(StepReader(packed)),
@@ -214,8 +214,8 @@ impl NumberColumn {
         rows.map(|row| self.get(row))
     }
 
-    /// Between which numbers the values of a block's documents lie, the ends included; `None` where no document has one. And whether
-    /// each has one. What the file does not say of a block is read once, and kept.
+    /// Returns inclusive bounds on the values of a block's documents (`None` if there are no values), and whether every document has a
+    /// value. Bounds that the file does not store are computed once and cached.
     pub(crate) fn document_bounds(&self, block: usize) -> (Option<(u64, u64)>, bool) {
         if let (ColumnIndex::Full, Values::Packed(packed)) = (&self.index, &self.values)
             && packed.has_lines()
@@ -284,7 +284,8 @@ impl NumberColumn {
         words.into()
     }
 
-    /// The first value of each document of a block, and which documents have one; the others are left as they are or get any.
+    /// Reads the first value of each document of a block, and returns which documents have one. The other entries of `into` are
+    /// unspecified.
     pub(crate) fn read_documents(&self, block: usize, into: &mut [u64; BLOCK]) -> BlockBits {
         let present = self.present(block);
         let first = u32::try_from(block * BLOCK).unwrap_or(u32::MAX).min(self.documents);
@@ -317,7 +318,7 @@ impl NumberColumn {
     }
 }
 
-/// The lowest `count` bits.
+/// Returns a bit set with the lowest `count` bits set.
 pub(crate) fn first_bits(count: usize) -> BlockBits {
     let mut bits = [0; BLOCK / 64];
     for (at, word) in bits.iter_mut().enumerate() {
@@ -342,17 +343,17 @@ pub(crate) fn places(bits: &BlockBits) -> impl Iterator<Item = usize> + '_ {
     })
 }
 
-/// Reads numbers as steps above the least one.
+/// Reads values as steps above the column's minimum.
 #[derive(Clone, Copy)]
 pub(crate) struct StepReader<'c>(&'c Packed);
 
 impl StepReader<'_> {
-    /// The steps of the rows of a block; returns how many it has.
+    /// Reads the steps of a block, and returns its number of rows.
     pub(crate) fn read(self, block: usize, steps: &mut Steps) -> usize {
         self.0.read_steps(block, steps)
     }
 
-    /// The steps of the numbers from `low` to `high`, the ends included; `None` where none can be among them.
+    /// Converts the value range `low..=high` to steps. Returns `None` if no value can be in the range.
     pub(crate) fn between(self, low: u64, high: u64) -> Option<(u32, u32)> {
         let (least, most) = (self.0.least(), self.0.most());
         if low > high || high < least || low > most {

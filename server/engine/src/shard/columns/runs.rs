@@ -1,14 +1,14 @@
-//! Runs of documents whose sequence numbers rise.
+//! Runs of documents with increasing sequence numbers.
 //!
-//! A flushed segment is in sequence number order, and a merge concatenates segments. So a segment consists of a few runs, and among tied
-//! documents only the first of each run can be the first overall.
+//! A flushed segment is in sequence number order, and a merge concatenates segments, so a segment consists of a few runs. To find the
+//! oldest of several tied documents, only the first tie in each run has to be checked.
 
 use super::numbers::NumberColumn;
 use super::packed::BLOCK;
 use tantivy::DocId;
 use tantivy::columnar::Cardinality;
 
-/// More runs than this are no help.
+/// With more runs than this, tracking them does not pay off.
 const RUNS_MAX: usize = 256;
 
 /// Consecutive documents with increasing sequence numbers.

@@ -8,7 +8,8 @@ use tantivy::columnar::column_values::{CodecType, load_u64_based_column_values, 
 use tantivy::columnar::{ColumnarReader, ColumnarWriter};
 use tantivy::directory::OwnedBytes;
 
-/// Columns of every shape: scattered over all widths, rising or falling with or without jumps, and multiples of something.
+/// Generates columns of every shape: random values of all bit widths, rising or falling values with or without jumps, and multiples of a
+/// common divisor.
 fn numbers() -> impl Strategy<Value = Vec<u64>> {
     let widths = prop_oneof![0..=56_u32, Just(64)];
     let length = prop_oneof![1..40_usize, 500..1_700_usize];
@@ -36,7 +37,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
 
     #[test]
-    fn numbers_and_bounds_are_those_of_the_library(numbers in numbers(), lines in any::<bool>()) {
+    fn values_and_bounds_match_tantivy(numbers in numbers(), lines in any::<bool>()) {
         let kind = if lines { CodecType::BlockwiseLinear } else { CodecType::Bitpacked };
         let mut file = Vec::new();
         serialize_u64_based_column_values(&numbers.as_slice(), &[kind], &mut file).unwrap();
@@ -69,7 +70,7 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_make_the_reader_panic(bytes in proptest::collection::vec(any::<u8>(), 0..80), lines in any::<bool>()) {
+    fn the_reader_never_panics_on_malformed_input(bytes in proptest::collection::vec(any::<u8>(), 0..80), lines in any::<bool>()) {
         let bytes = [vec![if lines { 2 } else { 0 }], bytes].concat();
         if let Some(packed) = Packed::open(&OwnedBytes::new(bytes)).filter(|packed| packed.rows() < 10_000) {
             packed.read(0, &mut vec![0; packed.rows() as usize]);
@@ -78,7 +79,7 @@ proptest! {
     }
 
     #[test]
-    fn documents_have_the_values_of_the_library(documents in proptest::collection::vec(0..=2_usize, 1..1_300), most in 1..=2_usize) {
+    fn document_values_match_tantivy(documents in proptest::collection::vec(0..=2_usize, 1..1_300), most in 1..=2_usize) {
         let mut writer = ColumnarWriter::default();
         for (doc, count) in documents.iter().enumerate() {
             for value in 0..(*count).min(most) {
@@ -109,7 +110,7 @@ proptest! {
 }
 
 #[test]
-fn runs_begin_where_sequence_numbers_fall_back() {
+fn runs_begin_where_sequence_numbers_decrease() {
     let runs: [(std::ops::Range<i64>, usize); 4] = [(5_000..6_500, 1), (0..700, 1), (100..400, 3), (90..91, 1)];
     let mut writer = ColumnarWriter::default();
     let mut doc = 0;

@@ -1,12 +1,11 @@
-//! A digest of documents: equal for equal documents, however the segments that hold them were merged.
+//! A digest of a shard's documents. It depends only on the documents, not on how their segments were merged.
 
 use crate::shard::searcher::ShardSearcher;
 use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
 use tandem_common::{Result, SeqNo};
 
-/// What is compared: how many live documents there are, and a hash over (id, sequence number, op term, version, source) of
-/// each. The same in every version of this software.
+/// The number of live documents, and a hash over the id, sequence number, op term, version and source of each. Stable across releases.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Digest {
     /// Live documents.

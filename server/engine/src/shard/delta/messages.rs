@@ -9,46 +9,46 @@ use tandem_common::{PrimaryTerm, Result, SeqNo};
 /// The size of a message without its strings and lists.
 const MESSAGE_BYTES: usize = 16;
 
-/// The target asks whether and from where a delta is possible.
+/// Sent by the target to ask whether a delta resync is possible, and from which operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeltaRequest {
-    /// The identity of the target's log.
+    /// The lineage of the target's translog.
     pub lineage: Lineage,
-    /// Where it ends. All of it is committed.
+    /// The last operation in the target's translog. All its operations are committed.
     pub max_seq_no: SeqNo,
-    /// The lease that keeps the source's history from the checkpoint on.
+    /// The id of the retention lease that keeps the source's history from the checkpoint on.
     pub lease: String,
-    /// What the lease is for.
+    /// The `source` label of that lease.
     pub lease_source: String,
-    /// The lease holds everything that is retained, because the target is to keep it too.
+    /// Whether the lease covers all retained history, because the target will copy the translog too.
     pub whole_log: bool,
 }
 
-/// The source has pinned a state.
+/// The source's response to a [`DeltaRequest`]. It describes the state that the source has pinned.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeltaBegin {
     /// The last operation that both sides share; -1 when they share an empty history.
     pub shared: SeqNo,
-    /// The target will have this state of the source; its history above is leased.
+    /// The checkpoint of the pinned state, which the target will reach. A retention lease keeps the history above it.
     pub checkpoint: SeqNo,
-    /// The identity of the source's log, up to the checkpoint.
+    /// The lineage of the source's translog, up to the checkpoint.
     pub lineage: Lineage,
     /// The mapping under which documents must be read.
     pub mapping_version: u64,
     /// The highest operation id up to the checkpoint.
     pub operation_id_max: u64,
-    /// Live documents that were last written up to `shared`.
+    /// The number of live documents last written at or below `shared`.
     pub live_shared: u64,
-    /// Live documents that were last written above.
+    /// The number of live documents last written above `shared`.
     pub live_above: u64,
 }
 
-/// Which documents up to `shared` are live, from a sequence number on.
+/// One page of the sequence numbers of the live documents up to `shared`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LiveChunk {
     /// See [`SeqNoSet::encode`].
     pub bits: Vec<u8>,
-    /// Where to go on, if there is more.
+    /// The start of the next page, if there is one.
     pub next: Option<SeqNo>,
 }
 
@@ -74,20 +74,20 @@ pub struct DeltaDocument {
 pub struct DocumentChunk {
     /// The documents.
     pub documents: Vec<DeltaDocument>,
-    /// Where to go on, if there is more.
+    /// The start of the next page, if there is one.
     pub next: Option<SeqNo>,
 }
 
-/// The deletion of a document that is still remembered.
+/// A delete that the version map still tracks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tombstone {
-    /// The document.
+    /// The document id.
     pub id: String,
-    /// The deletion.
+    /// The sequence number of the delete.
     pub seq_no: SeqNo,
-    /// The term of the deletion.
+    /// The op term of the delete.
     pub op_term: PrimaryTerm,
-    /// The version after it.
+    /// The document's version after the delete.
     pub version: i64,
 }
 
@@ -96,7 +96,7 @@ pub struct Tombstone {
 pub struct TombstoneChunk {
     /// The tombstones.
     pub tombstones: Vec<Tombstone>,
-    /// Where to go on, if there is more.
+    /// The start of the next page, if there is one.
     pub next: Option<SeqNo>,
 }
 
@@ -143,17 +143,17 @@ impl TombstoneChunk {
     }
 }
 
-/// The source, as the target reaches it: in this process or over a wire. Any error ends the attempt.
+/// The target's interface to the source, in this process or over the network. Any error ends the attempt.
 pub trait DeltaPeer: Send + Sync {
-    /// Which documents up to `shared` are live, from `from` on.
+    /// Returns which documents up to `shared` are live, starting at `from`.
     fn live(&self, from: SeqNo) -> impl Future<Output = Result<LiveChunk>> + Send;
 
-    /// The live documents above `shared`, from `from` on.
+    /// Returns the live documents above `shared`, starting at `from`.
     fn documents(&self, from: SeqNo) -> impl Future<Output = Result<DocumentChunk>> + Send;
 
-    /// These documents. Fewer when they are many bytes: `next` is then the first one that is missing.
+    /// Returns the requested documents. If they exceed the size of one response, `next` is the first one that was left out.
     fn fetch(&self, wanted: SeqNoSet) -> impl Future<Output = Result<DocumentChunk>> + Send;
 
-    /// The tombstones up to the checkpoint, from `from` on.
+    /// Returns the tombstones up to the checkpoint, starting at `from`.
     fn tombstones(&self, from: SeqNo) -> impl Future<Output = Result<TombstoneChunk>> + Send;
 }

@@ -1,5 +1,5 @@
-//! The file of what a copy gives up, in lines of JSON. A delta writes each document state that is dropped, and each document that
-//! comes back although this copy had deleted it. A promotion to an earlier moment writes each operation after that moment.
+//! The file in which a copy saves the data that it discards, as JSON lines. A delta resync writes each document version that it drops, and
+//! each document that it restores after this copy had deleted it. A promotion to an earlier moment writes each operation after that moment.
 
 use super::DeltaDocument;
 use crate::shard::operation::{LoggedKind, LoggedOperation};
@@ -15,15 +15,15 @@ const WRITE_BYTES: usize = 256 << 10;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Reason {
-    /// This copy had this state, and has it no longer.
+    /// This copy discarded this version of the document.
     Dropped,
-    /// This copy had deleted the document, and has it again, like this.
+    /// This copy had deleted the document, and the resync restored this version.
     BroughtBack,
-    /// The leader deleted the document, and this copy never will. The line has no source.
+    /// This copy discarded the leader's delete of the document without applying it. The line has no source.
     DroppedDelete,
 }
 
-/// The file while it is written. Without a line there is no file, and until it is complete it has another name.
+/// A saved file that is being written. It is created with the first line, and has a temporary name until it is complete.
 pub(in crate::shard) struct SavedFile {
     path: PathBuf,
     partial: PathBuf,
@@ -74,7 +74,7 @@ impl SavedFile {
     fn add_line(&mut self, line: &Line<'_>, source: Option<&[u8]>) -> Result<()> {
         serde_json::to_writer(&mut self.buffer, line).map_err(|error| Error::internal(format!("cannot write a document: {error}")))?;
         if let Some(source) = source {
-            // The source goes in byte by byte, as it was sent; in valid JSON a line end is nothing but white space.
+            // Copy the source verbatim, except that line breaks become spaces. In valid JSON they can only be white space.
             self.buffer.pop();
             self.buffer.extend_from_slice(b",\"_source\":");
             self.buffer.extend(source.iter().map(|byte| if matches!(byte, b'\n' | b'\r') { b' ' } else { *byte }));
@@ -117,7 +117,7 @@ impl SavedFile {
 }
 
 impl Drop for SavedFile {
-    /// An attempt that ended saved nothing that anybody gave up.
+    /// Removes the partial file. An aborted attempt has discarded nothing, so nothing needs to be saved.
     fn drop(&mut self) {
         if self.file.is_some()
             && let Err(error) = fs::remove_file_if_exists(&self.partial)

@@ -1,23 +1,24 @@
 //! A set of sequence numbers, and its compressed form for the wire.
 //!
-//! Sequence numbers are dense: the set is a map of blocks of bits. On the wire each block takes the shorter of two forms: its
-//! bits, or the lengths of its runs, absent and present in turn. A block of an index that nobody updated takes a few bytes.
+//! Sequence numbers are dense, so the set is a map of fixed-size bitmap blocks. On the wire, each block uses the shorter of two encodings:
+//! the raw bitmap, or the lengths of its alternating runs of absent and present numbers. For an index without updates, a block takes a few
+//! bytes.
 
 use std::collections::BTreeMap;
 use tandem_common::{Error, Result, SeqNo};
 
-/// Sequence numbers in a block.
+/// The number of sequence numbers in a block.
 pub(super) const BLOCK_LENGTH: i64 = 1 << 16;
 
 const WORDS: usize = 1 << 10;
 
-/// Block number, form, length.
+/// The size of a block header: block number, encoding and length.
 const BLOCK_HEADER: usize = 8 + 1 + 4;
 
 const FORM_BITS: u8 = 0;
 const FORM_RUNS: u8 = 1;
 
-/// See the module.
+/// A set of sequence numbers, stored as bitmap blocks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SeqNoSet {
     blocks: BTreeMap<i64, Box<[u64]>>,
@@ -33,7 +34,7 @@ fn damaged(detail: &str) -> Error {
 }
 
 impl SeqNoSet {
-    /// Adds a sequence number; one below 0 is never in a set.
+    /// Adds a sequence number. Negative numbers are ignored.
     pub fn insert(&mut self, seq_no: SeqNo) {
         let Some((block, word, bit)) = place(seq_no) else { return };
         let words = self.blocks.entry(block).or_insert_with(|| vec![0; WORDS].into_boxed_slice());
@@ -42,28 +43,28 @@ impl SeqNoSet {
         }
     }
 
-    /// Whether it is in the set.
+    /// Whether the set contains a sequence number.
     pub fn contains(&self, seq_no: SeqNo) -> bool {
         let word = |(block, word, bit): (i64, usize, u32)| Some(self.blocks.get(&block)?.get(word)? & (1 << bit) != 0);
         place(seq_no).and_then(word).unwrap_or(false)
     }
 
-    /// How many there are.
+    /// Returns the number of elements.
     pub fn len(&self) -> u64 {
         self.blocks.values().flat_map(|words| words.iter()).map(|word| u64::from(word.count_ones())).sum()
     }
 
-    /// Whether there is none.
+    /// Whether the set is empty.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Every one, rising.
+    /// Iterates in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = SeqNo> + '_ {
         self.iter_from(SeqNo(0))
     }
 
-    /// Every one from `from` on, rising.
+    /// Iterates in ascending order, starting at `from`.
     pub fn iter_from(&self, from: SeqNo) -> impl Iterator<Item = SeqNo> + '_ {
         let blocks = self.blocks.range(from.0.max(0) / BLOCK_LENGTH..).flat_map(|(block, words)| {
             (block * BLOCK_LENGTH..).step_by(64).zip(words.iter()).flat_map(|(base, word)| {
@@ -78,7 +79,7 @@ impl SeqNoSet {
         blocks.skip_while(move |seq_no| *seq_no < from)
     }
 
-    /// Those that `other` lacks.
+    /// Returns the elements that are not in `other`.
     #[must_use]
     pub fn without(&self, other: &SeqNoSet) -> SeqNoSet {
         let mut left = self.clone();
@@ -91,7 +92,7 @@ impl SeqNoSet {
         left
     }
 
-    /// Takes in another set.
+    /// Adds all elements of another set.
     pub fn merge(&mut self, other: SeqNoSet) {
         for (block, others) in other.blocks {
             match self.blocks.get_mut(&block) {
@@ -103,8 +104,8 @@ impl SeqNoSet {
         }
     }
 
-    /// The compressed form of the blocks from the one that holds `from` on: at least one block if there is one, then no more
-    /// than about `bytes_max`. With it the first sequence number that is not covered, if anything is left.
+    /// Encodes the blocks starting with the one that contains `from`, up to about `bytes_max` bytes but at least one block. Also returns
+    /// the first sequence number that is not covered, if any blocks remain.
     pub fn encode(&self, from: SeqNo, bytes_max: usize) -> (Vec<u8>, Option<SeqNo>) {
         let mut bytes = Vec::new();
         for (block, words) in self.blocks.range(from.0.max(0) / BLOCK_LENGTH..) {
@@ -125,11 +126,10 @@ impl SeqNoSet {
         (bytes, None)
     }
 
-    /// Reads what [`Self::encode`] wrote, with nothing in it above `highest`: so that no input takes more memory than the
-    /// sequence numbers up to there.
+    /// Decodes the output of [`Self::encode`]. Rejects sequence numbers above `highest`, which bounds the memory that any input can take.
     ///
     /// # Errors
-    /// [`Error::IllegalArgument`] for anything else.
+    /// [`Error::IllegalArgument`] if the input is malformed or has a sequence number above `highest`.
     pub fn decode(mut bytes: &[u8], highest: SeqNo) -> Result<SeqNoSet> {
         let mut set = SeqNoSet::default();
         while !bytes.is_empty() {
@@ -161,15 +161,15 @@ impl SeqNoSet {
     }
 }
 
-/// The highest number in a block; below the block when there is none.
+/// Returns the highest sequence number in a block, or a number below the block if it is empty.
 fn highest_in(block: i64, words: &[u64]) -> SeqNo {
     let word = words.iter().enumerate().rev().find(|(_, word)| **word != 0);
     let within = word.map_or(-1, |(at, word)| at as i64 * 64 + 63 - i64::from(word.leading_zeros()));
     SeqNo(block * BLOCK_LENGTH + within)
 }
 
-/// The lengths of the runs of absent and present bits in turn, each as a variable-length number. Stops early once it is longer
-/// than the bits.
+/// Encodes the lengths of the alternating runs of absent and present bits as variable-length integers. Stops early once the output is
+/// longer than the raw bitmap.
 fn runs_of(words: &[u64]) -> Vec<u8> {
     let mut runs = Vec::new();
     let (mut present, mut length) = (false, 0u32);
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dense_set_takes_a_few_bytes_and_a_random_one_no_more_than_its_bits() {
+    fn a_dense_set_takes_a_few_bytes_and_a_random_one_at_most_a_bitmap() {
         let dense = set((0..1_000_000).filter(|n| n % 100_000 != 7));
         let (same, bytes) = decoded(&dense, usize::MAX);
         assert_eq!((same == dense, dense.len()), (true, 999_990));
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_above_what_was_asked_for_is_taken() {
+    fn decoding_rejects_numbers_above_the_limit() {
         let (bytes, _) = set([5, 70_000]).encode(SeqNo(0), usize::MAX);
         assert!(SeqNoSet::decode(&bytes, SeqNo(70_000)).is_ok());
         for highest in [69_999, 5, -1] {
@@ -300,7 +300,7 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_make_it_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn decoding_never_panics_on_malformed_input(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
             let _ = SeqNoSet::decode(&bytes, SeqNo(1 << 40));
         }
     }

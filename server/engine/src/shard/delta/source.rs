@@ -38,7 +38,7 @@ fn page<T, U>(items: &[T], bytes: impl Fn(&U) -> usize, read: impl Fn(&T) -> Res
 }
 
 impl DeltaSource {
-    /// What was pinned.
+    /// Returns the description of the pinned state.
     pub fn begin(&self) -> &DeltaBegin {
         &self.begin
     }
@@ -98,9 +98,9 @@ impl DeltaSource {
 }
 
 impl Inner {
-    /// The state that this copy pins for a target, blocking.
+    /// Pins the current state of this copy for a target. Blocking.
     fn pin(&self, request: &DeltaRequest) -> Result<DeltaSource> {
-        // Taken before the version map: what is written meanwhile lies above it.
+        // Load the searcher before reading the version map, so that any write in between is above the searcher's checkpoint.
         let searcher = ShardSearcher::clone(&self.searcher.load());
         let checkpoint = searcher.checkpoint;
         let mut lineage = self.log.lineage();
@@ -149,16 +149,16 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Pins the present state for a target whose log is as described, and leases the history above it.
+    /// Pins the current state for the target that `request` describes, and takes a retention lease on the history above it.
     ///
     /// # Errors
-    /// [`Error::HistoryMismatch`] when the two have no history in common; [`Error::IllegalArgument`] when so much differs that a
-    /// copy of the files is the better way.
+    /// [`Error::HistoryMismatch`] if the two copies have no history in common; [`Error::IllegalArgument`] if they differ so much that a
+    /// file copy is better.
     #[tandem_common::boxed]
     pub async fn begin_delta(&self, request: DeltaRequest) -> Result<Arc<DeltaSource>> {
         let inner = self.inner.clone();
         self.refresh().await?;
-        // The lease is taken before the pin, which can only be at a later operation. An older lease with this name advances to the pin.
+        // Take the lease first, so that it covers the state that is pinned next. An existing lease with this name advances to the pin.
         let (lease, whole_log) = (request.lease.clone(), request.whole_log);
         let from = if whole_log { self.history().lowest_retained } else { inner.searcher.load().checkpoint.next() };
         match self.add_lease(&lease, from, &request.lease_source).await {
@@ -195,7 +195,7 @@ impl DeltaPeer for Arc<DeltaSource> {
 }
 
 impl ShardSearcher {
-    /// Visits every live document: the last operation on it, and where it is. Blocking when its pages are not in memory.
+    /// Visits the sequence number and address of every live document. Blocks if the pages are not in memory.
     pub(in crate::shard) fn visit_live(&self, mut visit: impl FnMut(SeqNo, DocAddress) -> Result<()>) -> Result<()> {
         for (ordinal, segment) in (0..).zip(self.searcher.segment_readers()) {
             let seq_nos = segment.fast_fields().i64(self.name(self.schema.seq_no())).map_err(failed)?;
@@ -212,7 +212,7 @@ impl ShardSearcher {
         Ok(())
     }
 
-    /// Where the live documents of operations are.
+    /// Returns the addresses of the live documents that the given operations wrote.
     pub(in crate::shard) fn find_operations(&self, wanted: &SeqNoSet) -> Result<HashMap<SeqNo, DocAddress>> {
         let mut found = HashMap::new();
         let (Some(lowest), Some(highest)) = (wanted.iter().next(), wanted.iter().last()) else { return Ok(found) };

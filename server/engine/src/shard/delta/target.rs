@@ -106,7 +106,7 @@ struct Work {
     highest_term: PrimaryTerm,
 }
 
-fn untrue(detail: impl std::fmt::Display) -> Error {
+fn inconsistent_response(detail: impl std::fmt::Display) -> Error {
     Error::Corrupt { reason: format!("the source of a delta answered what cannot be: {detail}") }
 }
 
@@ -152,12 +152,12 @@ impl Work {
             begin,
         };
         work.report.bytes_moved += work.begin.bytes() as u64;
-        work.look_around(inner)?;
+        work.scan_local_state(inner)?;
         Ok(work)
     }
 
     /// Fills `live`, `above` and `deleted` from this copy's index and translog.
-    fn look_around(&mut self, inner: &Inner) -> Result<()> {
+    fn scan_local_state(&mut self, inner: &Inner) -> Result<()> {
         let shared = self.begin.shared;
         let (live, above) = (&mut self.live, &mut self.above);
         self.present.visit_live(|seq_no, address| {
@@ -203,7 +203,7 @@ impl Work {
     /// Removes the shared-history documents that are not `live` on the source. Returns those that this copy lacks.
     fn compare(&mut self, live: &SeqNoSet) -> Result<SeqNoSet> {
         if live.len() != self.begin.live_shared {
-            return Err(untrue(format!("[{}] live documents of [{}]", live.len(), self.begin.live_shared)));
+            return Err(inconsistent_response(format!("[{}] live documents of [{}]", live.len(), self.begin.live_shared)));
         }
         let gone = self.live.without(live);
         let places = if self.engine.has_nested() { self.present.find_operations(&gone)? } else { HashMap::new() };
@@ -220,7 +220,10 @@ impl Work {
         let mut lowest = from.max(self.begin.shared.next());
         for document in documents {
             if document.seq_no < lowest || document.seq_no > self.begin.checkpoint {
-                return Err(untrue(format!("operation [{}] is not in [{lowest}, {}]", document.seq_no, self.begin.checkpoint)));
+                return Err(inconsistent_response(format!(
+                    "operation [{}] is not in [{lowest}, {}]",
+                    document.seq_no, self.begin.checkpoint
+                )));
             }
             lowest = document.seq_no.next();
             if self.deleted.contains(&document.id) {
@@ -236,7 +239,7 @@ impl Work {
     fn add_shared(&mut self, documents: &[DeltaDocument], asked: &[SeqNo]) -> Result<()> {
         for (document, asked) in documents.iter().zip(asked) {
             if *asked != document.seq_no {
-                return Err(untrue(format!("operation [{}] was not asked for", document.seq_no)));
+                return Err(inconsistent_response(format!("operation [{}] was not asked for", document.seq_no)));
             }
             // The document was live at the fork. If this copy has no later version either, it had deleted the document.
             if self.deleted.contains(&document.id) || !self.dropped_ids.contains(&self.hasher.hash_one(&document.id)) {
@@ -264,7 +267,7 @@ impl Work {
             Ok(())
         })?;
         if documents != live_shared + live_above {
-            return Err(untrue(format!("the result has [{documents}] documents, not [{live_shared}] and [{live_above}]")));
+            return Err(inconsistent_response(format!("the result has [{documents}] documents, not [{live_shared}] and [{live_above}]")));
         }
         drop(self.engine);
         self.report.saved = self.saved.finish()?;
@@ -292,9 +295,9 @@ async fn step<T: Send + 'static>(work: Box<Work>, step: impl FnOnce(&mut Work) -
 }
 
 /// Checks that the source's cursor advances. Otherwise the resync would never end.
-fn ahead(next: Option<SeqNo>, from: SeqNo) -> Result<Option<SeqNo>> {
+fn check_advances(next: Option<SeqNo>, from: SeqNo) -> Result<Option<SeqNo>> {
     match next {
-        Some(next) if next <= from => Err(untrue(format!("after [{from}] it goes on at [{next}]"))),
+        Some(next) if next <= from => Err(inconsistent_response(format!("after [{from}] it goes on at [{next}]"))),
         next => Ok(next),
     }
 }
@@ -432,7 +435,7 @@ async fn compare(work: Box<Work>, peer: &impl DeltaPeer) -> Result<(Box<Work>, S
         work.report.bytes_moved += chunk.bytes() as u64;
         let shared = work.begin.shared;
         live.merge(blocking::run(move || SeqNoSet::decode(&chunk.bits, shared)).await?);
-        from = ahead(chunk.next, start)?;
+        from = check_advances(chunk.next, start)?;
     }
     step(work, move |work| work.compare(&live)).await
 }
@@ -443,7 +446,7 @@ async fn add_above(work: Box<Work>, peer: &impl DeltaPeer) -> Result<Box<Work>> 
     while let Some(start) = from {
         let chunk = peer.documents(start).await?;
         work.report.bytes_moved += chunk.bytes() as u64;
-        from = ahead(chunk.next, start)?;
+        from = check_advances(chunk.next, start)?;
         (work, ()) = step(work, move |work| work.add_above(&chunk.documents, start)).await?;
     }
     Ok(work)
@@ -460,7 +463,7 @@ async fn add_shared(work: Box<Work>, peer: &impl DeltaPeer, wanted: SeqNoSet) ->
         let chunk = peer.fetch(asked.iter().copied().collect()).await?;
         work.report.bytes_moved += chunk.bytes() as u64 + 8 * asked.len() as u64;
         if chunk.documents.is_empty() || chunk.documents.len() > asked.len() {
-            return Err(untrue(format!("[{}] documents for [{}]", chunk.documents.len(), asked.len())));
+            return Err(inconsistent_response(format!("[{}] documents for [{}]", chunk.documents.len(), asked.len())));
         }
         from = chunk.documents.last().map_or(from, |last| last.seq_no.next());
         (work, ()) = step(work, move |work| work.add_shared(&chunk.documents, &asked)).await?;
@@ -473,7 +476,7 @@ async fn add_tombstones(work: Box<Work>, peer: &impl DeltaPeer) -> Result<Box<Wo
     while let Some(start) = from {
         let chunk = peer.tombstones(start).await?;
         work.report.bytes_moved += chunk.bytes() as u64;
-        from = ahead(chunk.next, start)?;
+        from = check_advances(chunk.next, start)?;
         work.tombstones.extend(chunk.tombstones);
     }
     Ok(work)

@@ -69,13 +69,13 @@ async fn pair(here: &TestStore, there: &TestStore, documents: usize) -> (Arc<Ind
     (leader, follower)
 }
 
-fn order(target: &IndexShard, mapping: Arc<Mapping>) -> DeltaOptions {
+fn delta_options(target: &IndexShard, mapping: Arc<Mapping>) -> DeltaOptions {
     DeltaOptions { id: 7, mapping, saved: target.inner.base.join("saved").join("saved.ndjson"), whole_log: false }
 }
 
 async fn delta(target: &IndexShard, source: &IndexShard) -> (Arc<DeltaSource>, PreparedGeneration) {
     let pinned = source.begin_delta(target.request_delta("back", "delta").await.unwrap()).await.unwrap();
-    let prepared = target.prepare_delta(pinned.begin().clone(), &pinned, order(target, target.mapping())).await.unwrap();
+    let prepared = target.prepare_delta(pinned.begin().clone(), &pinned, delta_options(target, target.mapping())).await.unwrap();
     let leases: Vec<SeqNo> = source.leases().iter().map(|lease| lease.retaining_seq_no).collect();
     assert_eq!(leases, [pinned.begin().checkpoint.next()], "the history above the pin is kept, and no more");
     (pinned, prepared)
@@ -166,7 +166,7 @@ fn seq_no_of(pinned: &DeltaSource, id: &str) -> i64 {
 }
 
 #[tokio::test]
-async fn a_copy_that_only_fell_behind_gets_what_is_new_and_loses_what_is_gone() {
+async fn a_lagging_copy_receives_new_documents_and_removes_deleted_ones() {
     let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new());
     let (leader, follower) = pair(&here, &there, 400).await;
     leader.all((0..10).map(|id| write(id, 3)).collect()).await;
@@ -187,7 +187,7 @@ async fn a_copy_that_only_fell_behind_gets_what_is_new_and_loses_what_is_gone() 
 }
 
 #[tokio::test]
-async fn a_copy_that_takes_over_the_log_as_well_owes_followers_nothing() {
+async fn a_resync_with_the_whole_translog_keeps_the_history_and_leases_of_followers() {
     let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new().with("index.gc_deletes", "0s"));
     let (primary, copy) = pair(&here, &there, 400).await;
     let away_since = copy.history().max_seq_no;
@@ -204,7 +204,7 @@ async fn a_copy_that_takes_over_the_log_as_well_owes_followers_nothing() {
     let pinned = primary.begin_delta(request).await.unwrap();
     let retaining: Vec<SeqNo> = primary.leases().iter().map(|lease| lease.retaining_seq_no).collect();
     assert_eq!(retaining, [history.lowest_retained, history.lowest_retained]);
-    let order = DeltaOptions { whole_log: true, ..order(&copy, copy.mapping()) };
+    let order = DeltaOptions { whole_log: true, ..delta_options(&copy, copy.mapping()) };
     let without = copy.prepare_delta(pinned.begin().clone(), &pinned, order.clone()).await;
     assert!(matches!(without, Err(Error::IllegalState { .. })), "{without:?}");
     let lineage = &pinned.begin().lineage;
@@ -227,7 +227,7 @@ async fn a_copy_that_takes_over_the_log_as_well_owes_followers_nothing() {
 }
 
 #[tokio::test]
-async fn tombstones_come_along_and_end_when_the_index_has_gone_on() {
+async fn tombstones_are_transferred_and_survive_restarts() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let (leader, follower) = pair(&here, &there, 40).await;
     let deleted = leader.one(delete("1")).await.unwrap();
@@ -250,20 +250,20 @@ async fn tombstones_come_along_and_end_when_the_index_has_gone_on() {
 }
 
 /// A peer that counts its calls and fails call number `at`.
-struct Fails {
+struct FailingPeer {
     source: Arc<DeltaSource>,
     calls: AtomicUsize,
     at: usize,
 }
 
-impl Fails {
+impl FailingPeer {
     fn call(&self) -> Result<()> {
         let lost = || Error::ResourceNotFound { reason: "the pin is lost".into() };
         if self.calls.fetch_add(1, Ordering::Relaxed) == self.at { Err(lost()) } else { Ok(()) }
     }
 }
 
-impl DeltaPeer for Fails {
+impl DeltaPeer for FailingPeer {
     async fn live(&self, from: SeqNo) -> Result<LiveChunk> {
         self.call()?;
         Ok(self.source.live_from(from))
@@ -294,15 +294,15 @@ async fn diverged(here: &TestStore, there: &TestStore) -> (Arc<IndexShard>, Arc<
 }
 
 #[tokio::test]
-async fn an_attempt_that_ends_anywhere_leaves_everything_as_it_was_and_the_next_one_succeeds() {
+async fn an_attempt_that_fails_at_any_step_changes_nothing_and_a_retry_succeeds() {
     let mut at = 0;
     loop {
         let (here, there) = (TestStore::new(), TestStore::new());
         let (old, new) = diverged(&here, &there).await;
         let before = digest(&old).await;
         let pinned = new.begin_delta(old.request_delta("back", "delta").await.unwrap()).await.unwrap();
-        let peer = Fails { source: pinned.clone(), calls: AtomicUsize::new(0), at };
-        let attempt = old.prepare_delta(pinned.begin().clone(), &peer, order(&old, old.mapping())).await;
+        let peer = FailingPeer { source: pinned.clone(), calls: AtomicUsize::new(0), at };
+        let attempt = old.prepare_delta(pinned.begin().clone(), &peer, delta_options(&old, old.mapping())).await;
         let Err(error) = attempt else {
             assert!(at >= 4, "all four kinds of calls were tried");
             return;
@@ -349,7 +349,7 @@ async fn a_complete_generation_outlives_a_crash_before_the_switch() {
 }
 
 #[tokio::test]
-async fn a_copy_that_went_on_is_not_replaced() {
+async fn the_switch_is_rejected_if_the_copy_was_activated_or_written_to() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let (old, new) = diverged(&here, &there).await;
     let (_, prepared) = delta(&old, &new).await;
@@ -371,13 +371,13 @@ async fn a_field_of_another_type_is_refused() {
     let (long, keyword) = (typed("long"), typed("keyword"));
     old.set_mapping(long.clone());
     let pinned = new.begin_delta(old.request_delta("back", "delta").await.unwrap()).await.unwrap();
-    let refused = old.prepare_delta(pinned.begin().clone(), &pinned, order(&old, keyword)).await.unwrap_err();
+    let refused = old.prepare_delta(pinned.begin().clone(), &pinned, delta_options(&old, keyword)).await.unwrap_err();
     assert!(matches!(&refused, Error::IllegalArgument { reason, .. } if reason.contains("[field]")), "{refused}");
-    old.prepare_delta(pinned.begin().clone(), &pinned, order(&old, long)).await.unwrap();
+    old.prepare_delta(pinned.begin().clone(), &pinned, delta_options(&old, long)).await.unwrap();
 }
 
 #[tokio::test]
-async fn nested_objects_go_and_come_with_their_document() {
+async fn nested_objects_are_removed_and_added_with_their_root_document() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let body = serde_json::json!({"properties": {"a": {"type": "nested", "properties": {"x": {"type": "long"}}}}});
     let mapping = Arc::new(Mapping::parse(&body, &MappingRules::default()).unwrap());
@@ -409,7 +409,7 @@ async fn nested_objects_go_and_come_with_their_document() {
 }
 
 #[tokio::test]
-async fn strangers_and_lies_are_refused() {
+async fn unrelated_histories_and_inconsistent_responses_are_rejected() {
     let (here, there, elsewhere) = (TestStore::new(), TestStore::new(), TestStore::new());
     let (old, new) = diverged(&here, &there).await;
     let stranger = IndexShard::create(elsewhere.open_shard(), HistoryId("stranger".into())).await.unwrap();
@@ -428,20 +428,20 @@ async fn strangers_and_lies_are_refused() {
     for (number, lie) in lies.into_iter().enumerate() {
         let mut begin = begin.clone();
         lie(&mut begin);
-        assert!(old.prepare_delta(begin, &pinned, order(&old, old.mapping())).await.is_err(), "lie {number}");
+        assert!(old.prepare_delta(begin, &pinned, delta_options(&old, old.mapping())).await.is_err(), "lie {number}");
         assert_eq!(old.prepared_delta().await.unwrap(), None);
     }
-    old.prepare_delta(begin, &pinned, order(&old, old.mapping())).await.unwrap();
+    old.prepare_delta(begin, &pinned, delta_options(&old, old.mapping())).await.unwrap();
 }
 
 /// A peer that writes to the source shard before each response.
-struct Busy {
+struct WritingPeer {
     source: Arc<DeltaSource>,
     shard: Arc<IndexShard>,
     written: Mutex<BTreeMap<usize, usize>>,
 }
 
-impl Busy {
+impl WritingPeer {
     async fn work(&self, round: usize) {
         let ids: Vec<usize> = (0..60).filter(|id| id % 7 == round % 7).collect();
         self.shard.all(ids.iter().map(|id| write(*id, 20 + round)).collect()).await;
@@ -453,7 +453,7 @@ impl Busy {
     }
 }
 
-impl DeltaPeer for Busy {
+impl DeltaPeer for WritingPeer {
     async fn live(&self, from: SeqNo) -> Result<LiveChunk> {
         self.work(1).await;
         Ok(self.source.live_from(from))
@@ -476,12 +476,12 @@ impl DeltaPeer for Busy {
 }
 
 #[tokio::test]
-async fn a_source_under_writes_gives_the_state_of_its_pin_and_the_rest_as_operations() {
+async fn a_source_under_writes_sends_its_pinned_state_and_later_writes_as_operations() {
     let (here, there) = (TestStore::new(), TestStore::new().with("index.gc_deletes", "0s"));
     let (old, new) = diverged(&here, &there).await;
     let pinned = new.begin_delta(old.request_delta("back", "delta").await.unwrap()).await.unwrap();
-    let peer = Busy { source: pinned.clone(), shard: new.clone(), written: Mutex::default() };
-    let prepared = old.prepare_delta(pinned.begin().clone(), &peer, order(&old, old.mapping())).await.unwrap();
+    let peer = WritingPeer { source: pinned.clone(), shard: new.clone(), written: Mutex::default() };
+    let prepared = old.prepare_delta(pinned.begin().clone(), &peer, delta_options(&old, old.mapping())).await.unwrap();
     assert!(peer.written.lock().len() > 20);
     let old = old.switch_generation(&prepared, here.open_shard()).await.unwrap();
     assert_eq!(digest(&old).await, pinned.searcher_digest());
@@ -572,7 +572,7 @@ async fn a_crash_at_any_moment_leaves_the_old_state_or_the_new_one() {
 }
 
 #[tokio::test]
-async fn a_crash_at_any_moment_of_a_cut_leaves_the_log_whole_or_cut() {
+async fn a_crash_during_truncation_leaves_the_translog_intact_or_fully_truncated() {
     let place = TestStore::new().with("index.translog.generation_threshold_size", "600b");
     let disk = TestDisk::install(place.path()).unwrap();
     let shard = place.primary().await;

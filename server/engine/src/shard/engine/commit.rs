@@ -4,18 +4,18 @@ use crate::shard::seqno::Lineage;
 use serde::{Deserialize, Serialize};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
 
-/// Travels as the payload of every commit, durable or not.
+/// The payload stored with every commit, durable or not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::shard) struct CommitPayload {
-    /// Every operation up to here is in the index, and none above.
+    /// The index contains every operation up to this sequence number, and none above it.
     pub(in crate::shard) checkpoint: SeqNo,
     /// The term under which that operation was sequenced.
     pub(in crate::shard) op_term: PrimaryTerm,
-    /// The mapping behind the fields of the index.
+    /// The version of the mapping that the schema was derived from.
     pub(in crate::shard) mapping_version: u64,
-    /// The identity of the log up to there.
+    /// The lineage of the translog up to the checkpoint.
     pub(in crate::shard) lineage: Lineage,
-    /// The highest id of an operation up to there.
+    /// The highest operation id up to the checkpoint.
     #[serde(default)]
     pub(in crate::shard) operation_id_max: u64,
 }

@@ -1,4 +1,4 @@
-//! The index of a shard: the only cursor on the translog that searches see.
+//! The index of a shard. It consumes the translog, and is the only state that searches see.
 //!
 //! - *What it is*: tantivy behind a small, blocking interface.
 //! - *Types to know*: [`Engine`], [`CommitPayload`], [`VersionMap`], [`OpenSegment`] and [`Removal`].
@@ -243,7 +243,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Flushes the index as belonging to another translog, which `payload` describes. No merge is running afterwards.
+    /// Flushes the index with `payload`, which ties it to another translog. No merge is running afterwards.
     pub(in crate::shard) fn adopt(&mut self, payload: CommitPayload) -> Result<ShardSearcher> {
         self.applied = payload.checkpoint;
         self.operation_id_max = payload.operation_id_max;
@@ -460,7 +460,7 @@ impl Engine {
         let max_segments = max_segments.max(1);
         if segments.len() > max_segments {
             let merged = segments.len() - max_segments + 1;
-            // The largest first: they are mostly the oldest, so the merged segment stays close to the order of indexing.
+            // Merge the largest segments first. They are usually the oldest, so the merged segment stays close to indexing order.
             return Ok(segments.iter().take(merged).rev().map(SegmentMeta::id).collect());
         }
         let deletes = segments.iter().filter(|segment| segment.has_deletes()).map(SegmentMeta::id);

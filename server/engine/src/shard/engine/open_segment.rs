@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_removed_from_an_open_segment_is_not_found_in_it() {
+    fn documents_deleted_from_an_open_segment_are_not_found() {
         let (index, word, mut writer) = index();
         let mut open = OpenSegment::begin(writer.new_segment()).unwrap();
         open.remove("1");
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_of_which_nothing_is_left_is_a_segment_still() {
+    fn a_fully_deleted_segment_is_still_valid() {
         let (index, word, mut writer) = index();
         let mut open = OpenSegment::begin(writer.new_segment()).unwrap();
         open.add("1", documents(word, &["word"])).unwrap();

@@ -1,7 +1,7 @@
 //! The documents that a commit removes from the segments, applied as one tantivy delete query.
 //!
-//! tantivy may apply earlier deletes to a new segment, depending on timing: those since the last commit, and more while the index is empty.
-//! So removals are numbered, and each skips the segments that were added with it or after it.
+//! Depending on timing, tantivy may apply earlier deletes to a new segment: those since the last commit, and older ones while the index is
+//! empty. So removals are numbered, and each removal skips the segments that were added with it or after it.
 
 use crate::shard::delta::SeqNoSet;
 use parking_lot::Mutex;
@@ -16,14 +16,14 @@ use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError, Ter
 /// More segments than an index normally has.
 const SEGMENTS_MANY: usize = 256;
 
-/// What was removed since the last commit.
+/// The deletes since the last commit.
 #[derive(Debug, Default)]
 pub(super) struct Removal {
-    /// Documents with these ids, and what is nested in them.
+    /// Deletes the documents with these ids, and their nested documents.
     pub(super) ids: BTreeSet<String>,
-    /// Only what is nested in documents with these ids.
+    /// Deletes only the nested documents of the documents with these ids.
     pub(super) roots: BTreeSet<String>,
-    /// What these operations have left.
+    /// Deletes the documents that these operations wrote.
     pub(super) operations: SeqNoSet,
 }
 
@@ -32,7 +32,7 @@ impl Removal {
         self.ids.is_empty() && self.roots.is_empty() && self.operations.is_empty()
     }
 
-    /// As a query on every segment that is there by now. `seq_no` is the name of a column.
+    /// Converts the removal to a delete query on all segments that exist now. `seq_no` is the name of the sequence number column.
     pub(super) fn into_query(self, id: Field, root: Option<Field>, seq_no: &str, ages: &mut Ages) -> Box<dyn Query> {
         ages.removals += 1;
         let (number, of_segments) = (ages.removals, Arc::clone(&ages.of_segments));
@@ -58,7 +58,7 @@ impl Ages {
         self.of_segments.lock().len() >= SEGMENTS_MANY
     }
 
-    /// Forgets every segment but these.
+    /// Stops tracking all segments except the given ones.
     pub(super) fn retain(&mut self, segments: &[SegmentId]) {
         self.of_segments.lock().retain(|segment, _| segments.contains(segment));
     }
@@ -132,7 +132,7 @@ impl Weight for Removed {
     }
 }
 
-/// Documents in order.
+/// A doc set over a sorted list of doc ids.
 struct Documents {
     all: Vec<DocId>,
     at: usize,
@@ -164,7 +164,7 @@ mod tests {
     use tantivy::{Index, IndexWriter};
 
     #[test]
-    fn a_removal_takes_from_the_segments_before_it_and_from_no_other() {
+    fn a_removal_applies_only_to_earlier_segments() {
         let mut builder = Schema::builder();
         let [id, root] = ["_id", "_root"].map(|name| builder.add_text_field(name, STRING));
         let seq_no = builder.add_i64_field("_seq_no", FAST);

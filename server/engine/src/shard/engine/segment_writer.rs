@@ -183,7 +183,7 @@ impl SegmentWriter {
         terms + self.norms.mem_usage() + self.columns.mem_usage() + self.stored.mem_usage()
     }
 
-    /// Writes the files, and gives the segment back.
+    /// Writes the files and returns the segment.
     pub(in crate::shard) fn finish(mut self) -> tantivy::Result<Segment> {
         let segment = self.segment;
         self.norms.fill_up_to_max_doc(self.max_doc);
@@ -266,7 +266,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(40))]
 
         #[test]
-        fn what_is_written_is_what_the_library_writes(
+        fn the_output_is_identical_to_that_of_tantivy(
             documents in prop::collection::vec(prop::collection::vec(value(), 0..8), 1..300)
         ) {
             let document = |values: &Vec<(u32, IndexValue)>| {

@@ -79,7 +79,7 @@ fn files(folder: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_commit_is_durable_only_after_a_flush_and_what_it_names_stays() {
+fn a_commit_is_durable_only_after_a_flush_and_its_files_are_kept() {
     let folder = tempfile::tempdir().unwrap();
     let directory = NrtDirectory::open(folder.path()).unwrap();
     let index = Index::create(directory.clone(), schema(0), IndexSettings::default()).unwrap();
@@ -112,7 +112,7 @@ fn a_handle_of_an_old_epoch_cannot_write() {
 }
 
 #[test]
-fn a_file_that_nothing_names_is_replaced() {
+fn an_unreferenced_file_is_replaced() {
     let folder = tempfile::tempdir().unwrap();
     let directory = NrtDirectory::open(folder.path()).unwrap();
     drop(directory.open_write(Path::new("a.1.del")).unwrap());
@@ -184,7 +184,7 @@ fn nothing_is_written_into_a_folder_that_was_closed() {
 }
 
 #[test]
-fn merges_leave_the_processors_to_others() {
+fn merge_threads_run_at_low_priority() {
     let folder = tempfile::tempdir().unwrap();
     let index = Index::create(NrtDirectory::open(folder.path()).unwrap(), schema(0), IndexSettings::default()).unwrap();
     drop(write(&index, &[("title", "first")]));
@@ -202,7 +202,7 @@ fn merges_leave_the_processors_to_others() {
 }
 
 #[test]
-fn when_nobody_knows_which_commit_is_on_disk_both_stay_whole() {
+fn both_commits_stay_intact_if_it_is_unknown_which_is_durable() {
     let folder = tempfile::tempdir().unwrap();
     let disk = TestDisk::install(folder.path()).unwrap();
     let directory = NrtDirectory::open(folder.path()).unwrap();

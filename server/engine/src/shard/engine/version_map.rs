@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_goes_when_it_is_refreshed_unless_it_was_overwritten() {
+    fn a_refreshed_entry_is_pruned_unless_it_was_overwritten() {
         let now = clock::now();
         let mut map = VersionMap::default();
         map.put("a", version(0, false));
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deletion_is_remembered_for_its_age_or_until_the_document_is_back() {
+    fn a_tombstone_is_kept_until_it_expires_or_the_document_is_indexed_again() {
         let start = clock::now();
         let minute = Duration::from_secs(60);
         let mut map = VersionMap::default();
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_undone_gives_way_to_what_it_hid() {
+    fn undo_restores_the_previous_versions() {
         let now = clock::now();
         let mut map = VersionMap::default();
         map.put("refreshed", version(0, false));
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lookup_older_than_what_was_forgotten_no_longer_holds() {
+    fn a_lookup_from_before_the_last_prune_is_invalid() {
         let mut map = VersionMap::default();
         assert!(map.lookup_holds(SeqNo::NONE));
         map.put("a", version(0, false));

@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn pressure_rises_in_steps_and_falls_when_something_is_refreshed() {
+    fn backpressure_rises_in_steps_and_falls_after_a_refresh() {
         let mut backlog = Backlog::new(IndexBuffer::new(400));
         let state = |backlog: &Backlog| (backlog.needs_refresh_now(), backlog.slowed(), backlog.admit(&shard()).is_err());
         backlog.add(SeqNo(0), 101);
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_use_counts_for_all() {
+    fn the_buffer_limit_is_shared_by_all_shards() {
         let buffer = IndexBuffer::new(400);
         let (mut small, mut large) = (Backlog::new(buffer.clone()), Backlog::new(buffer));
         small.add(SeqNo(0), 1);
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn the_setting_is_a_size_or_a_share() {
+    fn the_setting_is_a_size_or_a_percentage() {
         let bytes = |text: &str| IndexBuffer::from_setting(text, 10 << 30).map(|buffer| buffer.shared.bytes_max);
         assert_eq!(bytes("10%").unwrap(), 1 << 30);
         assert_eq!(bytes("0.1%").unwrap(), NODE_BYTES_MIN);

@@ -56,7 +56,7 @@ impl Inner {
                 engine.apply(operation, mine.and_then(|mine| mine.document))?;
                 bytes += operation.bytes();
             }
-            // No back-pressure has limited how much is released at once, so memory is freed on the way.
+            // Held operations bypassed backpressure and may be released in any number, so refresh between batches to free memory.
             if were_held && self.is_refresh_needed(last) {
                 self.refresh(engine)?;
             }
@@ -189,7 +189,7 @@ impl Inner {
             let backlog = &sequencer.backlog;
             (backlog.needs_refresh_now() || full, backlog.exceeds_refresh_threshold(), backlog.is_small(), sequencer.held_from.is_some())
         };
-        // A flush frees nothing of what is held.
+        // A flush cannot trim held operations from the translog.
         let held_bytes = if holds { self.log.bytes_after(applied) } else { 0 };
         let behind = applied < self.applicable(progress.global);
         // Operations from before this copy was promoted may already have been searchable on the old primary.

@@ -86,7 +86,7 @@ pub(super) fn next_step(situation: Situation, now: Instant) -> Step {
     if stopped {
         return Step::Stop;
     }
-    // An open segment takes megabytes however little it holds, so a search-idle shard applies a few operations just before the refresh.
+    // Even a nearly empty open segment takes megabytes, so a search-idle shard defers a small backlog until just before the refresh.
     let deferred = behind && small && !searched && interval == RefreshInterval::Adaptive;
     let refresh_at = match interval {
         _ if !unrefreshed && !deferred => None,
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_searches_is_collected() {
+    fn a_search_idle_shard_refreshes_less_often() {
         let mut news = Situation { unrefreshed: true, ..situation() };
         let start = news.times.refreshed;
         assert_eq!(next_step(news, start), Step::WaitUntil(start + millis(5_000)), "nothing more came");
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_costly_refresh_takes_a_tenth_of_the_time_but_nothing_waits_long() {
+    fn costly_refreshes_take_a_tenth_of_the_time_up_to_a_maximum_interval() {
         let mut news = Situation { unrefreshed: true, exceeds_refresh_threshold: true, ..situation() };
         let start = news.times.refreshed;
         news.times.refresh_cost = millis(130);

@@ -40,7 +40,7 @@ impl Inner {
             }
         }
         self.check_space()?;
-        // Held operations take no memory, so a large release does not stop the receiving.
+        // Held operations take no memory, so they are accepted even while a large release fills the backlog.
         if sequencer.ceiling.is_none() {
             sequencer.backlog.admit(&self.shard)?;
         }

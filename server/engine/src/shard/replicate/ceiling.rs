@@ -1,7 +1,8 @@
-//! The two limits on the global checkpoint: the ceiling of a delayed follower, and the short hold that a moment takes on a primary.
+//! The two limits on the global checkpoint: the ceiling of a delayed follower, and the short hold on a primary while a moment is taken.
 //!
-//! Operations above a limit are stored and replicated as ever; the *confirmed checkpoint* says how far. Those that arrive under a ceiling
-//! are *held*: they are only in the translog, and enter the version map, the retry window and the backlog when they are applied.
+//! Operations above a limit are still stored and replicated, and the *confirmed checkpoint* tracks that progress. Operations that arrive
+//! while a ceiling is set are *held*: they exist only in the translog. They are added to the version map, the retry window and the backlog
+//! when they are applied.
 
 use super::truncation::READ_STEP_BYTES;
 use crate::shard::{IndexShard, Inner, Role};
@@ -38,12 +39,12 @@ impl Inner {
             // Under the sequencer lock, so that concurrent calls leave the same ceiling in both places.
             self.tracker.lock().set_ceiling(ceiling);
         }
-        // A release counts as a write, or an otherwise idle shard would flush after each one.
+        // Count raising the ceiling as a write. Otherwise an idle shard would flush each time operations are released.
         self.work.times.lock().written = clock::now();
         self.with_tracker(|_| ());
     }
 
-    /// Enters the held operations that a realtime get has to see. `from` is the first held one.
+    /// Adds the held operations that a realtime get must see to the version map. `from` is the first held operation.
     pub(in crate::shard) async fn enter_released(self: &Arc<Self>, from: SeqNo) -> Result<()> {
         let global = self.global();
         if from <= global {
@@ -56,8 +57,8 @@ impl Inner {
         self.enter_all_held().await
     }
 
-    /// Enters all held operations without applying them, unless there is a ceiling. The caller holds `flush_turn`, which keeps the
-    /// translog from being truncated meanwhile.
+    /// Adds all held operations to the version map without applying them, unless there is a ceiling. The caller holds `flush_turn`, which
+    /// prevents a concurrent truncation of the translog.
     pub(in crate::shard) async fn enter_all_held(self: &Arc<Self>) -> Result<()> {
         loop {
             let (from, last) = {
@@ -76,10 +77,11 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Sets or lifts the ceiling that the global checkpoint does not pass. A checkpoint that is higher already stays where it is. A primary
-    /// that takes writes has no ceiling, and ignores the call.
+    /// Sets or removes the ceiling of the global checkpoint. A checkpoint that is already higher does not move back. A writable primary has
+    /// no ceiling, and ignores the call.
     ///
-    /// The ceiling is not stored: pass it again when the store is opened. Set the mapping of the operations that it releases first.
+    /// The ceiling is not persisted: pass it again when the store is opened. Before raising it, set the mapping that the released
+    /// operations need.
     pub fn set_ceiling(&self, ceiling: Option<SeqNo>) {
         self.inner.set_ceiling(ceiling);
     }
@@ -108,7 +110,7 @@ impl IndexShard {
         self.confirmed_checkpoint()
     }
 
-    /// Holds the global checkpoint of a primary. Writes go on meanwhile, but none above the hold is acknowledged, visible or shipped.
+    /// Holds the global checkpoint of a primary. Writes continue, but none above the hold is acknowledged, visible or sent to a follower.
     ///
     /// # Errors
     /// [`Error::ShardNotReady`] if the copy is not the active primary, or is a new one that does not know yet what was acknowledged.

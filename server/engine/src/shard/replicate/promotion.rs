@@ -61,11 +61,11 @@ impl Inner {
             }
             // Set under the same lock as the role, so that `promoted` excludes operations written in the new role.
             let end = sequencer.last;
-            // No primary has shown anything above the ceiling.
+            // No primary has made operations above the ceiling visible.
             let shown = sequencer.ceiling.map_or(end, |ceiling| ceiling.min(end));
             self.progress.send_modify(|progress| progress.promoted = shown);
             match sequencer.role {
-                // What the other copies have beyond the cut is given up on purpose.
+                // The translog was cut back on purpose, so the later operations of other copies must not be recovered.
                 _ if sequencer.cut_back && sequencer.ceiling <= Some(end) => sequencer.recovered_max_seq_no = None,
                 Role::Replica(_) if sequencer.matched => sequencer.recovered_max_seq_no = None,
                 Role::Inactive | Role::Replica(_) => sequencer.recovered_max_seq_no = Some(end),
@@ -224,7 +224,7 @@ impl IndexShard {
         let end = inner.log.max_seq_no();
         inner.wait(deadline, "its copies", |progress| progress.global >= end).await?;
         if inner.sequencer.lock().held_from.is_some() {
-            // Applying enters the held operations in the version map, a step at a time.
+            // Applying also adds the held operations to the version map, in batches.
             inner.catch_up(end).await?;
         }
         if lineage.history != history {
@@ -240,7 +240,7 @@ impl IndexShard {
             sequencer.role = Role::Primary(primary_term);
             sequencer.cut_back = false;
         }
-        // The caller may have set the ceiling of the cut again meanwhile.
+        // Meanwhile, the caller may have restored the ceiling at which the translog was cut back.
         inner.set_ceiling(None);
         inner.catch_up(inner.global()).await
     }

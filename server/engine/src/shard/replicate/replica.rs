@@ -52,7 +52,7 @@ impl Inner {
     }
 
     /// Waits for the mapping version that the operations were parsed with. An older mapping would leave their new fields unindexed. Held
-    /// operations do not wait: their mapping comes before the ceiling rises.
+    /// operations do not wait, because their mapping is set before the ceiling is raised.
     async fn wait_for_mapping(&self, operations: &[LoggedOperation], deadline: Instant) -> Result<()> {
         let needed = operations.iter().map(|operation| operation.mapping_version).max().unwrap_or(0);
         loop {
@@ -76,7 +76,7 @@ impl Inner {
 
     /// Waits briefly for the index if it has a large backlog of committed operations. Does not wait for uncommitted operations, because
     /// committing them may require the response to this request.
-    async fn let_index_follow(&self, deadline: Instant) {
+    async fn wait_for_indexing(&self, deadline: Instant) {
         let follows = |progress: &Progress| progress.refreshed >= progress.global || !self.sequencer.lock().backlog.slowed();
         let limit = deadline.min(clock::now() + SLOWED_WAIT_MAX);
         let mut progress = self.progress.subscribe();
@@ -127,7 +127,7 @@ impl Inner {
             let told = global_checkpoint.min(held);
             let mut global = before;
             if told > before {
-                // This copy's own ceiling applies too: its node may not have the mapping of a release yet.
+                // This copy's own ceiling applies too: its node may not yet have the mapping that newly released operations need.
                 global = {
                     let mut tracker = self.tracker.lock();
                     tracker.learn(told);
@@ -263,7 +263,7 @@ impl IndexShard {
         // Reject a stale or unmatched primary before any waiting.
         inner.check_matched(&inner.sequencer.lock(), primary_term)?;
         inner.wait_for_mapping(&operations, deadline).await?;
-        inner.let_index_follow(deadline).await;
+        inner.wait_for_indexing(deadline).await;
         let last = inner.sequence_as_replica(primary_term, previous, operations)?;
         inner.work.times.lock().written = started;
         // Advance now, so that operations that are already committed do not wait for the next sync.

@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_lowest_bound_counts() {
+    fn the_lowest_limit_applies() {
         let disk = |total, available| Some(DiskSpace { total, available });
         let table = [
             (900, u64::MAX, None, u64::MAX),

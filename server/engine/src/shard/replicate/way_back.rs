@@ -1,7 +1,7 @@
-//! The way back of a delayed follower: the operations above a chosen place are saved to a file, and then truncated.
+//! Rolls a delayed follower back: the operations above a chosen sequence number are saved to a file, and then truncated.
 //!
-//! The file is durable before the translog changes. After a crash at any step, the same call does what is left: it writes the same file
-//! again, or finds nothing above the place and leaves the file alone.
+//! The file is durable before the translog changes. After a crash at any step, repeating the call completes the rollback. It either
+//! rewrites the same file, or finds no operations above the sequence number and leaves the file unchanged.
 
 use super::truncation::READ_STEP_BYTES;
 use crate::shard::delta::saved::SavedFile;
@@ -11,7 +11,7 @@ use tandem_common::planted::{self, Bug};
 use tandem_common::{Error, Result, SeqNo, blocking};
 
 impl Inner {
-    /// Writes the operations above `last` to `file` and makes it durable. Without any, nothing is written. Blocking.
+    /// Writes the operations above `last` to `file` and makes it durable. Writes nothing if there are no such operations. Blocking.
     pub(in crate::shard) fn save_above(&self, last: SeqNo, file: PathBuf) -> Result<()> {
         let end = self.log.max_seq_no();
         if end <= last {
@@ -35,7 +35,8 @@ impl IndexShard {
     /// Saves the operations above `place` to `file`, then truncates them. Committed operations stay, even above `place`.
     ///
     /// The copy is inactive afterwards. Until it is opened for writes, it takes no operations from its leader and further calls do nothing.
-    /// Its replicas must not have been matched under the term that it is activated with next, or they would keep the truncated operations.
+    /// Its next activation must use a term under which no replica has been matched. Otherwise that replica would keep the truncated
+    /// operations.
     ///
     /// # Errors
     /// If the file cannot be written, the translog is unchanged and the call can be repeated. A failed truncation fails the shard.

@@ -1,7 +1,7 @@
-//! Field-level security and masking: what they leave of a source and of a mapping.
+//! Applies field-level security and field masking to a source and to a mapping.
 //!
-//! A rule for a path also covers everything below it. The source is filtered by path. The index cannot be filtered as finely: a field that
-//! holds anything of a hidden or masked value leaves the mapping as a whole, even if its own part of the source stays visible.
+//! A rule for a path also covers everything below it. The source is filtered by path. The index cannot be filtered as finely: if a field
+//! indexes any part of a hidden or masked value, the whole field is removed from the mapping, even if its part of the source stays visible.
 
 use super::mask::{Mask, between_slashes};
 use crate::script::java_regex::JavaRegex;
@@ -17,7 +17,7 @@ const DEPTH_MAX: usize = 100;
 
 /// A field name with `*` and `?`, or a regular expression between slashes.
 struct Pattern {
-    /// What every matching path begins with.
+    /// The literal prefix of every matching path.
     beginning: String,
     text: String,
     regex: Option<JavaRegex>,
@@ -35,7 +35,7 @@ impl Pattern {
         Ok(Pattern { beginning: beginning.to_owned(), text: text.to_owned(), regex: regex.as_deref().map(JavaRegex::whole).transpose()? })
     }
 
-    /// Whether it matches the path or an object around it.
+    /// Whether the pattern matches the path or one of its parent objects.
     fn covers(&self, path: &str) -> bool {
         let mut paths = path.match_indices('.').filter_map(|(end, _)| path.get(..end)).chain([path]);
         path.starts_with(&self.beginning)
@@ -51,7 +51,7 @@ impl Pattern {
 
 /// The `fls` and `masked_fields` of a user on one index.
 pub struct FieldRules {
-    /// Empty: every field.
+    /// The included fields. Empty means all fields.
     kept: Vec<Pattern>,
     dropped: Vec<Pattern>,
     masks: Vec<(Pattern, Arc<Mask>)>,
@@ -107,22 +107,22 @@ impl FieldRules {
         self.mask_of(leaf).is_some()
     }
 
-    /// Returns the mapping without the fields whose index would give away a hidden or masked value.
+    /// Returns the mapping without the fields whose index would reveal a hidden or masked value.
     pub fn narrow(&self, mapping: &Mapping) -> Mapping {
         mapping.narrowed(&|leaf| self.keeps(mapping, leaf), &|object| self.shows(object))
     }
 
     fn keeps(&self, mapping: &Mapping, leaf: &LeafField) -> bool {
         let path = &*leaf.path;
-        if !self.shows(path) || !mapping.origins(leaf).iter().all(|origin| self.is_plain(origin) && !self.cuts_into(mapping, origin)) {
+        if !self.shows(path) || !mapping.origins(leaf).iter().all(|origin| self.is_plain(origin) && !self.covers_part_of(mapping, origin)) {
             return false;
         }
         if self.mask(path).is_none() {
-            return !self.cuts_into(mapping, path);
+            return !self.covers_part_of(mapping, path);
         }
         let parent = path.rsplit_once('.').and_then(|(parent, _)| mapping.field(parent));
         match leaf.field_type {
-            // The length of a masked text, or a masked string read as a number.
+            // Numeric fields could reveal the length of a masked text, or a masked string parsed as a number.
             FieldType::TokenCount => false,
             _ if is_number(leaf) => parent.is_none_or(|(_, parent)| is_number(parent)),
             // Without terms, a keyword is searched through its unmasked column.
@@ -131,24 +131,25 @@ impl FieldRules {
         }
     }
 
-    /// Whether a rule covers a part of the values of a field.
-    fn cuts_into(&self, mapping: &Mapping, path: &str) -> bool {
+    /// Whether a rule covers only a part of a field's values, such as one key of an object.
+    fn covers_part_of(&self, mapping: &Mapping, path: &str) -> bool {
         let Some(field_type) = mapping.field(path).map(|(_, leaf)| leaf.field_type) else { return false };
         let mut patterns = self.dropped.iter().chain(self.masks.iter().map(|(pattern, _)| pattern));
         match field_type {
             FieldType::FlatObject | FieldType::RankFeatures | FieldType::Percolator => patterns.any(|pattern| pattern.reaches_below(path)),
             FieldType::Completion => {
                 let contexts = format!("{path}.contexts");
-                patterns.any(|pattern| pattern.beginning.starts_with(&contexts)) || self.cuts_key(path, &["input", "weight", "contexts"])
+                patterns.any(|pattern| pattern.beginning.starts_with(&contexts))
+                    || self.restricts_any_key(path, &["input", "weight", "contexts"])
             }
-            FieldType::Join => self.cuts_key(path, &["name", "parent"]),
-            _ if field_type.is_spatial() => self.cuts_key(path, &["lat", "lon", "x", "y", "type", "coordinates", "geometries"]),
-            _ if field_type.is_range() => self.cuts_key(path, &["gt", "gte", "lt", "lte"]),
+            FieldType::Join => self.restricts_any_key(path, &["name", "parent"]),
+            _ if field_type.is_spatial() => self.restricts_any_key(path, &["lat", "lon", "x", "y", "type", "coordinates", "geometries"]),
+            _ if field_type.is_range() => self.restricts_any_key(path, &["gt", "gte", "lt", "lte"]),
             _ => false,
         }
     }
 
-    fn cuts_key(&self, path: &str, keys: &[&str]) -> bool {
+    fn restricts_any_key(&self, path: &str, keys: &[&str]) -> bool {
         keys.iter().any(|key| !self.is_plain(&format!("{path}.{key}")))
     }
 

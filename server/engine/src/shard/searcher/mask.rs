@@ -1,4 +1,4 @@
-//! Field masking: what replaces a string.
+//! Field masking: replaces a string with its hash, or rewrites it with regular expressions.
 
 use crate::script::java_regex::JavaRegex;
 use blake2::digest::{CustomizedInit as _, Digest as _};
@@ -6,12 +6,12 @@ use ring::digest;
 use std::fmt::Write as _;
 use tandem_common::{Error, Result};
 
-/// How many bytes of the salt count, as in OpenSearch.
+/// The number of salt bytes that are used, as in OpenSearch.
 const SALT_BYTES: usize = 16;
 
 /// The part of a `masked_fields` entry after the field pattern.
 pub(crate) enum Mask {
-    /// BLAKE2b-256. OpenSearch passes the salt as the personalization, and so does this, so that hashes stay the same.
+    /// BLAKE2b-256. The salt is passed as the personalization parameter, as in OpenSearch, so that both produce the same hashes.
     Salted(Vec<u8>),
     Sha(&'static digest::Algorithm),
     Md5,
@@ -54,7 +54,7 @@ impl Mask {
             Mask::Salted(salt) => hex(&blake2::Blake2b256::new_customized(salt).chain_update(text).finalize()),
             Mask::Sha(algorithm) => hex(digest::digest(algorithm, text.as_bytes()).as_ref()),
             Mask::Md5 => hex(&md5::Md5::digest(text)),
-            // An expression that gives up must not leave the text as it is.
+            // If a regular expression exceeds its backtracking limit, the unmasked text must not be returned.
             Mask::Replace(steps) => {
                 steps.iter().try_fold(text.to_owned(), |text, (regex, by)| replace_all(regex, by, &text)).unwrap_or_default()
             }

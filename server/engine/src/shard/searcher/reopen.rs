@@ -1,7 +1,7 @@
-//! Opens the segments of a searcher once more, with other live documents and another schema.
+//! Reopens the segments of a searcher with different live documents and a different schema.
 //!
-//! tantivy builds a searcher only from a directory. This one serves the segments' own files from memory, under a commit and deletions that
-//! exist nowhere else.
+//! tantivy builds a searcher only from a directory. The directory here serves the segments' own files from memory, together with a commit
+//! and delete files that exist only in memory.
 
 use crate::shard::columns::SegmentView;
 use serde_json::json;
@@ -25,7 +25,7 @@ const STORED_BLOCKS_CACHED: usize = 2;
 pub(super) fn reopen(searcher: &Searcher, views: &[Arc<SegmentView>], live: &[Vec<u64>], schema: &Schema) -> tantivy::Result<Searcher> {
     let memory = RamDirectory::create();
     let managed = ManagedDirectory::wrap(Box::new(memory.clone()))?;
-    // tantivy expects a footer behind every file, and an empty file consists of one.
+    // tantivy expects a footer at the end of every file. An empty file consists of just that footer.
     managed.open_write(Path::new("footer"))?.terminate()?;
     let footer = OwnedBytes::new(memory.atomic_read(Path::new("footer"))?);
     let (mut files, mut segments) = (HashMap::new(), Vec::new());

@@ -6,7 +6,7 @@
 //! - A masked field has no terms, and its column holds the masked strings.
 //! - A source is filtered as it is loaded.
 //!
-//! Deleted documents still count in term dictionaries. What reads those asks `statistics`.
+//! Deleted documents still count in term dictionaries, so code that reads those must use the `statistics` module.
 
 use super::field_rules::FieldRules;
 use super::reopen::reopen;
@@ -23,18 +23,18 @@ use tandem_common::{Error, Result};
 use tantivy::schema::{Field, FieldEntry, Schema, SchemaBuilder, TextOptions};
 use tantivy::{DocAddress, DocId, SegmentReader};
 
-/// About how much memory an open segment takes beside its live documents, and a field of a schema.
+/// The approximate memory of an open segment (excluding its live documents), and of one schema field.
 const BYTES_PER_SEGMENT: usize = 64 << 10;
 const BYTES_PER_FIELD: usize = 1 << 10;
 
-/// What a restricted searcher has beyond any other.
+/// The additional state of a restricted searcher.
 pub(super) struct Restricted {
     fields: Option<FieldRules>,
     /// Set if documents are hidden.
     pub(super) counts: Option<Arc<VisibleCounts>>,
 }
 
-/// What to show of a searcher.
+/// The documents and fields that a restricted searcher exposes.
 pub(crate) struct Shown {
     /// A bit for each document of each segment. Deleted documents are unset.
     pub(crate) live: Vec<Vec<u64>>,
@@ -132,7 +132,7 @@ impl ShardSearcher {
         self.field_rules().is_some_and(|rules| rules.masks(leaf))
     }
 
-    /// Whether nothing must be learned of a document, not even through an error.
+    /// Whether a document is hidden. Nothing about it may be revealed, not even through an error.
     pub(crate) fn hides(&self, segment: &SegmentReader, doc: DocId) -> bool {
         self.hides_documents() && segment.is_deleted(doc)
     }
