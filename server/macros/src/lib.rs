@@ -1,8 +1,8 @@
 //! The attribute behind `tandem_common::boxed`.
 //!
-//! The crates `async-recursion` and `async-trait` do the same, but give each function lifetime bounds of its own. The compiler caches what
-//! it has proved by those bounds, so it would prove for every function anew that the cluster state and the services are `Send`. That took
-//! most of the time of a type check. Here all borrowed arguments share one lifetime, which needs no bounds.
+//! The crates `async-recursion` and `async-trait` do the same, but give each function its own lifetime bounds. The compiler keys its cache
+//! of trait proofs by those bounds, so it would prove again for every function that the cluster state and the services are `Send`. That
+//! would dominate the time of a type check. Here all borrowed arguments share one lifetime, which needs no bounds.
 
 use proc_macro::TokenStream;
 use quote::quote;

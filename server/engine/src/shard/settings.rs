@@ -32,7 +32,7 @@ pub(super) struct ShardSettings {
     pub(super) document_limits: DocumentLimits,
     pub(super) lease_period: Option<Duration>,
     pub(super) retention_bytes_max: u64,
-    /// The number of vectors from which a segment gets a graph.
+    /// The minimum number of vectors for which a segment gets an HNSW graph.
     pub(super) graph_threshold: usize,
 }
 

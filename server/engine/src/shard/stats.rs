@@ -94,10 +94,10 @@ pub struct ShardStats {
     /// The live documents of the merges that were started.
     #[serde(default)]
     pub merged_docs: u64,
-    /// The work in progress, and times that are kept apart.
+    /// The work in progress, and further timings.
     #[serde(default)]
     pub activity: Activity,
-    /// What a ceiling holds back; `None` without a ceiling.
+    /// The operations held back by a ceiling; `None` without a ceiling.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub held: Option<HeldStats>,
 }
@@ -105,7 +105,7 @@ pub struct ShardStats {
 /// The part of a translog that is above the global checkpoint of a copy with a ceiling.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeldStats {
-    /// Everything up to here is durable on every in-sync copy. Only a primary knows that.
+    /// Everything up to here is durable on every in-sync copy. Known only on a primary.
     pub confirmed_checkpoint: i64,
     /// The number of operations.
     pub operations: u64,
@@ -114,13 +114,13 @@ pub struct HeldStats {
 }
 
 impl ShardStats {
-    /// Returns the checkpoint up to which everything is durable on every in-sync copy, also above a ceiling.
+    /// Returns the checkpoint up to which everything is durable on every in-sync copy, ignoring any ceiling.
     pub fn confirmed(&self) -> i64 {
         self.held.map_or(self.global_checkpoint, |held| held.confirmed_checkpoint)
     }
 }
 
-/// The work that a shard copy does now, and the totals of two kinds of reads.
+/// The work in progress on a shard copy, plus totals for suggesters and for gets that found no document.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Activity {
     /// Query phases in progress.

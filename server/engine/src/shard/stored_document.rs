@@ -7,7 +7,7 @@ use tantivy::schema::document::{
     DeserializeError, DocumentDeserialize, DocumentDeserializer, ValueDeserialize, ValueDeserializer, ValueVisitor,
 };
 
-/// The stored values of a document, in the order in which they were put in.
+/// The stored values of a document, in insertion order.
 #[derive(Debug, Default, PartialEq)]
 pub struct StoredDocument(Vec<(Field, StoredValue)>);
 
@@ -18,7 +18,7 @@ enum StoredValue {
 }
 
 impl StoredDocument {
-    /// The texts of a field.
+    /// The string values of a field.
     pub fn texts(&self, field: Field) -> impl Iterator<Item = &str> {
         self.0.iter().filter(move |(of, _)| *of == field).filter_map(|(_, value)| match value {
             StoredValue::Text(text) => Some(text.as_str()),
@@ -26,12 +26,12 @@ impl StoredDocument {
         })
     }
 
-    /// The first text of a field.
+    /// The first string value of a field.
     pub fn text(&self, field: Field) -> Option<&str> {
         self.texts(field).next()
     }
 
-    /// Takes the first string of a field, and leaves it empty.
+    /// Takes the first string value of a field, leaving an empty string in its place.
     pub fn take_text(&mut self, field: Field) -> Option<String> {
         self.0.iter_mut().find_map(|(of, value)| match value {
             StoredValue::Text(text) if *of == field => Some(std::mem::take(text)),
@@ -39,7 +39,7 @@ impl StoredDocument {
         })
     }
 
-    /// Keeps only the texts of a field that `keeps` accepts.
+    /// Keeps only the string values of a field that `keeps` accepts.
     pub(super) fn retain_texts(&mut self, field: Field, keeps: &dyn Fn(&str) -> bool) {
         self.0.retain(|(of, value)| *of != field || matches!(value, StoredValue::Text(text) if keeps(text)));
     }
@@ -56,7 +56,7 @@ impl StoredDocument {
         Ok(())
     }
 
-    /// The first value of a field, whatever it was stored as; empty if there is none.
+    /// The first value of a field as bytes, whatever its stored type; empty if there is none.
     pub fn into_bytes(self, field: Field) -> Bytes {
         let first = self.0.into_iter().find(|(of, _)| *of == field);
         first.map_or_else(Bytes::new, |(_, value)| match value {
@@ -104,7 +104,7 @@ mod tests {
     use tantivy::{DocAddress, Index, IndexWriter};
 
     #[test]
-    fn what_was_put_in_is_given_back() {
+    fn stored_values_round_trip() {
         let mut builder = Schema::builder();
         let source = builder.add_bytes_field("source", STORED);
         let id = builder.add_text_field("id", STRING | STORED);
@@ -120,7 +120,7 @@ mod tests {
         assert_eq!(stored(0).texts(id).collect::<Vec<_>>(), ["a", "b"]);
         assert_eq!(stored(1).text(id), Some("c"));
         assert_eq!(stored(0).into_bytes(source), "{\"n\":1}");
-        // A source that is no text is kept byte by byte.
+        // A source that is not valid UTF-8 is preserved byte for byte.
         assert_eq!(stored(1).into_bytes(source), b"\xff\x00".as_slice());
         assert_eq!(stored(2), StoredDocument::default());
         assert!(stored(2).into_bytes(source).is_empty());

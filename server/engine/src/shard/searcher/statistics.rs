@@ -1,7 +1,7 @@
 //! The statistics of terms and fields.
 //!
 //! As in Lucene, deleted documents count until they are merged away. A searcher that hides documents counts only the visible ones, by
-//! reading postings: otherwise scores, explanations and suggestions would tell what the others contain.
+//! reading postings: otherwise scores, explanations and suggestions would leak the contents of the hidden documents.
 
 use super::{ShardSearcher, failed};
 use crate::shard::columns::{Derived, SegmentView};
@@ -14,7 +14,7 @@ use tantivy::postings::TermInfo;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, InvertedIndexReader, Searcher, SegmentReader, Term};
 
-/// How many document frequencies a searcher that hides documents remembers.
+/// The number of document frequencies that a restricted searcher caches.
 const TERMS_MAX: usize = 1_024;
 
 /// The counts of a searcher that hides documents.
@@ -53,7 +53,7 @@ impl VisibleCounts {
 /// The sums over the postings of one term, or of all terms of a field.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct PostingSums {
-    /// The terms that occur.
+    /// The number of distinct terms.
     pub(crate) terms: u64,
     /// The sum of document frequencies.
     pub(crate) documents: u64,
@@ -87,7 +87,7 @@ fn read_postings(
 }
 
 impl ShardSearcher {
-    /// Returns the counts of the visible documents, if there may be others.
+    /// Returns the counts of the visible documents, or `None` if this searcher hides none.
     pub(crate) fn visible_counts(&self) -> Option<&Arc<VisibleCounts>> {
         self.restricted.as_ref()?.counts.as_ref()
     }
@@ -107,7 +107,7 @@ impl ShardSearcher {
         self.visible_counts().map_or_else(|| self.searcher.doc_freq(term), |counts| counts.doc_freq(term))
     }
 
-    /// Returns the number of documents of a segment with an entry of its term dictionary.
+    /// Returns the number of documents in a segment that contain an entry of its term dictionary.
     pub(crate) fn doc_freq_in(&self, segment: &SegmentReader, index: &InvertedIndexReader, info: &TermInfo) -> io::Result<u64> {
         if !self.hides_documents() || !segment.has_deletes() {
             return Ok(info.doc_freq.into());
@@ -149,8 +149,8 @@ impl ShardSearcher {
         Ok(Some(*counts.sums.get(&format!("postings {field:?}"), size_of_val, add_up)?))
     }
 
-    /// Returns the number of tokens of a field in all documents. Among visible documents it is the sum of their lengths, which the index
-    /// rounds down by at most a ninth if they are above 40.
+    /// Returns the number of tokens of a field in all documents. If documents are hidden, this is the sum of the field lengths of the
+    /// visible ones. The index rounds lengths above 40 down by at most a ninth.
     pub(crate) fn tokens(&self, field: Field) -> Result<u64> {
         let segments = self.searcher.segment_readers();
         let Some(counts) = self.visible_counts() else {

@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn cutting_the_log_forgets_the_terms_above() {
+    fn truncation_drops_the_terms_above_it() {
         let mut lineage = lineage();
         lineage.truncate(SeqNo(3));
         assert_eq!(lineage.last_op_term(), Some(PrimaryTerm(4)));
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn two_logs_share_what_has_the_same_history_and_the_same_term() {
+    fn two_logs_share_operations_with_the_same_history_and_term() {
         let history = |name: &str| HistoryId(name.into());
         let base = lineage();
         let forked = |mut lineage: Lineage, name: &str, at: i64, terms: &[(i64, u64)]| {

@@ -1,9 +1,11 @@
 //! Sequence numbers: the checkpoints of copies, their lineage, and retention leases.
 //!
-//! *What it is*: the pure bookkeeping of a shard's log. · *Types to know*: [`ReplicationTracker`], [`Lineage`],
-//! [`RetentionLeases`]. · **Invariants**: no clock, no I/O, no randomness (time comes in as an argument); the global
-//! checkpoint never moves back; op terms never fall along a log; a lease never moves back. · *How it fails*:
-//! [`tandem_common::Error`] values for leases, nothing else can fail. · *How it is tested*: tables beside the code.
+//! - *What it is*: the pure bookkeeping of a shard's translog.
+//! - *Types to know*: [`ReplicationTracker`], [`Lineage`], [`RetentionLeases`].
+//! - **Invariants**: there is no clock, I/O or randomness; time is passed as an argument. The global checkpoint, the op terms along a
+//!   translog, and the sequence number of a lease never decrease.
+//! - *How it fails*: only lease operations can fail, with a [`tandem_common::Error`].
+//! - *How it is tested*: table tests beside the code.
 
 mod lineage;
 mod replication_tracker;

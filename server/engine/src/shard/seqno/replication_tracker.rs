@@ -1,10 +1,11 @@
 //! Tracks the local checkpoints of a shard's copies on its primary.
 //!
 //! The global checkpoint is the lowest local checkpoint among the in-sync copies, so everything up to it is durable on all of them. A new
-//! copy is *tracked* first. It counts once it is marked in sync, and the global checkpoint does not advance until it has caught up. Before
-//! the primary is activated, the global checkpoint is only what the copy received.
+//! copy is *tracked* first. Once it is marked in sync, the global checkpoint does not advance until that copy has caught up. Until the
+//! tracker is activated as the primary's, it only stores the global checkpoint that it receives.
 //!
-//! A *ceiling* or a *hold* keeps the global checkpoint lower than that. The *confirmed checkpoint* is where it would be without them.
+//! A *ceiling* (set on a delayed follower) or a temporary *hold* caps the global checkpoint. The *confirmed checkpoint* is the value that
+//! the global checkpoint would have without these caps.
 
 use std::collections::BTreeMap;
 use tandem_common::SeqNo;
@@ -16,22 +17,22 @@ struct CopyState {
     in_sync: bool,
 }
 
-/// The copies of one shard, by the name of their data. Pure.
+/// The copies of one shard, by allocation id. Pure.
 #[derive(Clone, Debug)]
 pub struct ReplicationTracker {
     copies: BTreeMap<String, CopyState>,
     global_checkpoint: SeqNo,
     confirmed: SeqNo,
     ceiling: Option<SeqNo>,
-    /// The places of the holds in force. Several may be equal.
+    /// The sequence numbers of the active holds. Several may be equal.
     holds: Vec<SeqNo>,
-    /// The local checkpoint at an activation under a ceiling. An earlier primary may have confirmed everything up to here.
+    /// The local checkpoint at activation, if a ceiling was set then. An earlier primary may have confirmed everything up to here.
     inherited: SeqNo,
     active: bool,
 }
 
 impl ReplicationTracker {
-    /// No copy counts yet; the global checkpoint is what is known from before.
+    /// Creates an inactive tracker with no copies and the last known global checkpoint.
     pub fn new(global_checkpoint: SeqNo) -> Self {
         Self {
             copies: BTreeMap::new(),
@@ -44,8 +45,8 @@ impl ReplicationTracker {
         }
     }
 
-    /// From here on the global checkpoint follows `own`, the copy that decides, and `others`: all of them count, and what the
-    /// others hold is not known yet. Whatever was known of them before, under another primary, means nothing now.
+    /// Enters primary mode, with `own` as the primary and `others` as the other in-sync copies. Their checkpoints start as unknown: values
+    /// recorded under another primary are discarded.
     pub fn activate<'a>(&mut self, own: &str, others: impl IntoIterator<Item = &'a str>) -> SeqNo {
         self.copies.retain(|name, _| name == own);
         self.inherited = self.copies.get(own).filter(|_| self.ceiling.is_some()).map_or(SeqNo::NONE, |state| state.local_checkpoint);
@@ -61,7 +62,7 @@ impl ReplicationTracker {
         self.recompute()
     }
 
-    /// Whether this copy decides on the global checkpoint.
+    /// Whether this copy is the primary, and so computes the global checkpoint.
     pub fn is_active(&self) -> bool {
         self.active
     }
@@ -71,7 +72,7 @@ impl ReplicationTracker {
         self.active = false;
     }
 
-    /// Takes the global checkpoint from the copy that decides.
+    /// Records the global checkpoint received from the primary.
     pub fn learn(&mut self, global_checkpoint: SeqNo) {
         if !self.active {
             self.confirmed = self.confirmed.max(global_checkpoint);
@@ -79,21 +80,21 @@ impl ReplicationTracker {
         }
     }
 
-    /// Sets or lifts the ceiling. A global checkpoint that is above it already stays where it is.
+    /// Sets or removes the ceiling. A global checkpoint that is already above it is not lowered.
     pub fn set_ceiling(&mut self, ceiling: Option<SeqNo>) {
         self.ceiling = ceiling;
         self.recompute();
     }
 
-    /// Keeps the global checkpoint from passing the place that it would have now without other holds, and returns that place. Holds that
-    /// overlap therefore do not add up to a longer one.
+    /// Caps the global checkpoint at the value that it would have now without other holds, and returns that value. Overlapping holds
+    /// therefore do not add up to a longer one.
     pub fn hold(&mut self) -> SeqNo {
         let place = self.ceiling.map_or(self.confirmed, |ceiling| ceiling.min(self.confirmed)).max(self.global_checkpoint);
         self.holds.push(place);
         place
     }
 
-    /// Ends one hold at `place`.
+    /// Releases one hold at `place`.
     pub fn release(&mut self, place: SeqNo) {
         if let Some(position) = self.holds.iter().position(|held| *held == place) {
             self.holds.swap_remove(position);
@@ -101,7 +102,7 @@ impl ReplicationTracker {
         self.recompute();
     }
 
-    /// Forgets what is confirmed above `last`, so that the global checkpoint cannot rise into operations that are being truncated.
+    /// Lowers the confirmed checkpoint to `last`, so that the global checkpoint cannot advance into operations that are being truncated.
     pub fn unconfirm_above(&mut self, last: SeqNo) {
         self.confirmed = self.confirmed.min(last).max(self.global_checkpoint);
     }
@@ -121,14 +122,14 @@ impl ReplicationTracker {
         self.recompute();
     }
 
-    /// From here on `copy` counts; true when it is known.
+    /// Marks `copy` as in sync. Returns whether it is tracked.
     pub fn mark_in_sync(&mut self, copy: &str) -> bool {
         let known = self.copies.get_mut(copy).map(|state| state.in_sync = true).is_some();
         self.recompute();
         known
     }
 
-    /// `copy` no longer counts, and is still tracked. The last in-sync copy stays.
+    /// Removes `copy` from the in-sync set but keeps tracking it. The last in-sync copy is never removed.
     pub fn unmark(&mut self, copy: &str) {
         let others_in_sync = self.copies.iter().any(|(name, state)| name != copy && state.in_sync);
         if let Some(state) = self.copies.get_mut(copy).filter(|_| others_in_sync) {
@@ -137,12 +138,12 @@ impl ReplicationTracker {
         self.recompute();
     }
 
-    /// Whether `copy` counts.
+    /// Whether `copy` is in sync.
     pub fn is_in_sync(&self, copy: &str) -> bool {
         self.copies.get(copy).is_some_and(|state| state.in_sync)
     }
 
-    /// Whether `copy` counts and has everything that may have been confirmed.
+    /// Whether `copy` is in sync and has every operation that may have been confirmed.
     pub fn has_caught_up(&self, copy: &str) -> bool {
         let caught_up = |state: &CopyState| state.in_sync && state.local_checkpoint >= self.confirmed.max(self.inherited);
         self.active && self.copies.get(copy).is_some_and(caught_up)
@@ -164,7 +165,7 @@ impl ReplicationTracker {
         joining.map(|state| state.local_checkpoint.next()).min()
     }
 
-    /// `copy` has made everything up to `local_checkpoint` durable. Returns the global checkpoint.
+    /// Records that `copy` has made everything up to `local_checkpoint` durable. Returns the global checkpoint.
     pub fn update_local_checkpoint(&mut self, copy: &str, local_checkpoint: SeqNo) -> SeqNo {
         if let Some(state) = self.copies.get_mut(copy) {
             state.local_checkpoint = state.local_checkpoint.max(local_checkpoint);
@@ -172,7 +173,7 @@ impl ReplicationTracker {
         self.recompute()
     }
 
-    /// `copy` no longer counts. The last in-sync copy stays. Returns the global checkpoint.
+    /// Stops tracking `copy`, unless it is the last in-sync copy. Returns the global checkpoint.
     pub fn remove(&mut self, copy: &str) -> SeqNo {
         let others_in_sync = self.copies.iter().any(|(name, state)| name != copy && state.in_sync);
         let counts = self.copies.get(copy).is_some_and(|state| state.in_sync);
@@ -182,17 +183,17 @@ impl ReplicationTracker {
         self.recompute()
     }
 
-    /// The names of the copies that count.
+    /// The names of the in-sync copies.
     pub fn in_sync(&self) -> impl Iterator<Item = &str> {
         self.copies.iter().filter(|(_, state)| state.in_sync).map(|(name, _)| name.as_str())
     }
 
-    /// Everything up to here is durable on every copy that counts. Never moves back.
+    /// Everything up to here is durable on every in-sync copy. Never decreases.
     pub fn global_checkpoint(&self) -> SeqNo {
         self.global_checkpoint
     }
 
-    /// Everything up to here is durable on every copy that counts, whatever the ceiling and the holds are.
+    /// Everything up to here is durable on every in-sync copy. Ignores the ceiling and the holds.
     pub fn confirmed_checkpoint(&self) -> SeqNo {
         self.confirmed
     }
@@ -228,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_others_hold_is_not_known_after_a_promotion() {
+    fn checkpoints_of_other_copies_are_unknown_after_a_promotion() {
         let mut tracker = ReplicationTracker::new(SeqNo(3));
         for (copy, checkpoint) in [("a", 9), ("b", 9), ("stranger", 1)] {
             tracker.track(copy, SeqNo(checkpoint));
@@ -250,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn the_slowest_copy_in_sync_decides() {
+    fn the_slowest_in_sync_copy_sets_the_global_checkpoint() {
         let mut tracker = ReplicationTracker::new(SeqNo::NONE);
         tracker.track("a", SeqNo::NONE);
         tracker.mark_in_sync("a");
@@ -265,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_log_counts_only_up_to_the_cut() {
+    fn truncation_lowers_the_local_checkpoint() {
         let mut tracker = ReplicationTracker::new(SeqNo(3));
         tracker.track("a", SeqNo(9));
         tracker.mark_in_sync("a");
@@ -276,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_copy_in_sync_never_leaves() {
+    fn the_last_in_sync_copy_is_never_removed() {
         let mut tracker = ReplicationTracker::new(SeqNo::NONE);
         tracker.track("a", SeqNo(1));
         tracker.mark_in_sync("a");

@@ -1,7 +1,7 @@
 //! Retention leases: who still needs the history of a shard, and from which sequence number.
 //!
-//! A lease names the lowest operation that its holder still needs. While it lives, the log keeps everything from there on.
-//! Leases age by the monotonic time since they were added, renewed or read back; the wall-clock timestamp is for people.
+//! A lease names the lowest operation that its holder still needs. While the lease exists, the translog retains everything from there on.
+//! Expiry uses the monotonic time since a lease was added, renewed or loaded; the wall-clock timestamp is only for display.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
@@ -12,13 +12,13 @@ use tandem_common::{Error, Result, SeqNo};
 /// One lease, as it is shown and stored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RetentionLease {
-    /// Who holds it.
+    /// The lease id, which identifies the holder.
     pub id: String,
-    /// The lowest operation that is kept for it.
+    /// The lowest retained sequence number.
     pub retaining_seq_no: SeqNo,
     /// When it was added or last renewed: epoch milliseconds.
     pub timestamp: i64,
-    /// What it is for, such as `ccr`.
+    /// The component that acquired it, such as `ccr`.
     pub source: String,
 }
 
@@ -28,22 +28,22 @@ struct Held {
     renewed_at: Instant,
 }
 
-/// This many ended leases are remembered, so that their holders can learn the reason.
+/// The number of revoked leases that are remembered, so that their holders can be told the reason.
 const ENDED_MAX: usize = 100;
 
 /// The leases of one shard. Pure.
 #[derive(Clone, Debug, Default)]
 pub struct RetentionLeases {
     held: BTreeMap<String, Held>,
-    /// Leases that were ended before their time, and why; the newest last.
+    /// Revoked leases with the reason, newest last.
     ended: VecDeque<(String, String)>,
-    /// Rises with each change.
+    /// Increases with each change.
     version: u64,
 }
 
 impl RetentionLeases {
-    /// Restores the stored leases. They age from `now` on, so that a restart never expires one early. A lease below `lowest`, where the
-    /// history begins, had already ended.
+    /// Restores the stored leases. Their age counts from `now`, so that a restart never expires one early. A lease below `lowest`, the
+    /// first retained operation, had already been revoked.
     pub fn restore(leases: Vec<RetentionLease>, lowest: SeqNo, now: Instant) -> Self {
         let (held, ended): (Vec<_>, Vec<_>) = leases.into_iter().partition(|lease| lease.retaining_seq_no >= lowest);
         let reason = format!("the history below [{lowest}] was dropped");
@@ -54,18 +54,18 @@ impl RetentionLeases {
         }
     }
 
-    /// Rises with each change; the same number is the same leases.
+    /// Increases with each change, so equal versions imply equal leases.
     pub fn version(&self) -> u64 {
         self.version
     }
 
-    /// Returns the state from before a failed change, as a new change.
+    /// Rolls back a failed change: returns `before` with a new version.
     #[must_use]
     pub fn taken_back(&self, before: RetentionLeases) -> RetentionLeases {
         RetentionLeases { version: self.version + 1, ..before }
     }
 
-    /// Replaces all leases by those of the copy that grants them. One that is the same as before keeps its age.
+    /// Replaces all leases with those of the primary. An unchanged lease keeps its age.
     pub fn replace(&mut self, leases: Vec<RetentionLease>, now: Instant) {
         let mut before = std::mem::take(&mut self.held);
         for lease in leases {
@@ -142,7 +142,7 @@ impl RetentionLeases {
         gone
     }
 
-    /// Ends the leases that retain the lowest operation early, and returns them. Their holders learn the reason when they come back.
+    /// Revokes the leases that retain the lowest operation, and returns them. Their holders get the reason with their next request.
     pub fn end_lowest(&mut self, reason: &str) -> Vec<RetentionLease> {
         let Some(lowest) = self.lowest() else { return Vec::new() };
         let ends: Vec<String> =
@@ -156,7 +156,7 @@ impl RetentionLeases {
         ended
     }
 
-    /// The lowest operation that any lease keeps.
+    /// The lowest operation that any lease retains.
     pub fn lowest(&self) -> Option<SeqNo> {
         self.held.values().map(|held| held.lease.retaining_seq_no).min()
     }
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lowest_leases_end_together_and_their_holders_are_told_why() {
+    fn the_lowest_leases_are_revoked_together_with_a_reason() {
         let now = clock::now();
         let mut leases = RetentionLeases::restore(vec![lease("a", 5), lease("b", 5), lease("c", 9), lease("old", 4)], SeqNo(5), now);
         let why = |leases: &mut RetentionLeases, id: &str| match leases.renew(lease(id, 20), now) {
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_ends_when_it_is_not_renewed_for_its_period() {
+    fn a_lease_expires_when_it_is_not_renewed_for_its_period() {
         let start = clock::now();
         let hour = Duration::from_secs(3600);
         let mut leases = RetentionLeases::default();

@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_what_its_footer_says() {
+    fn a_file_is_verified_against_its_footer() {
         verified(&file(&vec![7; 2 * READ_BYTES + 1])).unwrap();
         verified(&file(b"terms")).unwrap();
         verified(&file(b"")).unwrap();

@@ -97,7 +97,7 @@ pub(in crate::shard) struct FilesLease {
 impl Drop for FilesLease {
     fn drop(&mut self) {
         self.directory.inner.state.lock().leased.remove(&self.number);
-        if let Err(error) = self.directory.remove_unnamed() {
+        if let Err(error) = self.directory.remove_unreferenced() {
             tracing::warn!(%error, "cannot remove files of an ended lease");
         }
     }
@@ -212,7 +212,7 @@ impl NrtDirectory {
             state.epoch
         };
         let next = NrtDirectory { inner: self.inner.clone(), epoch };
-        next.remove_unnamed()?;
+        next.remove_unreferenced()?;
         Ok(next)
     }
 
@@ -261,7 +261,7 @@ impl NrtDirectory {
                 state.durable = state.attempted.take();
             }
             drop(commit);
-            self.remove_unnamed()
+            self.remove_unreferenced()
         })
     }
 
@@ -335,7 +335,7 @@ impl NrtDirectory {
     }
 
     /// Deletes the deferred files that no commit references any more.
-    fn remove_unnamed(&self) -> Result<()> {
+    fn remove_unreferenced(&self) -> Result<()> {
         let mut state = self.inner.state.lock();
         let mut going = Vec::new();
         for file in &state.deferred {
@@ -461,7 +461,7 @@ impl Drop for HeldLock {
 
 /// Lowers the priority of the current thread if it is a merge thread, so that searches and writes go first. tantivy spawns these threads
 /// itself, and only their names identify them. Every merge opens a file early, so `open_write` is the hook.
-fn leave_merging_behind() {
+fn lower_merge_thread_priority() {
     thread_local! {
         static ASKED: Cell<bool> = const { Cell::new(false) };
     }
@@ -516,7 +516,7 @@ impl Directory for NrtDirectory {
     }
 
     fn open_write(&self, path: &Path) -> Result<WritePtr, OpenWriteError> {
-        leave_merging_behind();
+        lower_merge_thread_priority();
         let failed = |error: io::Error| OpenWriteError::wrap_io_error(error, path.to_owned());
         let full = self.inner.root.join(path);
         let mut state = self.inner.state.lock();

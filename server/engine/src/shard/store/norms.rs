@@ -150,7 +150,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_number_is_read_as_it_was_written(value in any::<u64>()) {
+        fn a_vint_round_trips(value in any::<u64>()) {
             let mut bytes = Vec::new();
             put_number(&mut bytes, value);
             let mut rest = bytes.as_slice();
@@ -159,7 +159,7 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_make_the_reader_panic(bytes in proptest::collection::vec(any::<u8>(), 0..80)) {
+        fn arbitrary_bytes_never_panic_the_reader(bytes in proptest::collection::vec(any::<u8>(), 0..80)) {
             let _ = Parts::read(&bytes);
         }
     }

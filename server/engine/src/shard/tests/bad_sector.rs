@@ -5,7 +5,7 @@ use tandem_common::env::disk::TestDisk;
 use tandem_common::env::fs;
 
 #[tokio::test]
-async fn a_bad_sector_is_an_error_of_whoever_checks_the_file() {
+async fn verifying_a_file_with_a_bad_sector_returns_an_error() {
     let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("a", "text")).await.unwrap();

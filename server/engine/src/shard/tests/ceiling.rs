@@ -1,4 +1,5 @@
-//! The ceiling of a delayed follower, the way back, and the hold of a moment.
+//! Caps on the global checkpoint: the ceiling of a delayed follower, truncation back to an earlier point, and the hold that captures a
+//! moment.
 
 use super::copies::{connect, durable, name, names, pump, writing};
 use super::*;
@@ -30,7 +31,7 @@ async fn delayed_pair(here: &TestStore, there: &TestStore, ceiling: i64) -> (Arc
     let replica = IndexShard::create(under(there, ceiling), HistoryId("history".into())).await.unwrap();
     primary.activate_follower(PrimaryTerm(2), &names(&["b"])).await.unwrap();
     connect(&primary, "b", &replica).await;
-    // The replica's node does not have this mapping until it is released.
+    // The operations above 4 need a mapping that the replica's node gets only when they are released.
     let later = |operation: LoggedOperation| LoggedOperation { mapping_version: if operation.seq_no.0 > 4 { 9 } else { 0 }, ..operation };
     primary.queue_replicated(operations().await.into_iter().map(later).collect()).unwrap();
     durable(&primary, 7).await;
@@ -69,7 +70,7 @@ fn the_mistake() -> Vec<(String, String)> {
 }
 
 #[tokio::test]
-async fn what_is_above_the_ceiling_is_confirmed_but_neither_shown_nor_shipped_nor_in_memory() {
+async fn operations_above_the_ceiling_are_confirmed_but_not_visible_shipped_or_in_memory() {
     let place = TestStore::new();
     let shard = delayed(&place, 4).await;
     assert_before_the_mistake(&shard).await;
@@ -120,7 +121,7 @@ async fn a_replica_applies_a_release_only_when_its_own_ceiling_rises() {
 }
 
 #[tokio::test]
-async fn a_promotion_without_a_cut_applies_everything_and_knows_its_versions() {
+async fn a_promotion_without_truncation_applies_all_operations_and_their_versions() {
     let place = TestStore::new();
     let shard = delayed(&place, -1).await;
     shard.open_for_writes(HistoryId("new".into()), PrimaryTerm(9), &alone()).await.unwrap();
@@ -131,7 +132,7 @@ async fn a_promotion_without_a_cut_applies_everything_and_knows_its_versions() {
 }
 
 #[tokio::test]
-async fn the_way_back_saves_truncates_and_forks_on_all_copies() {
+async fn a_rollback_saves_truncates_and_forks_on_all_copies() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let (primary, replica) = delayed_pair(&here, &there, 2).await;
     let file = here.path().join("dropped/books/shard-0.ndjson");
@@ -200,7 +201,7 @@ async fn no_write_is_acknowledged_during_a_hold_and_the_hold_ends_by_itself() {
 }
 
 #[tokio::test]
-async fn a_new_primary_gives_no_hold_before_it_has_heard_of_its_copies() {
+async fn a_new_primary_refuses_a_hold_until_its_replicas_have_reported() {
     let place = TestStore::new();
     let shard = place.primary().await;
     shard.activate_primary(PrimaryTerm(2), &names(&["b"])).await.unwrap();

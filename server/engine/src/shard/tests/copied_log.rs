@@ -34,7 +34,7 @@ async fn copy_log(from: &IndexShard, to: &Path, last: SeqNo) -> CopiedLog {
 }
 
 #[tokio::test]
-async fn a_rebuilt_copy_owes_followers_nothing_when_it_becomes_the_primary() {
+async fn a_rebuilt_copy_has_the_history_that_followers_need_once_promoted() {
     let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new().with("index.gc_deletes", "0s"));
     let (primary, lease) = with_history(&here).await;
     let history = primary.history();
@@ -62,7 +62,7 @@ async fn a_rebuilt_copy_owes_followers_nothing_when_it_becomes_the_primary() {
 }
 
 #[tokio::test]
-async fn what_a_copied_log_has_above_the_commit_waits_for_the_primary() {
+async fn copied_operations_above_the_commit_wait_for_the_primary() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let (primary, lease) = with_history(&here).await;
     copy(&lease, there.path()).await;
@@ -79,7 +79,7 @@ async fn what_a_copied_log_has_above_the_commit_waits_for_the_primary() {
 }
 
 #[tokio::test]
-async fn a_copied_log_that_is_not_complete_or_not_the_right_one_is_not_used() {
+async fn an_incomplete_or_mismatched_copied_log_is_not_used() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let (primary, lease) = with_history(&here).await;
     let history = primary.history();
@@ -113,7 +113,7 @@ async fn a_copied_log_that_is_not_complete_or_not_the_right_one_is_not_used() {
 }
 
 #[tokio::test]
-async fn a_copy_with_its_log_is_made_whole_or_not_at_all_whenever_it_crashes() {
+async fn recovery_with_a_copied_log_is_atomic_at_every_crash_point() {
     let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), tempfile::tempdir().unwrap());
     let (primary, lease) = with_history(&here).await;
     let expected = primary.history().lowest_retained;

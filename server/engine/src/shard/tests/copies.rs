@@ -73,7 +73,7 @@ async fn primary_with(place: &TestStore, others: &[&str]) -> Arc<IndexShard> {
 }
 
 #[tokio::test]
-async fn a_write_is_answered_when_every_copy_in_sync_has_it_and_shown_by_none_before() {
+async fn a_write_is_acknowledged_and_visible_only_once_every_in_sync_copy_has_it() {
     let (here, there, third) = (TestStore::new(), TestStore::new(), TestStore::new());
     let primary = primary_with(&here, &["b", "c"]).await;
     assert_eq!(primary.copies_in_sync(), names(&["b", "c"]));
@@ -102,7 +102,7 @@ async fn a_write_is_answered_when_every_copy_in_sync_has_it_and_shown_by_none_be
 }
 
 #[tokio::test]
-async fn a_refresh_of_a_replica_shows_what_was_acknowledged_before_it_heard_of_that() {
+async fn a_replica_refresh_waits_for_the_global_checkpoint_to_show_acknowledged_writes() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let primary = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
@@ -121,7 +121,7 @@ async fn a_refresh_of_a_replica_shows_what_was_acknowledged_before_it_heard_of_t
 }
 
 #[tokio::test]
-async fn asynchronous_writes_are_answered_when_every_copy_in_sync_has_written_them() {
+async fn async_writes_are_acknowledged_once_every_in_sync_copy_has_written_them() {
     let here = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
     let there = TestStore::new();
     let primary = primary_with(&here, &["b"]).await;
@@ -139,7 +139,7 @@ async fn asynchronous_writes_are_answered_when_every_copy_in_sync_has_written_th
 }
 
 #[tokio::test]
-async fn a_new_primary_takes_writes_at_once_and_shows_nothing_before_it_heard_of_its_copies() {
+async fn a_new_primary_accepts_writes_at_once_but_hides_them_until_its_replicas_report() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let old = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
@@ -182,7 +182,7 @@ async fn a_new_primary_takes_writes_at_once_and_shows_nothing_before_it_heard_of
 }
 
 #[tokio::test]
-async fn a_change_of_role_that_was_given_up_half_way_can_be_made_again() {
+async fn a_cancelled_role_change_can_be_retried() {
     let here = TestStore::new();
     let shard = replica(&here, 1).await;
     // Simulates an activation that was cancelled after recording the term but before changing the role.
@@ -193,7 +193,7 @@ async fn a_change_of_role_that_was_given_up_half_way_can_be_made_again() {
 }
 
 #[tokio::test]
-async fn a_deposed_primary_gives_up_what_the_new_one_does_not_have() {
+async fn a_deposed_primary_discards_operations_that_the_new_one_lacks() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let old = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
@@ -225,7 +225,7 @@ async fn a_deposed_primary_gives_up_what_the_new_one_does_not_have() {
 }
 
 #[tokio::test]
-async fn a_question_that_was_on_its_way_for_long_cuts_nothing_off() {
+async fn a_delayed_match_request_truncates_nothing() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let leader = TestStore::new();
     let leader = leader.primary().await;
@@ -253,7 +253,7 @@ async fn a_question_that_was_on_its_way_for_long_cuts_nothing_off() {
 }
 
 #[tokio::test]
-async fn a_copy_says_whether_it_has_more_than_its_primary_came_with() {
+async fn a_copy_reports_whether_it_has_more_than_its_primary_recovered() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let primary = here.primary().await;
     primary.all((0..4).map(|id| index(&id.to_string(), "a")).collect()).await;
@@ -268,7 +268,7 @@ async fn a_copy_says_whether_it_has_more_than_its_primary_came_with() {
 }
 
 #[tokio::test]
-async fn a_replica_takes_what_follows_and_nothing_else() {
+async fn a_replica_accepts_only_contiguous_operations() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let primary = here.primary().await;
     for text in ["a", "b", "c", "d"] {
@@ -328,7 +328,7 @@ async fn a_replica_waits_for_the_mapping_that_operations_need() {
 }
 
 #[tokio::test]
-async fn a_replica_refuses_nothing_because_its_memory_is_full() {
+async fn a_replica_accepts_operations_even_when_its_memory_is_full() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let primary = here.primary().await;
     primary.all((0..40).map(|id| index(&id.to_string(), &"x".repeat(100))).collect()).await;
@@ -353,7 +353,7 @@ async fn news(shard: &IndexShard, end: i64, global: i64) -> (i64, i64) {
 }
 
 #[tokio::test]
-async fn news_for_a_copy_come_with_the_operation_and_not_with_its_sync() {
+async fn replication_wakes_on_a_new_operation_without_waiting_for_its_sync() {
     let place = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
     let shard = primary_with(&place, &["b"]).await;
     assert_eq!(shard.wait_for_copy_news(SeqNo::NONE, SeqNo::NONE, PATIENCE).await, (SeqNo::NONE, SeqNo::NONE), "there are none");
@@ -380,7 +380,7 @@ async fn news_for_a_copy_come_with_the_operation_and_not_with_its_sync() {
 }
 
 #[tokio::test]
-async fn a_copy_counts_from_when_it_has_caught_up_or_is_let_go() {
+async fn a_joining_copy_stays_in_sync_only_if_it_catches_up() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let primary = here.primary().await;
     primary.one(index("1", "a")).await.unwrap();
@@ -453,7 +453,7 @@ async fn copies_learn_of_a_fork_when_they_are_matched() {
 }
 
 #[tokio::test]
-async fn a_replica_holds_the_history_that_the_primary_has_promised() {
+async fn a_replica_retains_history_for_the_leases_of_the_primary() {
     let keep = |place: TestStore| place.with("index.gc_deletes", "0s").with("index.soft_deletes.retention_lease.period", "0s");
     let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), keep(TestStore::new()));
     let primary = here.primary().await;
@@ -490,7 +490,7 @@ async fn a_replica_holds_the_history_that_the_primary_has_promised() {
 }
 
 #[tokio::test]
-async fn a_copy_that_joins_finds_what_it_still_needs() {
+async fn the_primary_retains_the_operations_that_a_joining_copy_needs() {
     let place = TestStore::new().with("index.gc_deletes", "0s");
     let primary = place.primary().await;
     for id in 0..6 {
@@ -513,7 +513,7 @@ async fn a_copy_that_joins_finds_what_it_still_needs() {
 }
 
 #[tokio::test]
-async fn a_new_primary_shows_what_its_log_held_once_that_is_committed_whatever_the_refresh_interval() {
+async fn a_new_primary_refreshes_inherited_operations_once_committed_whatever_the_refresh_interval() {
     let place = TestStore::new().with("index.refresh_interval", "-1");
     let shard = primary_with(&place, &["b"]).await;
     let write = writing(&shard, vec![index("1", "a")]);

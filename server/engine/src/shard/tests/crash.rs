@@ -1,10 +1,10 @@
-//! Crashes, torn tails, damage.
+//! Recovery from crashes, torn translog tails and corruption.
 
 use super::*;
 use tandem_common::env::fs;
 
 #[tokio::test]
-async fn acknowledged_writes_survive_a_crash_and_versions_go_on() {
+async fn acknowledged_writes_and_their_versions_survive_a_crash() {
     let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
@@ -57,7 +57,7 @@ async fn closing_and_opening_keeps_everything_and_can_be_done_twice() {
 }
 
 #[tokio::test]
-async fn a_store_is_open_once() {
+async fn a_store_cannot_be_opened_twice_at_once() {
     let place = TestStore::new();
     let shard = place.primary().await;
     assert!(matches!(IndexShard::open(place.open_shard()).await, Err(Error::ShardNotReady { .. })));
@@ -67,7 +67,7 @@ async fn a_store_is_open_once() {
 }
 
 #[tokio::test]
-async fn a_torn_tail_is_cut_and_writing_goes_on_behind_it() {
+async fn a_torn_tail_is_truncated_and_writing_continues() {
     let place = TestStore::new();
     let shard = place.primary().await;
     for id in ["1", "2", "3"] {
@@ -93,7 +93,7 @@ async fn a_torn_tail_is_cut_and_writing_goes_on_behind_it() {
 }
 
 #[tokio::test]
-async fn every_flipped_bit_in_what_was_synced_is_found_with_file_and_offset() {
+async fn every_flipped_bit_in_synced_data_is_found_with_file_and_offset() {
     let place = TestStore::new();
     let shard = place.primary().await;
     for id in ["1", "2", "3"] {

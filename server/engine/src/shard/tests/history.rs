@@ -35,7 +35,7 @@ async fn operations_come_in_order_from_memory_and_from_files() {
 }
 
 #[tokio::test]
-async fn a_flush_trims_what_nobody_needs_and_leases_keep_it_across_a_restart() {
+async fn a_flush_trims_unneeded_history_and_leases_retain_it_across_a_restart() {
     let place = TestStore::new().with("index.gc_deletes", "0s");
     let shard = place.primary().await;
     write_many(&shard, 0, 10).await;
@@ -70,7 +70,7 @@ async fn a_flush_trims_what_nobody_needs_and_leases_keep_it_across_a_restart() {
 }
 
 #[tokio::test]
-async fn leases_keep_no_more_than_their_bound_and_the_holder_is_told_why() {
+async fn a_lease_over_the_size_limit_is_revoked_with_a_reason() {
     let place = TestStore::new().with("index.gc_deletes", "0s").with("index.soft_deletes.retention.max_bytes", "3kb");
     let shard = place.primary().await;
     shard.add_lease("dead", SeqNo(0), "ccr").await.unwrap();
@@ -94,7 +94,7 @@ async fn leases_keep_no_more_than_their_bound_and_the_holder_is_told_why() {
 }
 
 #[tokio::test]
-async fn lease_changes_whose_askers_are_gone_do_not_get_in_each_other_s_way() {
+async fn cancelled_lease_changes_do_not_interfere_with_each_other() {
     let here = TestStore::new();
     let shard = here.primary().await;
     for number in 0..300 {
@@ -109,7 +109,7 @@ async fn lease_changes_whose_askers_are_gone_do_not_get_in_each_other_s_way() {
 }
 
 #[tokio::test]
-async fn a_copy_that_grants_no_leases_ends_none() {
+async fn a_copy_that_grants_no_leases_never_removes_one() {
     let place = TestStore::new().with("index.gc_deletes", "0s").with("index.soft_deletes.retention.max_bytes", "1b");
     let shard = place.primary().await;
     write_many(&shard, 0, 10).await;
@@ -140,7 +140,7 @@ async fn the_tombstone_window_keeps_the_log_until_it_is_over() {
 }
 
 #[tokio::test]
-async fn a_lease_that_nobody_renews_ends() {
+async fn a_lease_that_is_not_renewed_expires() {
     let place = TestStore::new().with("index.soft_deletes.retention_lease.period", "0s");
     let shard = place.primary().await;
     shard.add_lease("a", SeqNo(0), "ccr").await.unwrap();
@@ -151,7 +151,7 @@ async fn a_lease_that_nobody_renews_ends() {
 }
 
 #[tokio::test]
-async fn a_long_poll_ends_when_the_checkpoint_is_reached_or_the_limit_is_over() {
+async fn a_long_poll_ends_at_the_checkpoint_or_the_timeout() {
     let place = TestStore::new();
     let shard = place.primary().await;
     assert_eq!(shard.wait_global_checkpoint(SeqNo(0), Duration::from_millis(5)).await, SeqNo(-1));
@@ -161,7 +161,7 @@ async fn a_long_poll_ends_when_the_checkpoint_is_reached_or_the_limit_is_over() 
 }
 
 #[tokio::test]
-async fn terms_are_known_also_for_what_was_trimmed() {
+async fn op_terms_are_known_for_trimmed_operations() {
     let place = TestStore::new().with("index.gc_deletes", "0s");
     let shard = place.primary().await;
     write_many(&shard, 0, 3).await;

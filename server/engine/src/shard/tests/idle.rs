@@ -16,7 +16,7 @@ async fn holds_within(limit: Duration, holds: impl Fn() -> bool) -> bool {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_translog_goes_without_another_write_once_no_lease_needs_it() {
+async fn an_idle_translog_is_trimmed_once_no_lease_needs_it() {
     let place = TestStore::new();
     let shard = place.primary().await;
     shard.add_lease("follower", SeqNo(0), "ccr").await.unwrap();
@@ -28,7 +28,7 @@ async fn the_translog_goes_without_another_write_once_no_lease_needs_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_translog_of_before_a_restart_goes_too() {
+async fn an_idle_translog_is_also_trimmed_after_a_restart() {
     let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("a", "text")).await.unwrap();

@@ -159,6 +159,6 @@ proptest! {
 }
 
 #[tokio::test]
-async fn what_comes_after_a_deletion_from_an_empty_index_is_not_deleted_by_it() {
+async fn a_delete_on_an_empty_index_does_not_affect_later_writes() {
     run(vec![Do::Delete(5), Do::Crash, Do::Create(5, 0), Do::Refresh]).await;
 }

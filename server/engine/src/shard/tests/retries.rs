@@ -11,7 +11,7 @@ fn new(operation_id: u64, id: &str) -> WriteOperation {
 }
 
 /// Returns operations of every kind, ordered so that all succeed.
-fn life() -> Vec<WriteOperation> {
+fn lifecycle_operations() -> Vec<WriteOperation> {
     let condition = Condition::IfSeqNo { seq_no: SeqNo(0), primary_term: PrimaryTerm(1) };
     vec![
         with_id(1000, operation("1", WriteKind::Create { source: source("a") }, Condition::None)),
@@ -29,29 +29,29 @@ fn answers(results: Vec<Result<WriteResult>>) -> Vec<WriteResult> {
 }
 
 #[tokio::test]
-async fn a_replay_is_answered_as_the_first_time_also_after_a_refresh_a_flush_and_a_crash() {
+async fn a_retry_gets_its_original_result_even_after_a_refresh_a_flush_and_a_crash() {
     use WriteOutcome::{Created, Deleted, NotFound, Updated};
     let place = TestStore::new().with("index.gc_deletes", "0s");
     let shard = place.primary().await;
-    let first = answers(shard.all(life()).await);
+    let first = answers(shard.all(lifecycle_operations()).await);
     assert_eq!(
         first.iter().map(|result| result.outcome).collect::<Vec<_>>(),
         [Created, Updated, Deleted, NotFound, Created, Created, Created]
     );
-    assert_eq!(answers(shard.all(life()).await), first);
+    assert_eq!(answers(shard.all(lifecycle_operations()).await), first);
     for id in ["x", "y"] {
         shard.one(index(id, "a")).await.unwrap();
         shard.refresh().await.unwrap();
     }
-    assert_eq!(answers(shard.all(life()).await), first);
+    assert_eq!(answers(shard.all(lifecycle_operations()).await), first);
     shard.flush().await.unwrap();
     assert_eq!(shard.history().lowest_retained, SeqNo(0), "the log is kept as long as somebody may ask again");
-    assert_eq!(answers(shard.all(life()).await), first);
+    assert_eq!(answers(shard.all(lifecycle_operations()).await), first);
     drop(shard);
     let shard = place.reopen(2).await;
-    assert_eq!(answers(shard.all(life()).await), first);
+    assert_eq!(answers(shard.all(lifecycle_operations()).await), first);
     assert_eq!((shard.stats().max_seq_no, shard.stats().docs), (8, 5));
-    let more = [life(), vec![with_id(1005, delete("1"))]].concat();
+    let more = [lifecycle_operations(), vec![with_id(1005, delete("1"))]].concat();
     let results = answers(shard.all(more).await);
     assert_eq!((&results[..7], results[7].seq_no, results[7].version), (&first[..], SeqNo(9), 6), "what is new in a batch is done");
 }
@@ -74,7 +74,7 @@ async fn the_same_id_for_another_document_is_another_operation() {
 }
 
 #[tokio::test]
-async fn a_refused_operation_is_decided_again() {
+async fn a_rejected_operation_is_checked_again_on_retry() {
     let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
@@ -85,7 +85,7 @@ async fn a_refused_operation_is_decided_again() {
 }
 
 #[tokio::test]
-async fn a_new_document_that_may_be_a_forgotten_retry_is_looked_up() {
+async fn a_new_document_that_may_be_an_evicted_retry_is_looked_up() {
     let place = TestStore::new().with("index.gc_deletes", "0s");
     let shard = place.primary().await;
     shard.one(new(700, "1")).await.unwrap();
@@ -117,10 +117,10 @@ async fn a_new_document_that_may_be_a_forgotten_retry_is_looked_up() {
 async fn a_follower_knows_the_operations_of_its_leader() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let leader = here.primary().await;
-    let first = answers(leader.all(life()).await);
+    let first = answers(leader.all(lifecycle_operations()).await);
     let follower = IndexShard::create(there.open_shard(), HistoryId("history".into())).await.unwrap();
     follower.activate_follower(PrimaryTerm(1), &alone()).await.unwrap();
     follower.append_replicated(leader.operations(SeqNo(0), usize::MAX).await.unwrap(), soon()).await.unwrap();
     follower.open_for_writes(HistoryId("own".into()), PrimaryTerm(9), &alone()).await.unwrap();
-    assert_eq!(answers(follower.all(life()).await), first);
+    assert_eq!(answers(follower.all(lifecycle_operations()).await), first);
 }

@@ -30,7 +30,7 @@ impl IndexShard {
 }
 
 #[tokio::test]
-async fn numbers_are_told_while_the_index_has_fields_that_the_searcher_does_not_know() {
+async fn stats_work_while_the_index_has_fields_that_the_searcher_lacks() {
     let place = TestStore::new().with("index.refresh_interval", "-1");
     let shard = place.primary().await;
     shard.write_dynamic("1", r#"{"a": 1}"#).await;

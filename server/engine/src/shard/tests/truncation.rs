@@ -22,7 +22,7 @@ async fn pending(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>) -> to
 }
 
 #[tokio::test]
-async fn what_was_undone_never_happened() {
+async fn truncated_operations_leave_no_trace() {
     let place = TestStore::new();
     let shard = place.primary().await;
     for id in ["refreshed", "deleted", "kept"] {
@@ -88,7 +88,7 @@ async fn a_copy_that_is_alone_can_count_its_whole_log_as_committed() {
 }
 
 #[tokio::test]
-async fn a_cut_survives_a_crash() {
+async fn a_truncation_survives_a_crash() {
     let place = TestStore::new().with("index.translog.generation_threshold_size", "1kb");
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();

@@ -38,7 +38,7 @@ async fn shard(place: &TestStore) -> Arc<IndexShard> {
 }
 
 #[tokio::test]
-async fn the_values_of_a_text_stand_as_far_apart_as_its_mapping_says() {
+async fn text_values_are_separated_by_the_position_increment_gap() {
     let place = TestStore::new();
     let shard = shard(&place).await;
     let phrase = |field: &str, slop: u32| json!({"match_phrase": {field: {"query": "two three", "slop": slop}}});
@@ -64,7 +64,7 @@ async fn documents_are_suggested_by_weight_until_they_are_deleted() {
 }
 
 #[tokio::test]
-async fn runs_of_words_are_found_by_how_they_begin() {
+async fn shingles_are_found_by_prefix() {
     let place = TestStore::new();
     let shard = shard(&place).await;
     for (query, expected) in [
@@ -82,7 +82,7 @@ async fn runs_of_words_are_found_by_how_they_begin() {
 }
 
 #[tokio::test]
-async fn words_that_were_sorted_by_are_kept_in_memory_and_counted() {
+async fn sorting_on_text_loads_fielddata_and_counts_it() {
     let place = TestStore::new();
     let shard = shard(&place).await;
     assert!(shard.stats().field_data.is_empty());

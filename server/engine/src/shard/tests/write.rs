@@ -10,7 +10,7 @@ fn detail(result: Result<WriteResult>) -> String {
 }
 
 #[tokio::test]
-async fn a_document_goes_through_its_life() {
+async fn a_document_is_created_updated_and_deleted() {
     let place = TestStore::new();
     let shard = place.primary().await;
     let created = shard.one(index("1", "a")).await.unwrap();
@@ -30,7 +30,7 @@ async fn a_document_goes_through_its_life() {
 }
 
 #[tokio::test]
-async fn versions_go_on_when_the_last_state_is_only_in_the_index() {
+async fn versions_continue_when_the_last_state_is_only_in_the_index() {
     let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
@@ -48,7 +48,7 @@ async fn versions_go_on_when_the_last_state_is_only_in_the_index() {
 }
 
 #[tokio::test]
-async fn a_failed_item_takes_no_place_in_the_log() {
+async fn a_failed_item_gets_no_sequence_number() {
     let place = TestStore::new();
     let shard = place.primary().await;
     let results = shard
@@ -106,7 +106,7 @@ async fn without_a_refresh_interval_a_write_becomes_searchable_by_itself() {
 }
 
 #[tokio::test]
-async fn the_first_search_after_a_while_shows_what_nobody_refreshed() {
+async fn the_first_search_after_a_pause_sees_unrefreshed_writes() {
     let place = TestStore::new();
     let shard = place.primary().await;
     // Pretend that refreshes are so expensive that they are delayed as long as possible.
@@ -118,7 +118,7 @@ async fn the_first_search_after_a_while_shows_what_nobody_refreshed() {
 
 /// Single-threaded, so that the writers arrive together regardless of OS scheduling.
 #[tokio::test]
-async fn writers_at_once_get_a_contiguous_log_with_few_syncs() {
+async fn concurrent_writers_get_a_contiguous_log_with_few_syncs() {
     let place = TestStore::new();
     let shard = place.primary().await;
     let before = shard.inner.log.syncs();
@@ -167,7 +167,7 @@ async fn futures_all<F: Future<Output = Vec<i64>>>(futures: Vec<F>) -> Vec<i64> 
 }
 
 #[tokio::test]
-async fn a_flush_that_takes_long_holds_up_no_refresh() {
+async fn a_slow_flush_does_not_block_refreshes() {
     let place = TestStore::new().with("index.translog.flush_threshold_size", "1b");
     let shard = place.primary().await;
     let turn = shard.inner.flush_turn.lock().await;
@@ -198,7 +198,7 @@ async fn asynchronous_durability_answers_before_the_sync_and_shows_nothing_befor
 }
 
 #[tokio::test]
-async fn a_copy_that_nobody_activated_takes_no_writes() {
+async fn an_inactive_copy_rejects_writes() {
     let place = TestStore::new();
     let shard = IndexShard::create(place.open_shard(), HistoryId("h".into())).await.unwrap();
     let parsed = shard.parse(delete("1")).unwrap();
@@ -224,7 +224,7 @@ async fn a_forced_merge_leaves_one_segment_without_deleted_documents() {
 }
 
 #[tokio::test]
-async fn routing_comes_back() {
+async fn routing_round_trips() {
     let place = TestStore::new();
     let shard = place.primary().await;
     let routed = WriteOperation { routing: Some("r".into()), ..index("1", "a") };
@@ -235,7 +235,7 @@ async fn routing_comes_back() {
 }
 
 #[tokio::test]
-async fn too_much_that_waits_to_be_refreshed_refuses_writes_until_it_is() {
+async fn a_large_indexing_backlog_rejects_writes_until_a_refresh() {
     let place = TestStore::new().with("index.refresh_interval", "-1");
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();
@@ -253,7 +253,7 @@ async fn too_much_that_waits_to_be_refreshed_refuses_writes_until_it_is() {
 }
 
 #[tokio::test]
-async fn a_failed_shard_answers_with_its_error_and_its_searchers_go_on() {
+async fn a_failed_shard_returns_its_error_and_its_searchers_keep_working() {
     let place = TestStore::new();
     let shard = place.primary().await;
     shard.one(index("1", "a")).await.unwrap();

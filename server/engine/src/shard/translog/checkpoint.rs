@@ -1,7 +1,7 @@
-//! `translog.ckp`: which files make up the log, and the identity of the log.
+//! The checkpoint file, `translog.ckp`: lists the files of the translog and stores its lineage.
 //!
-//! It is replaced when a file is begun or dropped, when the lineage forks, when the term rises, when the log was
-//! matched with another and when the shard closes; never per write.
+//! It is rewritten when a file is created or trimmed, when the lineage forks, when the primary term increases, when the translog is matched
+//! with a primary's, and when the shard closes. It is never rewritten per write.
 
 use super::record::FILE_HEADER;
 use crate::shard::seqno::Lineage;
@@ -15,21 +15,21 @@ use tandem_common::{PrimaryTerm, Result, SeqNo};
 pub(super) struct Checkpoint {
     /// The files, oldest first; the last one is being written.
     pub(super) generations: Vec<GenerationRange>,
-    /// The identity of the log, as far as it was written.
+    /// The lineage of the operations written so far.
     pub(super) lineage: Lineage,
     /// The highest primary term this copy has seen.
     pub(super) highest_term: PrimaryTerm,
-    /// The term of the last primary whose translog this one was a prefix of.
+    /// The last primary term under which this translog was known to be a prefix of the primary's.
     #[serde(default)]
     pub(super) matched_term: Option<PrimaryTerm>,
-    /// The global checkpoint of that moment.
+    /// The global checkpoint at the time this file was written.
     pub(super) global_checkpoint: SeqNo,
 }
 
 /// One file of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct GenerationRange {
-    /// Its number.
+    /// The generation number.
     pub(super) generation: u64,
     /// The first operation it may hold.
     pub(super) first_seq_no: SeqNo,
@@ -37,7 +37,7 @@ pub(super) struct GenerationRange {
     pub(super) last_seq_no: SeqNo,
     /// Bytes known to be durable: the whole file for every file but the last.
     pub(super) length: u64,
-    /// Where the chain of the file before ended.
+    /// The last chained checksum of the previous file.
     pub(super) previous_chain: u32,
 }
 
@@ -47,12 +47,12 @@ impl GenerationRange {
     }
 }
 
-/// Where the file is.
+/// Returns the path of the checkpoint file.
 pub(super) fn path(folder: &Path) -> PathBuf {
     folder.join("translog.ckp")
 }
 
-/// Where the file of a generation is.
+/// Returns the path of a generation's file.
 pub(super) fn generation_path(folder: &Path, generation: u64) -> PathBuf {
     folder.join(format!("translog-{generation}.tlog"))
 }

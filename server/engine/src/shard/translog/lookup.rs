@@ -1,4 +1,4 @@
-//! Reading operations back by their sequence numbers: from the memory tail, or from the file that holds them.
+//! Reads operations by sequence number, from the in-memory tail or from the file that holds them.
 
 use super::Translog;
 use super::checkpoint::GenerationRange;
@@ -18,10 +18,10 @@ enum Source {
 }
 
 impl Translog {
-    /// Operations from `from` to `to`, at least one if there is one, then no more than about `bytes_max`. Blocking.
+    /// Reads the operations from `from` to `to`, up to about `bytes_max`, but at least one if there is any. Blocking.
     ///
     /// # Errors
-    /// [`Error::HistoryNotAvailable`] below what is kept; [`Error::Corrupt`].
+    /// [`Error::HistoryNotAvailable`] if `from` is no longer retained; [`Error::Corrupt`].
     pub(in crate::shard) fn read(&self, from: SeqNo, to: SeqNo, bytes_max: usize) -> Result<Vec<Arc<LoggedOperation>>> {
         let mut found = Vec::new();
         let mut bytes = 0;
@@ -74,7 +74,7 @@ impl Translog {
         let skip = usize::try_from(from.0 - first.0).unwrap_or(usize::MAX);
         let mut found: Vec<Arc<LoggedOperation>> = Vec::new();
         let mut bytes = 0;
-        // No more than a step, so that the lock is short.
+        // Copy at most `TAIL_STEP` operations, so that the lock is held briefly.
         for operation in queue.tail.iter().skip(skip).take(TAIL_STEP) {
             if !found.is_empty() && bytes + operation.bytes() > bytes_max {
                 break;
@@ -94,7 +94,7 @@ impl Translog {
             && seq_no >= first
         {
             let skip = usize::try_from(seq_no.0 - first.0).unwrap_or(usize::MAX);
-            // A read takes one step of the tail at a time, so that the lock is short.
+            // Copy at most `TAIL_STEP` operations at a time, so that the lock is held briefly.
             return Ok(Source::Memory(queue.tail.iter().skip(skip).take(TAIL_STEP).cloned().collect()));
         }
         let lowest = queue.generations.front().map_or(SeqNo(0), |oldest| oldest.range.first_seq_no);

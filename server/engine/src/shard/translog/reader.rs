@@ -1,4 +1,4 @@
-//! Reading a log file: frame by frame, each checked against the one before.
+//! Reads a translog file frame by frame, and verifies the checksum chain.
 
 use super::checkpoint::{GenerationRange, generation_path};
 use super::record::{self, Entry, FILE_HEADER, FRAME_HEADER, FileHeader, RECORD_BYTES_MAX};
@@ -11,14 +11,14 @@ use tandem_common::{Error, Result};
 /// Files are read in pieces of this size.
 const CHUNK_BYTES: usize = 1 << 20;
 
-/// Where in a file a frame starts, and the chain before it.
+/// The offset of a frame in a file, and the chained checksum before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Position {
     pub(super) offset: u64,
     pub(super) chain: u32,
 }
 
-/// What comes next in a file.
+/// The result of reading the next frame.
 pub(super) enum Next {
     Entry(Entry),
     /// The end, exactly after a frame.
@@ -37,7 +37,7 @@ pub(super) struct FrameReader {
 }
 
 impl FrameReader {
-    /// Opens a file and checks its header against what the checkpoint says of it.
+    /// Opens a file and checks its header against its entry in the checkpoint.
     pub(super) fn open(folder: &Path, range: &GenerationRange) -> Result<FrameReader> {
         let path = generation_path(folder, range.generation);
         let file = File::open_read(&path)?;
@@ -79,7 +79,7 @@ impl FrameReader {
         self.end
     }
 
-    /// Makes at least `needed` bytes available; false when the file ends before.
+    /// Buffers at least `needed` bytes. Returns false if the file ends first.
     fn fill(&mut self, needed: usize) -> Result<bool> {
         if self.buffer.len() >= needed {
             return Ok(true);
@@ -128,7 +128,7 @@ impl FrameReader {
         self.buffer.iter().take(FRAME_HEADER).all(|byte| *byte == 0)
     }
 
-    /// The highest durable length that any mark from here to the end of the file names.
+    /// Returns the highest durable length recorded by any sync mark between here and the end of the file.
     pub(super) fn highest_mark_after(&self) -> Result<u64> {
         let mut highest = 0;
         let mut offset = self.at.offset;

@@ -1,8 +1,8 @@
-//! The bytes of the log: file headers and frames, and nothing about files.
+//! The encoding of translog file headers and frames. Does no I/O.
 //!
-//! A frame is `length (4) · crc (4) · payload`, little-endian. Each checksum covers the checksum before it, the length and
-//! the payload, so that a record cannot be lost, doubled, moved or replaced without breaking the chain. The chain of a file
-//! starts from its header, which holds the end of the chain of the file before.
+//! A frame is `length (4) · crc (4) · payload`, little-endian. Each checksum covers the previous checksum, the length and the payload, so
+//! that a record cannot be lost, duplicated, moved or replaced without breaking this *chain*. The chain of a file starts from its header,
+//! which holds the last checksum of the previous file.
 //!
 //! Besides operations there are *sync marks*. Each records up to which byte the file was known to be durable when it was written, and the
 //! global checkpoint at that time. A mark can be recognised on its own, so that corruption before it can be distinguished from a tail that
@@ -12,13 +12,13 @@ use crate::shard::operation::{LoggedKind, LoggedOperation};
 use bytes::{Buf as _, Bytes};
 use tandem_common::{PrimaryTerm, SeqNo};
 
-/// No record is larger: checked before anything is allocated for one.
+/// The maximum size of a record. It is checked before memory is allocated for one.
 pub(in crate::shard) const RECORD_BYTES_MAX: usize = 256 << 20;
 
 /// Length and checksum before each payload.
 pub(super) const FRAME_HEADER: usize = 8;
 
-/// Magic, generation, first sequence number, chain of the file before, checksum of the header.
+/// Magic, generation, first sequence number, last checksum of the previous file, checksum of the header.
 pub(super) const FILE_HEADER: usize = 8 + 8 + 8 + 4 + 4;
 
 const FILE_MAGIC: &[u8; 8] = b"TNDMLOG1";
@@ -27,7 +27,7 @@ const MARK_MAGIC: &[u8; 8] = b"\xf5TNDMSYN";
 const KIND_INDEX: u8 = 1;
 const KIND_DELETE: u8 = 2;
 const KIND_MARK: u8 = 3;
-/// A flag on the kind of an operation whose document did not exist before.
+/// A flag in the kind byte of an operation: its document did not exist before.
 const FRESH: u8 = 0x80;
 
 /// Kind, magic, synced length, global checkpoint, own checksum.
@@ -40,10 +40,10 @@ pub(super) enum Entry {
     Mark(SyncMark),
 }
 
-/// What was known to be durable.
+/// A record of the durable state at the time it was written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct SyncMark {
-    /// Every byte of the file below this one.
+    /// The length up to which the file was durable.
     pub(super) synced_length: u64,
     /// The global checkpoint.
     pub(super) global_checkpoint: SeqNo,
@@ -55,7 +55,7 @@ pub(super) struct FileHeader {
     pub(super) generation: u64,
     /// The sequence number of the first operation that the file may hold.
     pub(super) first_seq_no: SeqNo,
-    /// Where the chain of the file before ended.
+    /// The last chained checksum of the previous file.
     pub(super) previous_chain: u32,
 }
 
@@ -177,7 +177,7 @@ fn decode_mark(generation: u64, mut rest: &[u8]) -> Option<SyncMark> {
     (rest.get_u32_le() == crc).then_some(mark)
 }
 
-/// The sync marks anywhere in `bytes`, whatever lies around them.
+/// Scans `bytes` for sync marks, even among corrupt data.
 pub(super) fn find_marks(generation: u64, bytes: &[u8]) -> impl Iterator<Item = SyncMark> + '_ {
     let head = MARK_MAGIC.first().copied().unwrap_or_default();
     bytes.iter().enumerate().filter(move |(_, byte)| **byte == head).filter_map(move |(at, _)| decode_mark(generation, bytes.get(at..)?))
@@ -252,7 +252,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn an_operation_is_read_as_it_was_written(operation in operation(), chain in any::<u32>()) {
+        fn an_operation_round_trips(operation in operation(), chain in any::<u32>()) {
             let mut buffer = Vec::new();
             let after = encode_operation(&mut buffer, chain, &operation);
             let payload = Bytes::from(buffer.split_off(FRAME_HEADER));
@@ -261,7 +261,7 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_make_the_reader_panic(bytes in proptest::collection::vec(any::<u8>(), 0..120)) {
+        fn arbitrary_bytes_never_panic_the_reader(bytes in proptest::collection::vec(any::<u8>(), 0..120)) {
             let _ = decode(1, bytes.clone().into());
             let _ = FileHeader::decode(&bytes);
             let _ = find_marks(1, &bytes).count();
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_is_found_among_garbage_of_its_own_generation_only() {
+    fn only_marks_of_the_same_generation_are_found_among_garbage() {
         let mark = SyncMark { synced_length: 77, global_checkpoint: SeqNo(5) };
         let mut buffer = b"garbage".to_vec();
         encode_mark(&mut buffer, 9, 3, mark);

@@ -1,4 +1,4 @@
-//! The log alone: crash points, generations, damage.
+//! Tests of the translog without a shard: crash points, generations and corruption.
 
 use super::*;
 use crate::shard::operation::LoggedKind;
@@ -70,7 +70,7 @@ fn a_crash_at_any_byte_of_the_last_batch_keeps_a_whole_prefix_and_all_that_was_s
 }
 
 #[test]
-fn room_is_reserved_at_the_first_write_grows_with_the_file_and_is_given_back() {
+fn space_is_preallocated_at_the_first_write_grows_with_the_file_and_is_released() {
     let folder = tempfile::tempdir().unwrap();
     let log = Translog::create(folder.path(), SeqNo(0), lineage(), PrimaryTerm(0)).unwrap();
     let length = |generation| fs::file_len(&checkpoint::generation_path(folder.path(), generation)).unwrap();
@@ -97,7 +97,7 @@ fn room_is_reserved_at_the_first_write_grows_with_the_file_and_is_given_back() {
 }
 
 #[test]
-fn damage_before_a_later_mark_is_no_torn_tail() {
+fn corruption_before_a_sync_mark_is_not_treated_as_a_torn_tail() {
     let folder = tempfile::tempdir().unwrap();
     let log = Translog::create(folder.path(), SeqNo(0), lineage(), PrimaryTerm(0)).unwrap();
     log.append((0..3).map(operation));
@@ -113,7 +113,7 @@ fn damage_before_a_later_mark_is_no_torn_tail() {
 }
 
 #[test]
-fn files_follow_each_other_and_old_ones_go_when_nothing_needs_them() {
+fn files_roll_and_unneeded_ones_are_trimmed() {
     let folder = tempfile::tempdir().unwrap();
     let log = Translog::create(folder.path(), SeqNo(0), lineage(), PrimaryTerm(0)).unwrap();
     for batch in 0..6 {
@@ -136,7 +136,7 @@ fn files_follow_each_other_and_old_ones_go_when_nothing_needs_them() {
 }
 
 #[test]
-fn a_file_begun_just_before_a_crash_is_begun_again() {
+fn a_file_created_just_before_a_crash_is_recreated() {
     let folder = tempfile::tempdir().unwrap();
     let log = Translog::create(folder.path(), SeqNo(0), lineage(), PrimaryTerm(0)).unwrap();
     log.append((0..3).map(operation));
@@ -155,7 +155,7 @@ fn a_file_begun_just_before_a_crash_is_begun_again() {
 }
 
 #[test]
-fn a_file_of_another_place_in_the_log_is_refused() {
+fn a_file_from_another_position_in_the_log_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let log = Translog::create(folder.path(), SeqNo(0), lineage(), PrimaryTerm(0)).unwrap();
     for batch in 0..3 {
@@ -169,7 +169,7 @@ fn a_file_of_another_place_in_the_log_is_refused() {
 }
 
 #[test]
-fn a_log_is_cut_at_any_operation_whatever_is_in_files_and_whatever_is_queued() {
+fn a_log_can_be_truncated_at_any_written_or_queued_operation() {
     for (last, synced) in (-1..20).flat_map(|last| [0, 12, 17, 20].map(|synced| (last, synced))) {
         let folder = tempfile::tempdir().unwrap();
         let log = Translog::create(folder.path(), SeqNo(0), lineage(), PrimaryTerm(0)).unwrap();
@@ -194,7 +194,7 @@ fn a_log_is_cut_at_any_operation_whatever_is_in_files_and_whatever_is_queued() {
         log.commit(true, NO_ROLL).unwrap();
         drop(log);
         assert_eq!(open(folder.path(), -1).unwrap().1.len() as i64, last + 4);
-        // A crash between the new file and the checkpoint leaves what was before the second cut.
+        // A crash after the new file is created but before the checkpoint is written leaves the state from before the second truncation.
         fs::write_durably(&checkpoint::path(folder.path()), &before).unwrap();
         let reopened = open(folder.path(), -1).map(|(_, seen)| seen);
         assert_eq!(reopened.unwrap(), (0..=last + 3).collect::<Vec<_>>());
@@ -202,7 +202,7 @@ fn a_log_is_cut_at_any_operation_whatever_is_in_files_and_whatever_is_queued() {
 }
 
 #[test]
-fn what_is_committed_is_never_cut() {
+fn committed_operations_are_never_truncated() {
     let folder = tempfile::tempdir().unwrap();
     let log = Translog::create(folder.path(), SeqNo(0), lineage(), PrimaryTerm(0)).unwrap();
     log.append((0..4).map(operation));
@@ -215,7 +215,7 @@ fn what_is_committed_is_never_cut() {
 }
 
 #[test]
-fn a_log_below_its_index_is_refused() {
+fn a_log_that_ends_before_the_index_commit_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let log = Translog::create(folder.path(), SeqNo(0), lineage(), PrimaryTerm(0)).unwrap();
     log.append([operation(0)]);
@@ -225,7 +225,7 @@ fn a_log_below_its_index_is_refused() {
 }
 
 #[test]
-fn what_is_queued_is_read_before_it_is_written() {
+fn queued_operations_are_readable_before_they_are_written() {
     let folder = tempfile::tempdir().unwrap();
     let log = Translog::create(folder.path(), SeqNo(0), lineage(), PrimaryTerm(0)).unwrap();
     log.append((0..4).map(operation));
@@ -239,7 +239,7 @@ fn what_is_queued_is_read_before_it_is_written() {
 }
 
 #[test]
-fn a_closed_log_writes_nothing_whatever_still_waits_in_it() {
+fn a_closed_log_does_not_write_its_queued_operations() {
     let folder = tempfile::tempdir().unwrap();
     let log = Translog::create(folder.path(), SeqNo(0), lineage(), PrimaryTerm(0)).unwrap();
     log.append([operation(0)]);

@@ -22,10 +22,11 @@ impl Translog {
         self.cuts.load(Ordering::Acquire)
     }
 
-    /// Discards every operation above `last`, durably. Nothing is appended meanwhile. Blocking. An error after the first check is final.
+    /// Durably discards every operation above `last`. Nothing may be appended meanwhile. Any error after the check of `last` is permanent.
+    /// Blocking.
     ///
     /// # Errors
-    /// [`Error::HistoryMismatch`] when `last` lies below the global checkpoint: what is committed is never undone.
+    /// [`Error::HistoryMismatch`] if `last` is below the global checkpoint: committed operations are never rolled back.
     pub(in crate::shard) fn truncate_above(&self, last: SeqNo) -> Result<()> {
         let mut writer = self.writer.lock();
         let kept = {
@@ -107,9 +108,9 @@ impl Translog {
 
 /// A position between two operations.
 struct Cut {
-    /// The file that holds the operation before it, and its length from now on; none when no file keeps anything.
+    /// The generation and new length of the file with the last kept operation; `None` if no file keeps any.
     kept: Option<(u64, u64)>,
-    /// The file that continues after it.
+    /// The new file that continues the translog.
     next: GenerationRange,
 }
 

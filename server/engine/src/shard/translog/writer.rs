@@ -1,4 +1,5 @@
-//! Writing the newest file of the log. One owner, on the blocking pool; nothing waits for it under a lock of the write path.
+//! Writes the newest translog file. The writer has one owner and runs on the blocking pool. No lock of the write path is held while waiting
+//! for it.
 
 use super::checkpoint::{GenerationRange, generation_path};
 use super::reader::Position;
@@ -36,21 +37,21 @@ pub(super) struct LogWriter {
     allocated: u64,
     noted: u64,
     broken: bool,
-    /// Whether the copy is closed, after which another may own the file.
+    /// Whether the copy is closed. Another instance may then own the file.
     closed: bool,
     buffer: Vec<u8>,
 }
 
 /// What one batch added to the file.
 pub(super) struct Written {
-    /// The file with its present end.
+    /// The range of the file after the batch.
     pub(super) range: GenerationRange,
-    /// The indexed positions from which it can be read.
+    /// The new indexed positions, at which a read can start.
     pub(super) places: Vec<(SeqNo, Position)>,
 }
 
 impl LogWriter {
-    /// Begins a file, durably, with nothing in it.
+    /// Durably creates an empty file.
     pub(super) fn begin(folder: &Path, range: GenerationRange) -> Result<LogWriter> {
         let header = FileHeader { generation: range.generation, first_seq_no: range.first_seq_no, previous_chain: range.previous_chain };
         let mut file = File::create(&generation_path(folder, range.generation))?;
@@ -102,12 +103,12 @@ impl LogWriter {
         }
     }
 
-    /// The file with what is known to be durable of it.
+    /// Returns the range of the file, with the length that is known to be durable.
     pub(super) fn durable_range(&self) -> GenerationRange {
         GenerationRange { length: self.synced_length, ..self.range }
     }
 
-    /// How long the file is.
+    /// Returns the length of the file.
     pub(super) fn length(&self) -> u64 {
         self.end.offset
     }
@@ -122,10 +123,10 @@ impl LogWriter {
         self.synced_length < self.end.offset
     }
 
-    /// Writes operations that follow the last one: all, or on a full disk none.
+    /// Appends operations that directly follow the last one. Writes all of them or, on a full disk, none.
     ///
     /// # Errors
-    /// [`Error::DiskFull`] leaves the file as it was before; any other error is final.
+    /// [`Error::DiskFull`] leaves the file unchanged; any other error is permanent.
     pub(super) fn write(&mut self, operations: &[Arc<LoggedOperation>]) -> Result<Written> {
         self.all_or_nothing(|writer| writer.write_frames(operations))
     }
@@ -164,7 +165,7 @@ impl LogWriter {
         }
     }
 
-    /// Nothing is done to the file from here on.
+    /// Rejects all later operations on the file.
     pub(super) fn close(&mut self) {
         self.closed = true;
     }
@@ -184,7 +185,7 @@ impl LogWriter {
         outcome
     }
 
-    /// Writes, and cuts the file back to where it was when the disk has no space for all of it.
+    /// Runs a write, and truncates the file to its previous length if the disk fills up.
     fn all_or_nothing<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         let (end, range, noted) = (self.end, self.range, self.noted);
         let outcome = work(self);
@@ -199,7 +200,7 @@ impl LogWriter {
 
     fn write_buffer(&mut self) -> Result<()> {
         self.guarded(|writer| {
-            writer.make_room(writer.end.offset + writer.buffer.len() as u64);
+            writer.preallocate(writer.end.offset + writer.buffer.len() as u64);
             Ok(writer.file.write_all_at(&writer.buffer, writer.end.offset)?)
         })?;
         self.end.offset += self.buffer.len() as u64;
@@ -208,7 +209,7 @@ impl LogWriter {
     }
 
     /// Preallocates the file up to `length` and somewhat beyond.
-    fn make_room(&mut self, length: u64) {
+    fn preallocate(&mut self, length: u64) {
         if length <= self.allocated {
             return;
         }
@@ -226,7 +227,7 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Makes everything written durable. After a failure nothing more is written or synced, ever.
+    /// Makes all written data durable. After a failure, all later writes and syncs are rejected.
     pub(super) fn sync(&mut self) -> Result<()> {
         self.guarded(|writer| {
             if planted::is(Bug::SyncSkipped, &writer.folder) {

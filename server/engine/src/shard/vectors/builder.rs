@@ -13,7 +13,7 @@ const LOCKS: usize = 4_096;
 /// Cancellation is checked once per this many nodes.
 const NODES_PER_CHECK: usize = 256;
 
-/// The graph of a consecutive part of the vectors, which a merge extends instead of inserting them again.
+/// The existing graph of a contiguous range of the vectors. A merge extends it instead of inserting those vectors again.
 pub(super) struct Base<'g> {
     pub(super) graph: Graph<'g, u32>,
     pub(super) entry: u32,
@@ -57,7 +57,7 @@ pub(super) fn build(points: Points<'_>, base: Option<&Base<'_>>, is_wanted: &(dy
     is_wanted().then_some(words)
 }
 
-/// Each level has one in `m` of the nodes below it.
+/// Draws the top level of a node. Each level has `1/m` of the nodes of the level below.
 fn random_level(node: u32, m: usize) -> usize {
     let random = BuildHasherDefault::<DefaultHasher>::default().hash_one(node);
     (u64::MAX / random.max(1)).ilog(m as u64) as usize
@@ -102,7 +102,7 @@ impl Builder<'_> {
             selected[level] = self.diverse(query, &nearest, graph.points.info.m);
             store(graph.list(node, level), selected[level].iter().copied());
         }
-        // Other threads reach the node only from here on, when it has its links on all levels.
+        // Link to the node only now that it has its own links on all levels, because this makes it reachable by other threads.
         for (level, targets) in selected.into_iter().enumerate() {
             targets.into_iter().for_each(|target| self.link(target, node, level));
         }

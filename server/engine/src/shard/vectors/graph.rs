@@ -1,7 +1,7 @@
 //! Search in an HNSW graph (Malkov and Yashunin, 2016).
 //!
-//! A graph is an array of words: `2m` links per node for level 0, `m` links per node and higher level, for each node the number of its
-//! first higher list (and one more for the end), and the entry point. A list of links ends at [`NO_LINK`].
+//! A graph is an array of 32-bit words in four parts: `2m` links per node for level 0; `m` links per node for each higher level; for each
+//! node, the index of its first higher-level list (plus one index for the end); and the entry point. A list of links ends at [`NO_LINK`].
 
 use super::file::FieldInfo;
 use super::space::distance;
@@ -119,7 +119,7 @@ pub(super) struct Beam<'b> {
     pub(super) ef: usize,
     /// Whether a node may be returned. The search passes through the others.
     pub(super) accepts: &'b dyn Fn(u32) -> bool,
-    /// The search gives up after so many nodes.
+    /// The maximum number of nodes to visit before the search gives up.
     pub(super) visits_max: usize,
 }
 

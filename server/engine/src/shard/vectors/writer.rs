@@ -85,11 +85,11 @@ impl VectorsWriter {
     }
 }
 
-/// The part that vectors take in tantivy's merges.
+/// The hook that merges the vector files when tantivy merges segments.
 pub(in crate::shard) struct VectorsPlugin {
     /// A graph is abandoned once this handle can no longer write.
     directory: NrtDirectory,
-    /// The number of vectors from which the index settings ask for a graph.
+    /// The minimum number of vectors for a graph, from the index settings.
     graph_threshold: Arc<AtomicUsize>,
 }
 

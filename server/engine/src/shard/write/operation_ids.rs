@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_leads_to_its_operation_alone_or_in_a_run() {
+    fn an_operation_is_found_by_id_alone_or_in_a_run() {
         let pairs = [(7, 0), (100, 1), (101, 2), (102, 4), (0, 5), (103, 6), (104, 7), (50, 8)];
         let ids = filled(pairs, clock::now());
         assert_eq!(ids.runs.len(), 5);
@@ -200,13 +200,13 @@ mod tests {
     }
 
     #[test]
-    fn a_run_of_many_takes_a_byte_for_each() {
+    fn a_long_run_takes_one_byte_per_operation() {
         let ids = filled((0..10_000).map(|n| (n + 1, n as i64)), clock::now());
         assert_eq!((ids.runs.len(), ids.bytes), (1, RUN_BYTES + 10_000));
     }
 
     #[test]
-    fn an_id_is_forgotten_after_the_window_when_it_is_committed_and_that_is_remembered() {
+    fn a_committed_id_is_evicted_after_the_window_and_the_eviction_is_recorded() {
         let start = clock::now();
         let mut ids = filled([(10, 0), (20, 1), (21, 2), (30, 3)], start);
         ids.expire(SeqNo(9), start + RETRY_WINDOW - Duration::from_secs(1));
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_window_forgets_the_oldest_but_nothing_that_is_in_flight() {
+    fn a_full_window_evicts_the_oldest_but_nothing_in_flight() {
         let now = clock::now();
         let mut ids = filled((0..60_000).map(|n| (n * 2 + 1, n as i64)), now);
         ids.expire(SeqNo(30_000), now);
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_undone_can_come_again() {
+    fn a_truncated_operation_can_be_sequenced_again() {
         let now = clock::now();
         for last in -1..6 {
             let mut ids = filled([(10, 0), (20, 1), (21, 2), (22, 3), (5, 4), (10, 5)], now);

@@ -49,7 +49,7 @@ pub(in crate::shard) struct Sequencer {
     pub(in crate::shard) ceiling: Option<SeqNo>,
     /// The first *held* operation. It and all later ones are only in the translog: not in `versions`, `operation_ids` or `backlog`.
     pub(in crate::shard) held_from: Option<SeqNo>,
-    /// Whether the translog was truncated for a promotion, after which it takes nothing more from the leader.
+    /// Whether the translog was truncated for a promotion, after which it accepts no more operations from the leader.
     pub(in crate::shard) cut_back: bool,
 }
 
@@ -70,7 +70,7 @@ impl Sequencer {
         }
     }
 
-    /// Enters consecutive operations that were sequenced elsewhere in the version map, the retry window and the backlog.
+    /// Adds consecutive operations to the version map, the retry window and the backlog. They were sequenced by another copy.
     pub(in crate::shard) fn enter(&mut self, operations: &[Arc<LoggedOperation>]) {
         let Some(last) = operations.last() else { return };
         let now = clock::now();
@@ -82,8 +82,8 @@ impl Sequencer {
         self.backlog.add(last.seq_no, operations.iter().map(|operation| operation.bytes()).sum());
     }
 
-    /// Enters those of `operations` that are held. They are consecutive, and begin at or before the first held one. Returns whether there
-    /// were any.
+    /// Like `enter`, but only for the held operations among `operations`, which must be consecutive and start at or before the first held
+    /// one. Returns whether any were held.
     pub(in crate::shard) fn enter_held(&mut self, operations: &[Arc<LoggedOperation>]) -> bool {
         let Some(from) = self.held_from else { return false };
         let held = &operations[operations.partition_point(|operation| operation.seq_no < from)..];
@@ -529,7 +529,7 @@ mod tests {
     use bytes::Bytes;
 
     #[tokio::test]
-    async fn an_operation_whose_twin_came_in_between_is_not_sequenced_again() {
+    async fn a_concurrent_duplicate_is_not_sequenced_twice() {
         let place = TestStore::new();
         let shard = place.primary().await;
         let twin = WriteOperation { operation_id: 7, ..write_to("1", "a") };

@@ -11,7 +11,7 @@ const STATES_MAX: usize = 80;
 /// Once per this many states, a second crash happens while the shard is being opened.
 const SECOND_CRASH_EVERY: usize = 5;
 
-/// The rounds of the random variants.
+/// The seeds of the random variants.
 const SEEDS: [u64; 2] = [11, 47];
 
 /// The counts of one script's crash states.
@@ -23,7 +23,7 @@ pub(in crate::shard) struct Tally {
     pub(in crate::shard) second: usize,
 }
 
-/// The bound on a number of cases, or what `TANDEM_RIG_CASES` says for a long run.
+/// Returns the case limit: `TANDEM_RIG_CASES` if it is set for a long run, or else `otherwise`.
 pub(super) fn cases_max(otherwise: usize) -> usize {
     std::env::var("TANDEM_RIG_CASES").ok().and_then(|text| text.parse().ok()).unwrap_or(otherwise)
 }

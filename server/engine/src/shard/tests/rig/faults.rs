@@ -1,5 +1,5 @@
-//! Injects one failing call, or failures from one call on. Nothing acknowledged may be lost, a failed sync is final and is reported, and
-//! the shard recovers from a full disk.
+//! Injects I/O faults: either one call fails, or all calls from one call on. Checks that no acknowledged write is lost, that a failed sync
+//! is reported and never retried, and that the shard recovers from a full disk.
 
 use super::crash_states::{cases_max, is_chosen};
 use super::scripts::{SCRIPTS, Script, script};
@@ -9,7 +9,7 @@ use tandem_common::env::disk::{Failure, Fault, Kind, Variant};
 /// The maximum number of failing calls per script and kind of fault.
 const FAULTS_MAX: usize = 4;
 
-/// How long a write is waited for while the disk may be full.
+/// The timeout of a write while the disk may be full.
 const PATIENCE: Duration = Duration::from_millis(100);
 
 /// Checks the disk after the fault, following a process crash or a power cut.
@@ -45,9 +45,9 @@ async fn fail_once(script: &Script, fault: Fault) -> Result<(), String> {
         Err(error) => Err(error.clone()),
     };
     match fault.failure {
-        Failure::Device => told(&rig, &outcome).await?,
+        Failure::Device => check_failed_sync_is_reported(&rig, &outcome).await?,
         Failure::NoSpace => {
-            reads_go_on(&rig).await?;
+            check_reads_continue(&rig).await?;
             rig.disk.set_fault(None);
             if began.is_err() {
                 rig.create().await.map_err(|error| format!("it cannot be created once there is space: {error}"))?;
@@ -62,7 +62,7 @@ async fn fail_once(script: &Script, fault: Fault) -> Result<(), String> {
         return Ok(());
     }
     if fault.failure == Failure::Device {
-        opened_again(&mut rig).await?;
+        check_reopen(&mut rig).await?;
     }
     rig.shard = None;
     let mut replay = rig.disk.replay();
@@ -77,15 +77,15 @@ async fn fail_once(script: &Script, fault: Fault) -> Result<(), String> {
     Ok(())
 }
 
-/// A failed sync is reported by the call that needed it, and by the shard from then on.
-async fn told(rig: &Rig, outcome: &Result<()>) -> Result<(), String> {
+/// Checks that a failed sync is reported by the call that needed it, and by the shard from then on.
+async fn check_failed_sync_is_reported(rig: &Rig, outcome: &Result<()>) -> Result<(), String> {
     let synced = rig.disk.refused().iter().any(|kind| matches!(kind, Kind::Sync | Kind::SyncFolder));
     let Some(shard) = rig.shard.as_ref().filter(|_| synced) else { return Ok(()) };
     let deadline = clock::now() + Duration::from_secs(10);
     while shard.failure().is_none() && outcome.is_ok() && clock::now() < deadline {
         tokio::task::yield_now().await;
     }
-    // A copy that was closing has reported it to its caller, and accepts nothing more.
+    // A copy that was closing has reported the failure to its caller, and accepts no more requests.
     if shard.inner.sequencer.lock().role == Role::Closed && outcome.is_err() {
         return Ok(());
     }
@@ -95,7 +95,7 @@ async fn told(rig: &Rig, outcome: &Result<()>) -> Result<(), String> {
 
 /// The same process reopens the copy on a working disk. Whatever it then shows must be durable, even if a failed sync left it only in the
 /// page cache.
-async fn opened_again(rig: &mut Rig) -> Result<(), String> {
+async fn check_reopen(rig: &mut Rig) -> Result<(), String> {
     rig.restart().await.map_err(|error| format!("it does not open again: {error}"))?;
     rig.primary().await.map_err(|error| format!("it does not become the primary again: {error}"))?;
     let last = rig.shard().map_err(|error| error.to_string())?.stats().global_checkpoint;
@@ -103,8 +103,8 @@ async fn opened_again(rig: &mut Rig) -> Result<(), String> {
     Ok(())
 }
 
-/// What was acknowledged can be read while the disk is full.
-async fn reads_go_on(rig: &Rig) -> Result<(), String> {
+/// Checks that acknowledged writes can be read while the disk is full.
+async fn check_reads_continue(rig: &Rig) -> Result<(), String> {
     let Some(shard) = &rig.shard else { return Ok(()) };
     if let Some(error) = shard.failure() {
         return Err(format!("a full disk failed the shard: {error}"));
@@ -124,7 +124,7 @@ async fn reads_go_on(rig: &Rig) -> Result<(), String> {
     Ok(())
 }
 
-/// Once there is space everything works again, without a restart.
+/// Checks that the shard recovers without a restart once there is space.
 async fn heals(rig: &mut Rig) -> Result<(), String> {
     if rig.shard.is_none() {
         rig.restart().await.map_err(|error| format!("it does not open once there is space: {error}"))?;
@@ -200,7 +200,7 @@ async fn a_disk_that_stays_full_refuses_writes_serves_reads_and_heals() {
 }
 
 #[tokio::test]
-async fn a_full_disk_answers_with_the_block_and_takes_the_write_once_there_is_space() {
+async fn a_full_disk_returns_a_block_error_and_accepts_the_write_once_there_is_space() {
     let mut rig = Rig::new(&[]);
     let bulk = script("bulk");
     bulk.run(&mut rig).await.unwrap();
@@ -225,7 +225,7 @@ async fn a_full_disk_answers_with_the_block_and_takes_the_write_once_there_is_sp
     assert_eq!(shard.text("first").await, Some(source("x")), "nothing was refused to it");
     let deadline = soon();
     let second = loop {
-        // The index may need a moment more than the log.
+        // The index may recover slightly later than the translog.
         match shard.write(parsed("second"), soon()).await {
             Err(Error::ClusterBlock { .. }) if clock::now() < deadline => tokio::task::yield_now().await,
             other => break other.unwrap().pop().unwrap().unwrap(),

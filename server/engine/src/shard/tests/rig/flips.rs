@@ -5,7 +5,7 @@ use super::share::Share;
 use super::*;
 use tandem_common::env::disk::Variant;
 
-/// The share of flips that may go undetected: only those in bytes that are never read, such as the library version in a footer.
+/// The percentage of flips that may go undetected: only those in bytes that are never read, such as the library version in a footer.
 const HARMLESS_SHARE_MAX: usize = 5;
 
 /// The outcomes of the flips in one store.
@@ -77,7 +77,7 @@ pub(in crate::shard) async fn flip_every_byte(script: &Script, share: Share) -> 
 #[tokio::test]
 async fn a_flipped_bit_in_any_byte_of_any_file_is_found_or_harmless() {
     let share = Share::draw("flips", 5);
-    // The first has retention leases and deletions, and the second has operations in its translog.
+    // The script `leases` leaves retention leases and deletions, and `flushes` leaves operations in the translog.
     for name in ["leases", "flushes"] {
         let flips = flip_every_byte(script(name), share).await.unwrap_or_else(|difference| panic!("{name}: {difference}"));
         eprintln!("{name}: {flips:?}");

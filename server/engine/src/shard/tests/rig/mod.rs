@@ -344,7 +344,7 @@ impl Journal {
     }
 
     /// Returns the last operation that must survive a crash at `position`.
-    fn promised(&self, position: usize) -> Option<i64> {
+    fn last_guaranteed(&self, position: usize) -> Option<i64> {
         let synced = self.synced.iter().filter(|(at, _)| *at <= position).map(|(_, last)| *last).max();
         let acknowledged = self.acknowledged.iter().filter(|(_, operation)| operation.position <= position && !self.asynchronous);
         synced.max(acknowledged.map(|(seq_no, _)| *seq_no).max())
@@ -369,7 +369,7 @@ impl Journal {
     /// Checks a shard that was opened after a crash at `position`.
     async fn check(&self, shard: &IndexShard, position: usize) -> Result<(), String> {
         let failed = |error: Error| format!("it answers with an error: {error}");
-        let last = self.promised(position);
+        let last = self.last_guaranteed(position);
         let history = shard.history();
         let end = history.max_seq_no.0;
         must!(last.is_none_or(|last| end >= last), "the log ends at [{end}], operation [{last:?}] was acknowledged");

@@ -1,4 +1,4 @@
-//! The cases of a long test that this check runs. `scripts/share.sh` draws them.
+//! Selects the subset of a long test's cases to run. `scripts/share.sh` chooses it from the commit hash.
 
 use std::process::Command;
 
