@@ -12,10 +12,10 @@ use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, NodeId, Result};
 use tandem_proto::shard as wire;
 
-/// The timeout for questions that only read statistics.
+/// The timeout for requests that only read statistics.
 pub(crate) const FIGURES_LIMIT: Duration = Duration::from_secs(5);
 
-/// A catalogue of node-level requests. They travel as JSON, so the names of variants and fields must not change between releases.
+/// A family of node-level requests. They are sent as JSON, so the names of variants and fields must not change between releases.
 pub trait Question: Serialize + DeserializeOwned + Send + 'static {
     /// The services that a node needs to handle the request.
     type Services: Borrow<Services> + Sync;
@@ -25,7 +25,7 @@ pub trait Question: Serialize + DeserializeOwned + Send + 'static {
     /// Handles the request on the local node.
     fn answer<'a>(self, services: &'a Self::Services, context: &'a Context) -> BoxFuture<'a, Result<Self::Answer>>;
 
-    /// Calls the RPC that carries this catalogue.
+    /// Calls the RPC that carries this family of requests.
     fn send(calls: &ShardCalls, request: wire::AskRequest, limit: Duration) -> BoxFuture<'_, Result<wire::AskResponse>>;
 }
 

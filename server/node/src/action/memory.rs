@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_request_took_comes_back_when_it_ends() {
+    fn the_memory_of_a_request_is_released_when_it_ends() {
         let memory = account("1mb", "100kb");
         let mut permit = memory.enter(WRITE, None);
         permit.grow(1000).unwrap();
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_request_takes_nothing_and_says_what_the_limit_is() {
+    fn a_rejected_request_reserves_nothing_and_reports_the_limit() {
         let memory = account("3mb", "1mb");
         let mut first = memory.enter(WRITE, None);
         first.grow(1 << 20).unwrap();
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cluster_moves_the_limit_and_its_own_actions_have_a_reserve() {
+    fn the_limit_follows_the_cluster_setting_and_cluster_actions_have_a_reserve() {
         let memory = account("1kb", "1kb");
         assert!(memory.enter(READ, None).grow(1000).is_err());
         assert!(memory.enter(READ, Some("1mb")).grow(1000).is_ok());

@@ -42,8 +42,8 @@ use tandem_common::{Settings, Tasks};
 
 /// The node services that actions use. Dereferences to [`ServiceParts`], and is cheap to clone.
 ///
-/// The parts are behind a trait object for the compiler's sake. It proves anew for every boxed future that all it holds is `Send`, by
-/// walking each type down to its last field, and the parts consist of thousands of types.
+/// The parts are behind a trait object to reduce compile time. For every boxed future, the compiler proves again that everything it holds
+/// is `Send` by visiting every field of every type, and the parts consist of thousands of types.
 #[derive(Clone)]
 pub struct Services(Arc<dyn Borrow<ServiceParts> + Send + Sync>);
 
@@ -61,13 +61,13 @@ impl Deref for Services {
     }
 }
 
-/// What [`Services`] consists of.
+/// The components of [`Services`].
 pub struct ServiceParts {
     /// Reads and changes the cluster state.
     pub cluster: ClusterService,
     /// The shard copies of this node.
     pub indices: Arc<IndicesService>,
-    /// What follower clusters have confirmed to the primaries of this node.
+    /// The checkpoints that follower clusters have confirmed to the primaries of this node.
     pub confirmations: Arc<crate::indices::history::confirmations::Confirmations>,
     /// Connections to other clusters.
     pub remotes: RemoteClusters,

@@ -52,7 +52,8 @@ pub enum NodeQuestion {
     Stores(Vec<IndexUuid>),
     /// Waits until the node has applied this version of the cluster state.
     Applied(u64),
-    /// Waits until followers have confirmed an operation, or else the whole translog, to a primary of at least this term.
+    /// Waits until followers have confirmed the given operation, or the whole translog if none is given. The primary must have at least
+    /// this term.
     Replicated(IndexUuid, u32, PrimaryTerm, Option<SeqNo>),
     /// A request of the module `streams`.
     Stream(Box<super::streams::StreamQuestion>),

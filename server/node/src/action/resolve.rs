@@ -1,4 +1,4 @@
-//! From names to indices and from ids to shards.
+//! Resolves index expressions to indices, and checks blocks.
 
 use super::IndexNames;
 use std::sync::Arc;
@@ -13,11 +13,11 @@ pub(super) use tandem_cluster::document_routing::shard_of;
 /// Whether an expression may name aliases, data streams and closed indices.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// Reading or maintaining: aliases count, closed indices are an error.
+    /// Reads and maintenance: aliases match, and closed indices are an error.
     Open,
-    /// Looking at metadata: aliases and closed indices count.
+    /// Metadata requests: aliases and closed indices match.
     Metadata,
-    /// Closing or blocking: as `Metadata`, but data streams do not count.
+    /// Closing or blocking: like `Metadata`, but data streams do not match.
     WithoutStreams,
     /// Deleting: names of indices only.
     Delete,
@@ -40,7 +40,7 @@ pub(crate) fn indices(state: &ClusterState, names: &IndexNames, purpose: Purpose
     }
 }
 
-/// An error when the cluster takes no changes.
+/// Fails if the cluster is read-only.
 pub(crate) fn refuse_read_only(state: &ClusterState) -> Result<()> {
     let blocks = state.global_blocks();
     if blocks.is_empty() { Ok(()) } else { Err(Error::ClusterBlock { index: None, blocks, status: 403 }) }

@@ -23,16 +23,16 @@ use tandem_common::{Context, Error, Result, Subject};
 
 /// The kinds of object.
 const KINDS: [&str; 2] = ["request", "search"];
-/// The most objects of one owner and kind.
+/// The maximum number of objects of one owner and kind.
 const OBJECTS_MAX: usize = 200;
 /// The largest object, in bytes of JSON.
 pub const OBJECT_BYTES_MAX: usize = 128 << 10;
-/// The most bytes of JSON that one owner may keep of one kind.
+/// The maximum total size of the objects of one owner and kind, in bytes of JSON.
 const COLLECTION_BYTES_MAX: usize = 1 << 20;
 /// The deepest nesting of an object. It is far below the parser's limit, so that whatever is stored can be read again.
 const DEPTH_MAX: usize = 32;
 const NAME_CHARS_MAX: usize = 200;
-/// The longest pause before a change that lost against a concurrent one is tried again.
+/// The maximum backoff before a change is retried after a version conflict.
 const RETRY_PAUSE_MILLIS_MAX: u64 = 50;
 
 /// What a put does if the name is taken.
@@ -174,7 +174,7 @@ impl<'a> Collection<'a> {
     }
 }
 
-/// Names the owner. The prefixes keep a user from passing for a token or a certificate of the same name.
+/// Returns the owner key. The prefixes keep a user from impersonating a token or a certificate of the same name.
 fn owner(subject: &Subject) -> Result<String> {
     match subject {
         Subject::Everyone => Ok("everyone".to_owned()),
@@ -259,7 +259,7 @@ mod tests {
     use tandem_common::security::User;
 
     #[test]
-    fn a_user_cannot_pass_for_a_token_or_a_certificate() {
+    fn a_user_cannot_impersonate_a_token_or_a_certificate() {
         let of = |name: &str, kind| owner(&Subject::User(Arc::new(User { name: name.into(), kind, ..User::default() }))).unwrap();
         assert_ne!(of("token:a", UserKind::Mapped), of("token:a", UserKind::Token("a".into())));
         assert_ne!(of("CN=a", UserKind::Mapped), of("CN=a", UserKind::Admin));

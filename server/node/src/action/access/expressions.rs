@@ -1,6 +1,7 @@
-//! Judges index expressions: a change is allowed as a whole or not at all, and the wildcards of a read are cut to what is allowed. Pure.
+//! Authorizes index expressions. A change is allowed for all its indices or not at all. The wildcards of a read are narrowed to the
+//! permitted indices. Pure.
 //!
-//! A cut expression spells its indices out, so that one created between the check and the read cannot slip in.
+//! A narrowed expression lists its indices explicitly, so that an index created between the check and the read is not included.
 
 use crate::action::resolve::{self, Purpose};
 use crate::action::{IndexNames, IndicesOptions};
@@ -41,7 +42,7 @@ fn parts(names: &IndexNames) -> Vec<(Kind, &str)> {
     parts
 }
 
-/// The indices that the parts come to, by name. Missing ones are left out.
+/// Returns the indices that the parts resolve to, by name. Missing ones are left out.
 fn matched<'a>(
     state: &ClusterState,
     parts: impl IntoIterator<Item = &'a str>,
@@ -68,14 +69,15 @@ fn is_covered(state: &ClusterState, grants: &Grants, action: &str, parts: &[(Kin
         || (wildcards.all(|(_, part)| grants.covers(action, part) && !may_match_private(part)) && !grants.has_closed_indices(state))
 }
 
-/// Whether a part that names another cluster is allowed. Its wildcards cannot be cut here, and rules cannot be applied there.
+/// Whether a part that names a remote cluster is allowed. Its wildcards cannot be narrowed here, and the remote cluster cannot apply this
+/// user's document or field rules.
 pub(super) fn allows_remote(grants: &Grants, action: &str, part: &str) -> bool {
     let part = part.strip_prefix('-').unwrap_or(part).replacen(":-", ":", 1).replacen(":_all", ":*", 1);
     grants.covers(action, &part) && !grants.may_restrict(&part)
 }
 
-/// Whether all that an expression matches is allowed. A wildcard beyond the user's patterns is refused also if it matches nothing, or the
-/// answer would tell which names exist.
+/// Whether every index that an expression matches is allowed. A wildcard that the user's patterns do not cover is refused even if it
+/// matches nothing; otherwise the response would reveal which names exist.
 pub(super) fn allows_all(state: &ClusterState, grants: &Grants, action: &str, names: &IndexNames) -> bool {
     let parts = parts(names);
     let is_allowed = |&(kind, part): &(Kind, &str)| match kind {
@@ -98,7 +100,7 @@ pub(super) fn allows_all(state: &ClusterState, grants: &Grants, action: &str, na
         && (is_covered(state, grants, action, &parts, names.options) || parts.iter().enumerate().all(matches_allowed))
 }
 
-/// Whether a read may go on to be cut: the names that it spells out are allowed, or are to be ignored.
+/// Whether a read passes the check before narrowing: each explicit name must be allowed, unless `ignore_unavailable` is set.
 pub(super) fn allows_read(state: &ClusterState, grants: &Grants, action: &str, names: &IndexNames) -> bool {
     parts(names).into_iter().all(|(kind, part)| match kind {
         Kind::Name if !names.options.ignore_unavailable => grants.allows(state, action, part),
@@ -108,7 +110,7 @@ pub(super) fn allows_read(state: &ClusterState, grants: &Grants, action: &str, n
     })
 }
 
-/// Returns the expression with only what is allowed. `None` if nothing is left, and the request does not allow that.
+/// Narrows the expression to the permitted indices. Returns `None` if none is left and the request does not allow that.
 pub(super) fn cut(state: &ClusterState, grants: &Grants, actions: &[&str], names: &IndexNames) -> Option<IndexNames> {
     let mut parts = parts(names);
     let is_allowed = |name: &str| actions.iter().all(|action| grants.allows(state, action, name));
@@ -124,7 +126,7 @@ pub(super) fn cut(state: &ClusterState, grants: &Grants, actions: &[&str], names
     } else {
         // An index that a wildcard matched may be deleted before it is read.
         options.ignore_unavailable |= parts.iter().all(|(kind, _)| *kind == Kind::Wildcard || *kind == Kind::Exclusion);
-        spelled_out(state, &parts, names.options, &is_allowed)
+        explicit_names(state, &parts, names.options, &is_allowed)
     };
     if kept.is_empty() {
         if !options.allow_no_indices {
@@ -135,11 +137,11 @@ pub(super) fn cut(state: &ClusterState, grants: &Grants, actions: &[&str], names
     Some(IndexNames { names: kept, options })
 }
 
-/// Replaces wildcards and exclusions by the allowed names. Aliases stay aliases where they can, since they may have filters.
-fn spelled_out(state: &ClusterState, parts: &[(Kind, &str)], options: IndicesOptions, is_allowed: &dyn Fn(&str) -> bool) -> Vec<String> {
+/// Replaces wildcards and exclusions with the permitted names. Keeps aliases where possible, since they may have filters.
+fn explicit_names(state: &ClusterState, parts: &[(Kind, &str)], options: IndicesOptions, is_allowed: &dyn Fn(&str) -> bool) -> Vec<String> {
     let mut meant = matched(state, local(parts), options);
     meant.retain(|name, _| is_allowed(name));
-    // An alias or data stream may stand for its indices only if none of them was cut or excluded.
+    // An alias or data stream may stand for its indices only if none of them is forbidden or excluded.
     let mut whole: BTreeMap<String, bool> = BTreeMap::new();
     let mut is_whole = |name: &str| {
         *whole.entry(name.to_owned()).or_insert_with(|| matched(state, [name], options).keys().all(|index| meant.contains_key(index)))
@@ -188,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_is_cut_to_what_is_allowed() {
+    fn a_read_is_narrowed_to_the_permitted_indices() {
         let (state, grants) = reader_of(&["a*", "west:a*"]);
         for (text, expected) in [
             ("", Some("a1,a2,mine")),

@@ -1,5 +1,5 @@
-//! Permission checks. They pass at once without security, for the node itself and for an admin certificate. A remote cluster has the roles
-//! that its connection is mapped to. Every refusal is audited.
+//! Permission checks. They always pass if security is off, or if the caller is the node itself or has an admin certificate. A remote
+//! cluster has the roles that its connection is mapped to. Every refusal is audited.
 
 mod expressions;
 
@@ -15,20 +15,20 @@ use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::security::{Restrictions, User, UserKind};
 use tandem_common::{Context, Error, Result, Subject};
 
-/// The name of the user that a role of `use_roles` acts as.
+/// The user name under which a role from `use_roles` acts.
 pub const REPLICATION_USER: &str = "ccr_user";
 
-/// The caller's permissions, with the cluster state that they were read from. For several checks in a row.
+/// The caller's permissions, with the cluster state that they were read from. Reuse it for several checks in a row.
 pub struct Caller<'a> {
     /// The cluster state.
     pub state: Arc<ClusterState>,
-    /// What the caller may do.
+    /// The caller's permissions.
     pub grants: Arc<Grants>,
     context: &'a Context,
 }
 
 impl<'a> Caller<'a> {
-    /// Looks up the caller of a request. `None` if nothing is checked for it.
+    /// Looks up the caller of a request. Returns `None` if the caller is exempt from checks.
     pub fn of(services: &Services, context: &'a Context) -> Option<Self> {
         match &context.subject {
             Subject::Everyone | Subject::Node => None,
@@ -98,7 +98,7 @@ impl<'a> Caller<'a> {
         self.require(&lacking(actions, &|action| self.grants.allows_cluster(action)), &[])
     }
 
-    /// Requires that the caller has a role, or may do everything anyway.
+    /// Requires that the caller has a role, or has unlimited permissions.
     ///
     /// # Errors
     /// `security_exception`.
@@ -110,12 +110,12 @@ impl<'a> Caller<'a> {
         Err(self.grants.unmapped(role))
     }
 
-    /// Returns the actions that the caller lacks to change all that an expression matches.
+    /// Returns the actions that the caller lacks to change every index that an expression matches.
     pub fn missing_for_all<'n>(&self, actions: &[&'n str], names: &IndexNames) -> Vec<&'n str> {
         lacking(actions, &|action| expressions::allows_all(&self.state, &self.grants, action, names))
     }
 
-    /// Returns the actions that the caller lacks to read what is left of an expression once it is cut.
+    /// Returns the actions that the caller lacks to read an expression once it is narrowed to the permitted indices.
     pub fn missing_for_read<'n>(&self, actions: &[&'n str], names: &IndexNames) -> Vec<&'n str> {
         lacking(actions, &|action| expressions::allows_read(&self.state, &self.grants, action, names))
     }
@@ -134,7 +134,7 @@ pub fn require_cluster(services: &Services, context: &Context, actions: &[&str])
     Caller::of(services, context).map_or(Ok(()), |caller| caller.require_cluster(actions))
 }
 
-/// Requires index permissions on one index, alias or data stream, which need not exist. `name` is no pattern.
+/// Requires index permissions on one index, alias or data stream, which need not exist. `name` is not a pattern.
 ///
 /// # Errors
 /// `security_exception`.
@@ -160,11 +160,11 @@ pub fn require_remote(services: &Services, context: &Context, actions: &[&str], 
     caller.require(&lacking(actions, &|action| expressions::allows_remote(&caller.grants, action, part)), &[part.to_owned()])
 }
 
-/// Returns the expression with its wildcards cut to what the user may read. Names of remote indices are checked as by [`require_remote`],
-/// and left as they are.
+/// Narrows the wildcards of an expression to the indices that the user may read. Names of remote indices are checked as by
+/// [`require_remote`], and left unchanged.
 ///
 /// # Errors
-/// `security_exception` for a name that is spelled out and not allowed, or if nothing is left and `allow_no_indices` is off.
+/// `security_exception` for an explicit name that is not allowed, or if nothing is left and `allow_no_indices` is off.
 pub fn cut(services: &Services, context: &Context, actions: &[&str], names: &IndexNames) -> Result<IndexNames> {
     let Some(caller) = Caller::of(services, context) else { return Ok(names.clone()) };
     caller.require(&caller.missing_for_read(actions, names), &names.names)?;
@@ -176,7 +176,7 @@ pub fn allows_index(services: &Services, context: &Context, actions: &[&str], na
     Caller::of(services, context).is_none_or(|caller| actions.iter().all(|action| caller.grants.allows(&caller.state, action, name)))
 }
 
-/// Whether the user has any permission on an index, alias or data stream. For lists that a cluster permission shows.
+/// Whether the user has any permission on an index, alias or data stream. For filtering the lists that cluster-level actions return.
 pub fn sees(services: &Services, context: &Context, name: &str) -> bool {
     allows_index(services, context, &[ANY_ACTION], name)
 }
@@ -204,7 +204,7 @@ pub fn refusal(services: &Services, context: &Context, actions: &[&str], written
     }
 }
 
-/// Returns what the user's roles hide of an index; `None` if nothing.
+/// Returns the document and field restrictions of the user's roles on an index, or `None` if there are none.
 ///
 /// # Errors
 /// A rule names an attribute that the user lacks.

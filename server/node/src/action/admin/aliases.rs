@@ -18,7 +18,7 @@ pub(super) const ACTION: &str = "indices:admin/aliases";
 /// One action of a request.
 #[derive(Clone, Debug)]
 pub enum AliasAction {
-    /// Every index of the expression gets every alias.
+    /// Adds every alias to every matching index.
     Add {
         /// The indices.
         indices: Vec<String>,
@@ -27,23 +27,23 @@ pub enum AliasAction {
         /// `{"filter": …, "routing": …, …}`.
         body: Value,
     },
-    /// Every index of the expression loses the aliases that match.
+    /// Removes the matching aliases from every matching index.
     Remove {
         /// The indices.
         indices: Vec<String>,
         /// The aliases, wildcards included.
         aliases: Vec<String>,
-        /// Whether it is an error when none of them is there. `None`: only when that leaves nothing to do at all.
+        /// Whether it is an error if none of the aliases exists. With `None`, it is an error only if the whole request then has no effect.
         must_exist: Option<bool>,
     },
-    /// The indices go.
+    /// Deletes the indices.
     RemoveIndex {
         /// The indices.
         indices: Vec<String>,
     },
 }
 
-/// The property of an alias that a key of a body means, in any of its spellings.
+/// Returns the alias property that a body key names, in any of its spellings.
 pub fn property(key: &str) -> Option<&str> {
     match key {
         "filter" | "routing" | "index_routing" | "search_routing" | "is_write_index" | "is_hidden" => Some(key),
@@ -53,10 +53,10 @@ pub fn property(key: &str) -> Option<&str> {
     }
 }
 
-/// What an alias is, from its body.
+/// Parses the definition of an alias.
 ///
 /// # Errors
-/// A filter that is no query, a routing of several values for writes.
+/// The filter is not a query, or the index routing has several values.
 pub(crate) fn read(alias: &str, body: &Value) -> Result<AliasMetadata> {
     let given = body.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null() && **value != json!({}));
     let metadata = AliasMetadata::from_json(&given.filter_map(|(key, value)| Some((property(key)?, value.clone()))).collect());
@@ -72,10 +72,10 @@ pub(crate) fn read(alias: &str, body: &Value) -> Result<AliasMetadata> {
     Ok(metadata)
 }
 
-/// Does all of it or nothing.
+/// Applies all actions atomically.
 ///
 /// # Errors
-/// No such index; a bad name; aliases to remove that are not there; a block.
+/// No such index; an invalid name; missing aliases to remove; a block.
 #[tandem_common::boxed]
 pub async fn update(services: &Services, context: &Context, actions: &[AliasAction]) -> Result<Acknowledged> {
     if actions.is_empty() {
@@ -137,7 +137,7 @@ fn plan(state: &ClusterState, action: &AliasAction, changes: &mut Vec<AliasChang
     match action {
         AliasAction::Add { indices, aliases, body } => {
             for alias in aliases {
-                // Whether an index has the name is only known after the other actions, which may remove it.
+                // A clash with an index name can be checked only after the other actions, which may remove that index.
                 index_names::validate_alias(alias)?;
                 let metadata = read(alias, body)?;
                 for index in concrete(state, indices)? {
@@ -164,7 +164,7 @@ fn plan(state: &ClusterState, action: &AliasAction, changes: &mut Vec<AliasChang
     Ok(())
 }
 
-/// The indices of an expression in which aliases do not count.
+/// Resolves an expression to indices, without matching aliases.
 fn concrete(state: &ClusterState, indices: &[String]) -> Result<Vec<Arc<IndexMetadata>>> {
     let found = resolve::indices(state, &expression(indices), Purpose::Delete)?;
     for index in &found {
@@ -183,14 +183,14 @@ fn concrete(state: &ClusterState, indices: &[String]) -> Result<Vec<Arc<IndexMet
 /// The aliases that a request found.
 #[derive(Clone, Debug, Default)]
 pub struct GetAliasesResponse {
-    /// By index, in the order of names, the aliases that were asked for.
+    /// The requested aliases of each index, sorted by name.
     pub indices: BTreeMap<String, BTreeMap<String, AliasMetadata>>,
-    /// The names without wildcards that no index has, in order.
+    /// The requested names without wildcards that no index has as an alias, in order.
     pub missing: Vec<String>,
 }
 
-/// The aliases of the indices that the expression names: all, or those that match `names`. Without names an index without
-/// aliases is shown as well.
+/// Returns the aliases of the matching indices: all of them, or those that match `names`. If `names` is empty, indices without aliases are
+/// listed too.
 ///
 /// # Errors
 /// No such index.
@@ -223,7 +223,7 @@ pub async fn get(services: &Services, indices: IndexNames, names: &[String]) -> 
 enum NamePart<'a> {
     Name(&'a str),
     Pattern(&'a str),
-    /// An exclusion, which is recognised only after a pattern. Before one, a name may begin with a minus.
+    /// An exclusion, which is recognised only after a pattern. Before the first pattern, a leading minus is part of the name.
     Excluded(&'a str),
 }
 
@@ -256,7 +256,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_exclusion_counts_only_behind_a_wildcard() {
+    fn an_exclusion_applies_only_after_a_wildcard() {
         let asked = |names: &[&str], alias: &str| {
             let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
             is_asked_for(&NamePart::read(&names), alias)

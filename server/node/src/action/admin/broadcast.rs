@@ -49,7 +49,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
                 header.total += 1;
                 // Wait for a primary to start, but skip a replica that has not started: it serves no reads yet.
                 if copy.primary || copy.is_started() {
-                    running.push(tell(services, context, Arc::clone(index), shard, copy.clone(), order));
+                    running.push(send_to_copy(services, context, Arc::clone(index), shard, copy.clone(), order));
                 }
             }
         }
@@ -66,7 +66,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     Ok(header)
 }
 
-async fn tell(
+async fn send_to_copy(
     services: &Services,
     context: &Context,
     index: Arc<IndexMetadata>,

@@ -53,7 +53,7 @@ pub(crate) fn check_version(leader: &str, settings: &Settings) -> Result<()> {
     }
 }
 
-/// As a number of copies to wait for: as many as each shard has.
+/// The value of `wait_for_active_shards` that stands for all copies of each shard.
 const ALL_COPIES: usize = usize::MAX;
 
 /// A request to create an index.
@@ -168,7 +168,7 @@ pub(crate) async fn wait_for_copies(services: &Services, context: &Context, uuid
     true
 }
 
-/// An index that a request asks for.
+/// The definition of an index to create.
 pub(crate) struct NewIndex<'a> {
     pub(crate) name: &'a str,
     /// The name as it was written, with its date math.
@@ -178,7 +178,7 @@ pub(crate) struct NewIndex<'a> {
 }
 
 impl NewIndex<'_> {
-    /// Requires the permission to add the aliases of the body. An alias opens its indices to whoever may use its name.
+    /// Requires the permission to add the aliases of the body, because any user with access to an alias can access its indices.
     pub(crate) fn require_aliases(&self, services: &Services, context: &Context) -> Result<()> {
         for alias in self.body["aliases"].as_object().into_iter().flat_map(Map::keys) {
             access::require_index(services, context, &[aliases::ACTION], self.name)?;
@@ -252,7 +252,7 @@ pub(crate) fn refuse_backing_name(state: &ClusterState, name: &str) -> Result<()
     }
 }
 
-/// Refuses hash slots that the shards cannot share equally, because the last of them would belong to no shard.
+/// Refuses a number of routing shards that is not a multiple of the number of shards, because the remainder would map to no shard.
 pub(crate) fn check_routing_shards(settings: &Settings) -> Result<()> {
     let shards = NUMBER_OF_SHARDS.get(settings);
     match NUMBER_OF_ROUTING_SHARDS.explicit(settings).map(|slots| slots as usize) {

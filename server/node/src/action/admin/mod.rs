@@ -1,4 +1,4 @@
-//! Changing the cluster: indices, mappings, settings; and making shards refresh, flush and merge.
+//! Administrative actions: changes to indices, mappings and settings, and refresh, flush and force merge.
 
 pub mod aliases;
 pub mod broadcast;
@@ -19,9 +19,9 @@ pub mod template_body;
 pub mod templates;
 pub mod voting;
 
-/// The answer of most changes.
+/// The response to most changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Acknowledged {
-    /// Whether the cluster took it in time.
+    /// Whether the change was applied in time.
     pub acknowledged: bool,
 }

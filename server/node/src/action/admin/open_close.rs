@@ -12,16 +12,16 @@ use tandem_common::{Context, Result};
 /// The outcome of opening or closing indices.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenCloseResponse {
-    /// Whether enough copies were there in time.
+    /// Whether enough copies were active in time.
     pub shards_acknowledged: bool,
     /// The indices that changed, in the order of their names.
     pub changed: Vec<String>,
 }
 
-/// Opens the indices that the expression names, and waits until their shards serve.
+/// Opens the matching indices, and waits until their shards are active.
 ///
 /// # Errors
-/// No such index; a bad number of copies.
+/// No such index; an invalid `wait_for_active_shards`.
 #[tandem_common::boxed]
 pub async fn open(services: &Services, context: &Context, indices: IndexNames, wait_for: Option<&str>) -> Result<OpenCloseResponse> {
     let changed = change(services, context, &indices, IndexState::Open).await?;
@@ -33,7 +33,7 @@ pub async fn open(services: &Services, context: &Context, indices: IndexNames, w
     Ok(OpenCloseResponse { shards_acknowledged, changed: names(&changed) })
 }
 
-/// Closes the indices that the expression names. Everything that was acknowledged is on disk by then, as ever.
+/// Closes the matching indices. Acknowledged writes are already durable.
 ///
 /// # Errors
 /// No such index; a block.

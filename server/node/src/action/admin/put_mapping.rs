@@ -9,7 +9,7 @@ use tandem_cluster::{Command, IndexMetadata, index_names};
 use tandem_common::mapping::MappingRules;
 use tandem_common::{Context, Error, IndexUuid, Result};
 
-/// How often a merge outside the command is retried after a concurrent mapping change.
+/// The attempt limit of `merge_and_replace`, which retries after a concurrent mapping change.
 const MERGE_TRIES_MAX: usize = 50;
 
 /// Merges `body` into the mapping of every index that the expression names.
@@ -56,8 +56,9 @@ fn has_blank_key(body: &Value) -> bool {
     body.as_object().is_some_and(|fields| fields.iter().any(|(key, value)| key.split('.').any(is_blank) || has_blank_key(value)))
 }
 
-/// Merges what [`MappingRules::of_command`] refuses. A replacement takes effect only above the present version and a merge raises
-/// that by one, so this is a compare-and-set that nodes of every release apply alike.
+/// Merges a body that [`MappingRules::of_command`] would refuse, and submits the result as a replacement mapping. A replacement is applied
+/// only if its version is above the current one, and a merge increments the version by one. This is therefore a compare-and-set, and nodes
+/// of every release apply it the same way.
 async fn merge_and_replace(services: &Services, context: &Context, uuids: &[IndexUuid], body: &Value) -> Result<()> {
     let mut state = services.cluster.state();
     for _ in 0..MERGE_TRIES_MAX {

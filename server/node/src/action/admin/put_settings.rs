@@ -16,7 +16,7 @@ use tandem_common::settings::catalogue::{
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_engine::analysis::AnalyzerRegistry;
 
-/// Updates the settings of every matching index, for a caller that leaves synchronous followers alone.
+/// Updates the settings of every matching index. For callers that do not change the synchronous followers.
 #[tandem_common::boxed]
 pub(crate) async fn execute(
     services: &Services,
@@ -77,8 +77,8 @@ pub fn check(
 /// The cluster manager refuses it, or cannot be reached.
 #[tandem_common::boxed]
 pub(crate) async fn commit(services: &Services, context: &Context, update: UpdateIndexSettings) -> Result<Acknowledged> {
-    // Primaries check the write blocks too, so the next write needs every node to know that one was lifted. Likewise, no node may answer
-    // the next request without its followers.
+    // Some changes must reach every node before the next request. Primaries check the write blocks too, so they must know that one was
+    // lifted. Likewise, every node must know that it now has to wait for followers.
     let is_for_all_nodes = (update.changes.has_below("index.blocks") && services.cluster.state().feature_level >= 4)
         || update.changes.iter().any(|(key, _)| [SYNCHRONOUS_FOLLOWERS.key, READ_CONSISTENCY.key].contains(&key));
     if is_for_all_nodes {

@@ -57,14 +57,14 @@ pub fn composable(body: &[u8]) -> Result<IndexTemplate> {
     if read.index_patterns.is_empty() {
         return Err(Error::illegal_argument("There must be at least one pattern, zero given"));
     }
-    // OpenSearch lists the components of every template that has parts of its own.
+    // OpenSearch always lists `composed_of` for a template that has a `template` section.
     if read.template.is_some() {
         read.composed_of.get_or_insert_default();
     }
     Ok(read)
 }
 
-/// Parses the `data_stream` section. As in OpenSearch, its unknown keys are passed over.
+/// Parses the `data_stream` section. As in OpenSearch, unknown keys are ignored.
 fn data_stream(node: &Node<'_>) -> Result<DataStreamTemplate> {
     let failed = |(line, column): Location, what: &str, cause: Option<Error>| Error::XContentParse {
         reason: format!("[{line}:{column}] {what}"),
@@ -184,7 +184,7 @@ fn within<T>(parser: Parser, name: &str, node: &Node<'_>, read: Result<T>) -> Re
     read.map_err(|error| match error {
         error @ (Error::XContentParse { .. } | Error::NumberFormat { .. }) => {
             let (line, column): Location = match &error {
-                Error::XContentParse { .. } => inner_place(node),
+                Error::XContentParse { .. } => unknown_field_location(node),
                 _ => node.place,
             };
             let cause = if let Error::NumberFormat { .. } = error { Error::illegal_argument(error.to_string()) } else { error };
@@ -198,7 +198,7 @@ fn within<T>(parser: Parser, name: &str, node: &Node<'_>, read: Result<T>) -> Re
 }
 
 /// Returns the location that OpenSearch reports for an unknown field in `node`: that of the field's value.
-fn inner_place(node: &Node<'_>) -> Location {
+fn unknown_field_location(node: &Node<'_>) -> Location {
     let known = ["settings", "mappings", "aliases"];
     node.fields().filter_map(Result::ok).find(|(name, _)| !known.contains(name)).map_or(node.place, |(_, value)| value.place)
 }
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named_with_its_place() {
+    fn parse_errors_include_their_location() {
         for (body, reason) in [
             (r#"{}"#, "Required [index_patterns]"),
             (r#"{"index_patterns": []}"#, "There must be at least one pattern, zero given"),
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_legacy_template_takes_its_keys_and_no_others() {
+    fn a_legacy_template_rejects_unknown_keys() {
         let read = legacy(&json!({"template": "q*", "order": "3", "version": 2, "settings": {"number_of_shards": 1}}), 0).unwrap();
         assert_eq!((read.index_patterns, read.order, read.version), (vec!["q*".to_owned()], 3, Some(2)));
         for (body, reason) in [

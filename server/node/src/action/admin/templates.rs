@@ -124,7 +124,7 @@ fn review_settings(context: &Context, present: &Templates, PutTemplate { name, t
     new.map_or(Ok(()), |new| settings::check_time_bounds(new, old))
 }
 
-/// Warns of legacy and composable templates for the same names, of which only the composable one applies.
+/// Warns if a legacy and a composable template match the same index names, because only the composable one applies.
 fn overlap_warning(present: &Templates, PutTemplate { name, template, .. }: &PutTemplate) -> Option<String> {
     let (kind, patterns, theirs, others, outcome): (_, _, _, Vec<(&String, &Vec<String>)>, _) = match template {
         NewTemplate::Composable(new) => {
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_creator_says_is_on_top_of_every_template() {
+    fn the_request_overrides_every_template() {
         let lower = json!({"properties": {"a": {"type": "keyword"}, "b": {"type": "long"}}});
         let own = json!({"properties": {"a": {"type": "text"}}});
         for legacy in [false, true] {

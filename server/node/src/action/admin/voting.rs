@@ -1,4 +1,4 @@
-//! `cluster:admin/voting_config/*`: nodes that are to have no vote.
+//! `cluster:admin/voting_config/*`: voting configuration exclusions.
 //!
 //! The name of an absent node is only recorded. A member loses its vote, and the request waits for that: the cluster manager picks another
 //! voter, or shrinks the voting configuration.
@@ -13,10 +13,10 @@ use tandem_common::{Context, Error, NodeId, Result};
 /// The placeholder for an unknown node id or name.
 const ABSENT: &str = "_absent_";
 
-/// Writes nodes down, by their ids or by their names, and waits until none of them votes.
+/// Excludes nodes by id or by name, and waits until none of them is a voter.
 ///
 /// # Errors
-/// Both or neither; too many; [`Error::Timeout`] when a node still votes at the deadline.
+/// Both or neither of `ids` and `names` are given; too many exclusions; [`Error::Timeout`] if a node still votes at the deadline.
 #[tandem_common::boxed]
 pub async fn add(services: &Services, context: &Context, ids: &[String], names: &[String]) -> Result<Acknowledged> {
     if ids.is_empty() == names.is_empty() {
@@ -47,7 +47,7 @@ pub async fn add(services: &Services, context: &Context, ids: &[String], names: 
     Ok(done)
 }
 
-/// Empties the list. With `wait_for_removal` only once none of the listed nodes is a member any more.
+/// Clears the exclusions. With `wait_for_removal`, first waits until the excluded nodes have left the cluster.
 ///
 /// # Errors
 /// No cluster manager; [`Error::Timeout`] while a node is still a member.

@@ -1,11 +1,12 @@
-//! Dual mode follows the cluster setting. It may end only when no node would be cut off by that.
+//! Applies the cluster setting for dual mode, in which the transport port accepts both TLS and plaintext. Dual mode can be turned off only
+//! if that disconnects no node.
 
 use crate::action::Services;
 use std::sync::Arc;
 use tandem_common::settings::catalogue::DUAL_MODE;
 use tandem_common::{Context, Error, NodeId, Result, Settings, blocking};
 
-/// Starts to follow the setting, once the node has joined its cluster.
+/// Starts watching the setting. Called once the node has joined its cluster.
 pub(crate) fn start(services: &Services) {
     let Some(tls) = services.cluster.tls().cloned() else { return };
     let mut states = services.cluster.watch();
@@ -49,7 +50,7 @@ pub(crate) async fn check_settings(services: &Services, context: &Context, propo
     let outcomes = super::list(services, context, &ids).await?;
     let without = state.nodes.values().zip(outcomes).filter(|(_, outcome)| !outcome.as_ref().is_ok_and(|own| !own.transport.is_empty()));
     let names: Vec<&str> = without.map(|(node, _)| node.name.as_str()).collect();
-    // Where no node has TLS there is no dual mode, and its setting may be taken back.
+    // If no node has TLS, dual mode has no effect and the setting may be reset.
     if names.is_empty() || (after.is_none() && names.len() == ids.len()) {
         return Ok(());
     }

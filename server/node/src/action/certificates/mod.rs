@@ -23,14 +23,14 @@ pub enum CertificateQuestion {
     List,
 }
 
-/// The response to it.
+/// The response to a `CertificateQuestion`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum CertificateAnswer {
     /// Its certificates.
     List(NodeCertificates),
 }
 
-/// The certificates of one node, for each port its own first. An open node has none.
+/// The certificates of one node. Each list starts with the node's own certificate, and is empty without TLS.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NodeCertificates {
@@ -86,7 +86,7 @@ pub async fn reload(services: &Services, port: Port) -> Result<()> {
     blocking::run(move || tls.reload(port)).await
 }
 
-/// Gives the authority of the cluster to a new node that has a join token of this one.
+/// Sends the cluster's certificate authority to a new node that presents a join token issued by this node.
 ///
 /// # Errors
 /// `security_exception` for a token that is not valid.

@@ -1,7 +1,7 @@
-//! Pairs two clusters by a code that one shows and somebody types at the other.
+//! Pairs two clusters with a code that one cluster generates and an operator enters at the other.
 //!
-//! Each side sends how its nodes are recognized, with a proof made from the code. Whoever is in between cannot replace either offer, and
-//! gains nothing by passing them on. Afterwards each cluster trusts the other.
+//! Each side sends an *offer*, which describes how to authenticate its nodes, with a proof derived from the code. A man in the middle
+//! cannot replace either offer, and gains nothing by relaying them. Afterwards each cluster trusts the other.
 
 use super::tls_of;
 use super::trusted::{check, roles_or_default};
@@ -22,10 +22,10 @@ use tandem_proto::cluster as wire;
 /// How long a code is valid unless the request says otherwise.
 const LIFETIME: Duration = Duration::from_secs(15 * 60);
 const LIFETIME_MAX: Duration = Duration::from_secs(24 * 3_600);
-/// How long a code that is not known is waited for.
+/// How long to wait for an unknown code to appear in the cluster state.
 const STATE_WAIT: Duration = Duration::from_millis(300);
 
-/// What a cluster says of itself.
+/// The identity that a cluster presents when pairing.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Offer {
@@ -34,10 +34,10 @@ struct Offer {
     certificates: RemoteCertificates,
 }
 
-/// Makes a pairing code, and returns it with the time of its expiry in epoch milliseconds.
+/// Generates a pairing code, and returns it with its expiry time in epoch milliseconds.
 ///
 /// # Errors
-/// The lifetime is too long, or too many codes are open.
+/// The lifetime is too long, or too many codes are outstanding.
 #[tandem_common::boxed]
 pub async fn invite(
     services: &Services,
@@ -57,15 +57,15 @@ pub async fn invite(
     Ok((code, expires_millis))
 }
 
-/// Answers a cluster that claims to know a code of this one.
+/// Handles a pairing request from a cluster that claims to know one of this cluster's codes.
 ///
 /// # Errors
 /// `security_exception` for a wrong, used or expired code.
 #[tandem_common::boxed]
 pub async fn answer_pair(services: &Services, context: &Context, request: wire::PairMessage) -> Result<wire::PairMessage> {
     let own = own_offer(services)?;
-    // The code may have been made through another node a moment ago. A stranger must not be able to make work for the cluster manager, so
-    // this waits for the state to arrive instead of asking for it.
+    // Another node may have just generated the code. An unauthenticated caller must not be able to load the cluster manager, so wait for
+    // the cluster state to arrive instead of requesting it.
     let patience = Context::with_timeout(context.subject.clone(), context.action, STATE_WAIT);
     let found = services
         .cluster
@@ -80,7 +80,7 @@ fn is_proved(invitation: &Invitation, request: &wire::PairMessage) -> bool {
     invitation.expires_millis > clock::wall_millis() && PairingKey(invitation.key.clone()).verify(&[&request.offer[..]], &request.proof)
 }
 
-/// Redeems `code` at the first of `addresses` that answers, and returns how the nodes of that cluster are recognized.
+/// Redeems `code` at the first of `addresses` that responds, and returns the data that authenticates the nodes of that cluster.
 pub(super) async fn redeem(
     services: &Services,
     context: &Context,

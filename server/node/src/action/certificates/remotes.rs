@@ -15,7 +15,7 @@ use tandem_common::{Context, Error, Result, Settings};
 
 /// How many addresses a request may name.
 const ADDRESSES_MAX: usize = 16;
-/// How long the look whether an address speaks TLS may take.
+/// The timeout of the probe that checks whether an address uses TLS.
 const PROBE_LIMIT: Duration = Duration::from_secs(2);
 
 /// The remote cluster to add.
@@ -30,13 +30,13 @@ pub struct AddRemote {
     pub proxy_address: Option<String>,
     /// The name that the proxy routes by.
     pub server_name: Option<String>,
-    /// The code that it has shown.
+    /// The pairing code that it generated.
     pub code: Option<String>,
     /// The roles that it gets in this cluster.
     pub roles: Option<BTreeSet<String>>,
 }
 
-/// The cluster that has answered.
+/// The identity of the added cluster.
 #[derive(Debug)]
 pub struct Added {
     /// Its name.
@@ -68,7 +68,7 @@ pub async fn add(services: &Services, context: &Context, request: AddRemote) -> 
     changes.insert(REMOTE_SEEDS.key_for(alias), json!((!is_proxy).then_some(&addresses)));
     changes.insert(REMOTE_PROXY_ADDRESS.key_for(alias), json!(addresses.first().filter(|_| is_proxy)));
     changes.insert(REMOTE_SERVER_NAME.key_for(alias), json!(request.server_name));
-    // Before the code is used up.
+    // Validate before the code is consumed.
     proposed(services, &changes)?;
     let server_name = request.server_name.clone().unwrap_or_default();
     if let Some(code) = &request.code {
@@ -92,7 +92,7 @@ pub async fn add(services: &Services, context: &Context, request: AddRemote) -> 
     Ok(Added { cluster_name: described.cluster_name, cluster_uuid: described.cluster_uuid })
 }
 
-/// The settings of the remote clusters after `changes`, checked.
+/// Returns the validated remote cluster settings after `changes`.
 fn proposed(services: &Services, changes: &Map<String, Value>) -> Result<Settings> {
     let mut settings = services.cluster.state().persistent.under("cluster.remote.");
     settings.apply(&Settings::from_json(&Value::Object(changes.clone()))?);

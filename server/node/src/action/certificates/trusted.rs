@@ -14,7 +14,7 @@ const NAME_BYTES_MAX: usize = 256;
 /// The largest size of the authorities and subjects of one cluster.
 const CERTIFICATES_BYTES_MAX: usize = 32 << 10;
 
-/// What to change of a trusted cluster. What is left out stays.
+/// A partial update of a trusted cluster. Absent fields are unchanged.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Change {
@@ -26,7 +26,8 @@ pub struct Change {
     pub nodes_dn: Option<Vec<String>>,
     /// Its roles here.
     pub roles: Option<BTreeSet<String>>,
-    /// What a GET shows of the authorities. It is derived, and taken only so that such an answer can be sent back.
+    /// The fingerprints of the authorities, as GET returns them. They are derived, and accepted only so that a GET response can be sent
+    /// back.
     pub fingerprints: Option<Vec<String>>,
 }
 
@@ -67,7 +68,7 @@ pub async fn put(services: &Services, context: &Context, id: &str, change: Chang
     Ok(is_new)
 }
 
-/// Ends the trust in a cluster, also on its open connections. Returns whether there was such a cluster.
+/// Stops trusting a cluster, including on its open connections. Returns whether it was trusted.
 ///
 /// # Errors
 /// Several clusters have that name.

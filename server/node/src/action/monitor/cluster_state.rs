@@ -7,10 +7,10 @@ use tandem_cluster::service::Coordination;
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::{Context, NodeId, Result};
 
-/// The state of one moment.
+/// A snapshot of the cluster state.
 #[derive(Clone, Debug)]
 pub struct ClusterStateView {
-    /// All of it.
+    /// The complete state.
     pub state: Arc<ClusterState>,
     /// The indices that were asked for, in the order of their names.
     pub indices: Vec<Arc<IndexMetadata>>,
@@ -20,11 +20,11 @@ pub struct ClusterStateView {
     pub manager: Option<NodeId>,
     /// The voting configuration.
     pub coordination: Coordination,
-    /// Whether the caller sees every index. Otherwise `indices` has only those that it sees.
+    /// Whether the caller may see every index. Otherwise `indices` has only those that it may see.
     pub sees_all: bool,
 }
 
-/// All that the caller sees of a state, as this node knows it.
+/// Returns a view of `state` with every index that the caller may see.
 pub fn whole(services: &Services, context: &Context, state: Arc<ClusterState>) -> ClusterStateView {
     let indices = state.indices.values().cloned().collect();
     view(services, context, state, indices)
@@ -37,10 +37,10 @@ fn view(services: &Services, context: &Context, state: Arc<ClusterState>, mut in
     ClusterStateView { state, indices, only_some: false, manager, coordination: services.cluster.coordination(), sees_all }
 }
 
-/// The state once its version is at least `min_version`, or when the context's deadline has passed; `None` in the latter case.
+/// Waits until the version of the state is at least `min_version`, and returns the state. Returns `None` if the deadline passes first.
 ///
 /// # Errors
-/// An index that is not there, where the options do not allow it.
+/// An index is missing and the options do not allow that.
 #[tandem_common::boxed]
 pub async fn execute(
     services: &Services,

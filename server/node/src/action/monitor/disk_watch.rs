@@ -38,7 +38,7 @@ pub(crate) fn start(services: &Services) {
     services.tasks.clone().spawn("watch-disks", async move {
         loop {
             if services.cluster.is_manager()
-                && let Err(error) = look(&services).await
+                && let Err(error) = poll_disks(&services).await
             {
                 tracing::debug!(%error, "the disks of the nodes are looked at again later");
             }
@@ -48,7 +48,7 @@ pub(crate) fn start(services: &Services) {
     });
 }
 
-async fn look(services: &Services) -> Result<()> {
+async fn poll_disks(services: &Services) -> Result<()> {
     let context = Context::background(ACTION);
     let settings = services.cluster_settings();
     let known = services.cluster.state().disks.clone();
@@ -78,7 +78,8 @@ async fn look(services: &Services) -> Result<()> {
 
 /// Releases the flood-stage block of indices whose disks are all below the high watermark.
 ///
-/// [`UpdateDisks`] does so only when a disk comes straight from flood stage. It stays that way, because older nodes apply it too.
+/// [`UpdateDisks`] releases it only when a disk drops there directly from flood stage. That command cannot change, because older nodes
+/// apply it too.
 async fn release_blocks(services: &Services, context: &Context, disks: &BTreeMap<NodeId, DiskPressure>) -> Result<()> {
     let state = services.cluster.state();
     let is_full = |node: &NodeId| disks.get(node).is_some_and(|disk| disk.level >= DiskLevel::High);

@@ -1,4 +1,4 @@
-//! `cluster:monitor/health`, with its waits.
+//! `cluster:monitor/health`, including the `wait_for_*` conditions.
 
 use super::pending_tasks;
 use crate::action::resolve::{self, Purpose};
@@ -15,10 +15,10 @@ use tandem_common::{Context, Error, Result};
 /// How long the cluster manager may take to report its pending tasks.
 const PENDING_LIMIT: Duration = Duration::from_millis(500);
 
-/// What to wait for; the deadline is the context's.
+/// A health request. The deadline of its waits comes from the context.
 #[derive(Clone, Debug)]
 pub struct HealthRequest {
-    /// Only these indices; with the defaults all of them, closed and hidden ones too.
+    /// The indices to report on. The default is all of them, including closed and hidden ones.
     pub indices: IndexNames,
     /// At least this status.
     pub wait_for_status: Option<HealthStatus>,
@@ -30,7 +30,7 @@ pub struct HealthRequest {
     pub wait_for_no_relocating_shards: bool,
     /// Nothing may be initializing.
     pub wait_for_no_initializing_shards: bool,
-    /// Answer from what this node knows, whether or not a cluster manager confirms it.
+    /// Whether to respond from this node's state, without confirmation by a cluster manager.
     pub local: bool,
     /// The attributes by which to break down the health.
     pub attributes: Attributes,
@@ -69,13 +69,13 @@ impl Default for HealthRequest {
 pub struct HealthResponse {
     /// Its name.
     pub cluster_name: String,
-    /// The worst of its indices.
+    /// The worst status of its indices.
     pub status: HealthStatus,
-    /// Whether the wait ran out.
+    /// Whether the wait timed out.
     pub timed_out: bool,
-    /// Nodes, and those that hold data.
+    /// The number of nodes.
     pub number_of_nodes: u32,
-    /// Nodes that hold data.
+    /// The number of data nodes.
     pub number_of_data_nodes: u32,
     /// Whether the cluster manager is known.
     pub discovered_cluster_manager: bool,
@@ -83,11 +83,11 @@ pub struct HealthResponse {
     pub shards: ShardCounts,
     /// Per index, in the order of their names.
     pub indices: BTreeMap<String, IndexHealth>,
-    /// Per attribute that was asked for and its values: the nodes that have it.
+    /// The health of the nodes, by requested attribute and attribute value.
     pub attributes: Vec<(String, BTreeMap<String, NodesOfValue>)>,
     /// The pending tasks of the cluster manager, if it reports them in time.
     pub pending_changes: u32,
-    /// How long the first of them has waited, milliseconds.
+    /// How long the oldest pending task has waited, in milliseconds.
     pub pending_millis: u64,
 }
 
@@ -123,7 +123,7 @@ impl ShardCounts {
 /// One index's health.
 #[derive(Clone, Debug)]
 pub struct IndexHealth {
-    /// The worst of its shards.
+    /// The worst status of its shards.
     pub status: HealthStatus,
     /// How many shards it has.
     pub number_of_shards: u32,
@@ -137,20 +137,20 @@ pub struct IndexHealth {
 
 /// Waits for the requested conditions and returns the health. If the wait expires, the response has `timed_out`.
 ///
-/// A wait ends only on a state that the cluster manager has confirmed since the request began. The same holds for any response of a process
-/// that has not joined yet, whose state is that of its previous run.
+/// A wait ends only on a state that the cluster manager has confirmed since the request began. A node that has not joined yet needs that
+/// confirmation even without a wait, because its state is from its previous run.
 ///
 /// # Errors
-/// A `wait_for_nodes` or `wait_for_active_shards` that cannot be read.
+/// `wait_for_nodes` or `wait_for_active_shards` cannot be parsed.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: HealthRequest) -> Result<HealthResponse> {
     let wait = Wait::of(&request)?;
-    let confirmed = request.local || (wait.is_for_nothing() && services.cluster.is_member());
+    let confirmed = request.local || (wait.has_no_conditions() && services.cluster.is_member());
     let answer = async {
         if !confirmed {
             Box::pin(services.cluster.read_index(context)).await.ok()?;
         }
-        Some(found(services, &request, &wait).await)
+        Some(await_conditions(services, &request, &wait).await)
     };
     let answer = match clock::timeout(context.remaining(), answer).await.flatten() {
         Some(answer) => answer,
@@ -171,13 +171,13 @@ pub async fn execute(services: &Services, context: &Context, request: HealthRequ
     })
 }
 
-/// Waits until the conditions hold. A shard that becomes active on this node counts without a new cluster state.
-async fn found(services: &Services, request: &HealthRequest, wait: &Wait) -> HealthResponse {
+/// Waits until the conditions hold. Also rechecks when a shard becomes active on this node, which needs no new cluster state.
+async fn await_conditions(services: &Services, request: &HealthRequest, wait: &Wait) -> HealthResponse {
     let (mut states, mut shards) = (services.cluster.watch(), services.indices.changes());
     loop {
         let state = states.borrow_and_update().clone();
         shards.borrow_and_update();
-        if let Some(answer) = describe(services, &state, request).filter(|answer| wait.is_over(answer)) {
+        if let Some(answer) = describe(services, &state, request).filter(|answer| wait.is_satisfied(answer)) {
             return answer;
         }
         let open = tokio::select! {
@@ -185,7 +185,7 @@ async fn found(services: &Services, request: &HealthRequest, wait: &Wait) -> Hea
             changed = shards.changed() => changed.is_ok(),
         };
         if !open {
-            // The node stops: nothing will change any more.
+            // The node is stopping, so nothing will change any more.
             return std::future::pending().await;
         }
     }
@@ -234,11 +234,11 @@ impl Wait {
         })
     }
 
-    fn is_for_nothing(&self) -> bool {
+    fn has_no_conditions(&self) -> bool {
         matches!(self, Self { status: None, nodes: None, active: None, no_initializing: false, no_relocating: false })
     }
 
-    fn is_over(&self, answer: &HealthResponse) -> bool {
+    fn is_satisfied(&self, answer: &HealthResponse) -> bool {
         let status = self.status.is_none_or(|wanted| answer.status >= wanted);
         let nodes = self.nodes.is_none_or(|(comparison, wanted)| match comparison {
             Comparison::Equal => answer.number_of_nodes == wanted,
@@ -298,7 +298,7 @@ fn data_nodes(state: &ClusterState) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }
 
-/// The health of what was asked for; `None` while a named index is missing.
+/// Returns the health of the requested indices, or `None` while a named index is missing.
 fn describe(services: &Services, state: &ClusterState, request: &HealthRequest) -> Option<HealthResponse> {
     let found = resolve::indices(state, &request.indices, Purpose::Metadata).ok()?;
     let mut answer = HealthResponse { status: HealthStatus::Green, timed_out: false, ..missing(services) };
@@ -382,7 +382,7 @@ mod tests {
                 pending_changes: 0,
                 pending_millis: 0,
             };
-            assert_eq!(wait.is_over(&answer), over, "{text}");
+            assert_eq!(wait.is_satisfied(&answer), over, "{text}");
         }
         assert!(parse_nodes("abc").is_err());
     }

@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_busiest_thread_comes_first_and_a_new_one_counts_from_its_beginning() {
+    fn the_busiest_thread_comes_first_and_a_new_thread_counts_from_zero() {
         let look =
             |threads: &[(u64, u64)]| threads.iter().map(|(id, millis)| (*id, (format!("t{id}"), Duration::from_millis(*millis)))).collect();
         let found = difference(look(&[(1, 500), (2, 10), (3, 1)]), look(&[(1, 501), (2, 40), (4, 7)]));

@@ -32,11 +32,11 @@ pub struct Position {
 pub struct PageRequest {
     /// What `size` counts.
     pub unit: Unit,
-    /// The most entries.
+    /// The maximum number of entries.
     pub size: usize,
     /// Whether the newest index comes first.
     pub newest_first: bool,
-    /// The end of the page before.
+    /// The end of the previous page.
     pub after: Option<Position>,
 }
 

@@ -1,4 +1,4 @@
-//! Looking at the cluster.
+//! Monitoring actions: health, statistics, cluster state and tasks.
 
 pub mod allocation_explain;
 pub mod cluster_state;

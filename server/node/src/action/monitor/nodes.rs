@@ -11,7 +11,7 @@ pub struct NodeDescription {
     pub id: NodeId,
     /// Its name.
     pub name: String,
-    /// This process of it.
+    /// The id of its current process.
     pub session: SessionId,
     /// Its roles, in OpenSearch's words (`cluster_manager`, `data`, `ingest`, `remote_cluster_client`).
     pub roles: Vec<String>,
@@ -21,7 +21,7 @@ pub struct NodeDescription {
     pub http_address: String,
     /// `host:port` of its gRPC listener.
     pub transport_address: String,
-    /// Whether it manages the cluster.
+    /// Whether it is the elected cluster manager.
     pub is_cluster_manager: bool,
 }
 
@@ -32,14 +32,14 @@ pub struct ClusterDescription {
     pub node_name: String,
     /// The cluster's name.
     pub cluster_name: String,
-    /// The cluster's identity; `_na_` before it has one.
+    /// The cluster UUID; `_na_` before it has one.
     pub cluster_uuid: String,
 }
 
 /// Every node, in the order of their ids.
 ///
 /// # Errors
-/// None so far.
+/// Never fails.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, _context: &Context) -> Result<Vec<NodeDescription>> {
     Ok(all(services))
@@ -61,9 +61,9 @@ pub(crate) fn all(services: &Services) -> Vec<NodeDescription> {
     services.cluster.state().nodes.values().map(describe).collect()
 }
 
-/// The nodes that a filter means, in the order of their ids. Its parts are read one after the other: `_all`, `_local`,
-/// `_cluster_manager`, a role with `:true` or `:false`, an attribute with its value, and patterns of ids, names, hosts and
-/// addresses; a role with `:false` takes nodes away again. An empty filter means all.
+/// Returns the nodes that match a filter, sorted by id. The parts of the filter apply in order. Each is `_all`, `_local`,
+/// `_cluster_manager`, a role with `:true` or `:false`, an attribute with its value, or a pattern of ids, names, hosts and addresses. A
+/// role with `:false` removes nodes from the selection. An empty filter selects all nodes.
 pub fn pick(services: &Services, filter: &str) -> Vec<NodeDescription> {
     chosen(all(services), filter, &services.cluster.local_node().id)
 }
@@ -85,7 +85,7 @@ fn chosen(nodes: Vec<NodeDescription>, filter: &str, local: &NodeId) -> Vec<Node
     nodes.into_iter().zip(meant).filter(|(_, meant)| *meant).map(|(node, _)| node).collect()
 }
 
-/// Whether one part of a filter adds a node or takes it away.
+/// Returns whether one part of a filter adds or removes a node, or `None` if it does not match.
 fn verdict(node: &NodeDescription, part: &str, local: &NodeId) -> Option<bool> {
     let adds = |fits: bool| fits.then_some(true);
     match part {
@@ -126,7 +126,7 @@ pub fn host_of(address: &str) -> String {
     host.trim_start_matches('[').trim_end_matches(']').to_owned()
 }
 
-/// Names and identity; answers even before a cluster manager is known.
+/// Returns the names and the cluster UUID. Works even before a cluster manager is known.
 pub fn main(services: &Services) -> ClusterDescription {
     let state = services.cluster.state();
     let uuid = if state.cluster_uuid.is_empty() { "_na_".to_owned() } else { state.cluster_uuid.clone() };
@@ -137,7 +137,7 @@ pub fn main(services: &Services) -> ClusterDescription {
     }
 }
 
-/// Returns settings without those whose names say that they hold a secret.
+/// Returns the settings without those whose names indicate a secret.
 pub fn without_secrets(settings: &tandem_common::Settings) -> tandem_common::Settings {
     const SECRETS: [&str; 8] = ["password", "passphrase", "secret", "salt", "session_token", "access_key", "signing_key", "encryption_key"];
     let is_secret = |key: &str| !key.starts_with("node.attr.") && SECRETS.iter().any(|secret| key.contains(secret));
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_are_picked_by_name_role_label_and_place() {
+    fn nodes_are_picked_by_name_role_attribute_and_address() {
         let nodes = [node("1", &["data", "cluster_manager"], true), node("2", &["data"], false), node("3", &[], false)];
         for (filter, ids) in [
             ("", "123"),

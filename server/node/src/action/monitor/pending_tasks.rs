@@ -16,7 +16,7 @@ pub async fn execute(services: &Services, context: &Context) -> Result<Vec<Pendi
     let manager = manager.ok_or_else(|| Error::ClusterManagerNotDiscovered { reason: "the cluster manager is not known".into() })?;
     match ask(services, context, &manager.id, NodeQuestion::PendingChanges, FIGURES_LIMIT).await? {
         NodeAnswer::PendingChanges(changes) if access::sees_all(services, context) => Ok(changes),
-        // A source names indices after its first word.
+        // Keep only the first word of each source, because the rest may name indices that the user may not see.
         NodeAnswer::PendingChanges(changes) => {
             let kind = |change: &PendingChange| change.source.split([' ', '[']).next().unwrap_or_default().to_owned();
             Ok(changes.into_iter().map(|change| PendingChange { source: kind(&change), ..change }).collect())

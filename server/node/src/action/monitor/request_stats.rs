@@ -1,4 +1,4 @@
-//! What a node counts of the requests that it coordinates.
+//! Statistics of the requests that a node coordinates.
 
 use crate::action::write::WriteResult;
 use crate::action::write::bulk::BulkItemResponse;
@@ -13,15 +13,15 @@ use tandem_common::env::clock::{self, Instant};
 pub struct RequestStats {
     /// Writes of documents by the first digit of their status.
     pub doc_status: BTreeMap<u16, u64>,
-    /// Searches that run now.
+    /// Searches in progress.
     pub searches_running: u64,
     /// Searches that have ended.
     pub searches: u64,
-    /// How long those took.
+    /// The total time of the finished searches.
     pub search_time: Duration,
 }
 
-/// Where they are counted.
+/// The live counters behind [`RequestStats`].
 #[derive(Debug, Default)]
 pub struct RequestCounter(Mutex<RequestStats>);
 
@@ -48,7 +48,7 @@ impl RequestCounter {
         }
     }
 
-    /// A search begins.
+    /// Records the start of a search.
     pub fn begin_search(&self) -> RunningSearch<'_> {
         self.0.lock().searches_running += 1;
         RunningSearch { counter: self, began: clock::now() }

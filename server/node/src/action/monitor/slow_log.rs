@@ -1,6 +1,6 @@
-//! The slow logs: of search phases on a shard, of whole search requests, and of documents that are indexed.
+//! The slow logs for search phases on a shard, for whole search requests, and for indexing.
 //!
-//! While a log has no setting, its hook costs one lookup. What users wrote is cut to a bound and escaped, so an entry is one line.
+//! A disabled log costs one settings lookup. User input is truncated and escaped, so each entry is one line.
 
 use crate::action::Services;
 use crate::action::read::search::{SearchRequest, SearchResponse};
@@ -17,7 +17,7 @@ use tandem_engine::search::SearchSource;
 use tandem_engine::shard::{WriteKind, WriteOperation};
 use tracing::Level;
 
-/// The most characters of one value in an entry.
+/// The maximum number of characters of one value in an entry.
 const TEXT_CHARS_MAX: usize = 100_000;
 
 /// The levels of the thresholds, the most severe first.
@@ -103,7 +103,7 @@ pub struct SlowSearch {
 }
 
 impl SlowSearch {
-    /// Remembers a request; `None` if the log is off.
+    /// Starts timing a request. Returns `None` if the log is off.
     pub fn begin(services: &Services, request: &SearchRequest) -> Option<Self> {
         let state = services.cluster.state();
         let sources: [&Settings; 4] = [&state.transient, &state.persistent, &state.configured, &services.settings];
@@ -141,7 +141,7 @@ pub struct SlowWrites {
 }
 
 impl SlowWrites {
-    /// Remembers the documents; `None` if the log is off.
+    /// Starts timing a batch of documents. Returns `None` if the log is off.
     pub fn begin(index: &Arc<IndexMetadata>, shard: u32, operations: &[WriteOperation]) -> Option<Self> {
         if !index.settings.has_below("index.indexing.slowlog") {
             return None;
@@ -156,7 +156,7 @@ impl SlowWrites {
         Some(Self { thresholds, index: Arc::clone(index), shard, documents: documents.collect(), began: clock::now() })
     }
 
-    /// Logs the slow documents. They were written together, so each is charged with the share of the time that its size has.
+    /// Logs the slow documents. They were written together, so the time is divided among them in proportion to their size.
     pub fn end(self) {
         let together = clock::now().saturating_duration_since(self.began);
         let bytes = self.documents.iter().map(|(_, _, source)| source.len()).sum::<usize>().max(1);
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_document_is_logged_in_one_line_and_only_as_far_as_asked() {
+    fn a_document_is_logged_in_one_line_and_truncated_as_configured() {
         let shown = |values| excerpt(b"{\n \"a\": \"b \\\" c\"\n}", &settings(json!({"index.indexing.slowlog": values})));
         assert_eq!(shown(json!({"source": true})), r#"{"a":"b \" c"}"#);
         assert_eq!(shown(json!({"source": 4, "reformat": false})), r#"{\n ""#);

@@ -1,7 +1,7 @@
 //! `cluster:monitor/task/get`, `cluster:monitor/tasks/lists`, `cluster:admin/tasks/cancel`: the task management API.
 //!
-//! Each node tracks its own tasks. Requests have no child tasks; only persistent tasks have a parent. Descriptions and
-//! results name indices and hold queries, so they are shown only to the task's user and to those who see every index.
+//! Each node tracks its own tasks. Requests have no child tasks; only persistent tasks have a parent. Descriptions and results contain
+//! index names and queries, so they are shown only to the task's user and to users who may see every index.
 
 use super::nodes::{self, NodeDescription};
 use crate::action::ask::{FIGURES_LIMIT, ask};
@@ -74,23 +74,23 @@ pub struct NodeTasksRequest {
 /// Lists the running tasks of the selected nodes.
 #[tandem_common::boxed]
 pub async fn list(services: &Services, context: &Context, request: TasksRequest) -> Vec<NodeTasks> {
-    order(services, context, request, false).await
+    send_to_nodes(services, context, request, false).await
 }
 
 /// Cancels the tasks that can be cancelled.
 #[tandem_common::boxed]
 pub async fn cancel(services: &Services, context: &Context, request: TasksRequest) -> Vec<NodeTasks> {
-    order(services, context, request, true).await
+    send_to_nodes(services, context, request, true).await
 }
 
-async fn order(services: &Services, context: &Context, request: TasksRequest, cancel: bool) -> Vec<NodeTasks> {
+async fn send_to_nodes(services: &Services, context: &Context, request: TasksRequest, cancel: bool) -> Vec<NodeTasks> {
     if request.parent.as_ref().is_some_and(|parent| parent.node.as_str() != CLUSTER) {
         return Vec::new();
     }
     let filter = TaskFilter { id: None, actions: request.actions, parent: request.parent.map(|parent| parent.id) };
     let order = NodeTasksRequest { filter, cancel, wait: request.wait, asker: asker(services, context) };
     let asked = nodes::pick(services, &request.nodes).into_iter().map(async |node| {
-        let tasks = give(services, context, &node.id, &order).await;
+        let tasks = send_to_node(services, context, &node.id, &order).await;
         NodeTasks { node: Ok(node), tasks }
     });
     futures::future::join_all(asked).await
@@ -105,7 +105,7 @@ pub async fn cancel_one(services: &Services, context: &Context, task: &TaskId, w
     };
     let filter = TaskFilter { id: Some(task.id), ..TaskFilter::default() };
     let order = NodeTasksRequest { filter, cancel: true, wait, asker: asker(services, context) };
-    let tasks = give(services, context, &node.id, &order).await;
+    let tasks = send_to_node(services, context, &node.id, &order).await;
     NodeTasks { node: Ok(node), tasks }
 }
 
@@ -113,7 +113,7 @@ fn asker(services: &Services, context: &Context) -> (NodeId, u64) {
     (services.cluster.local_node().id.clone(), context.task)
 }
 
-async fn give(services: &Services, context: &Context, node: &NodeId, order: &NodeTasksRequest) -> Result<Vec<TaskInfo>> {
+async fn send_to_node(services: &Services, context: &Context, node: &NodeId, order: &NodeTasksRequest) -> Result<Vec<TaskInfo>> {
     let limit = FIGURES_LIMIT + order.wait.unwrap_or_default();
     match ask(services, context, node, NodeQuestion::Tasks(order.clone()), limit).await? {
         NodeAnswer::Tasks(tasks) => Ok(tasks.into_iter().map(|task| as_seen(services, context, task)).collect()),

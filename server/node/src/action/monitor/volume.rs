@@ -11,29 +11,29 @@ pub struct Volume {
     pub mount: String,
     /// `ext4`.
     pub kind: String,
-    /// `None` when no block device is under it.
+    /// `None` if the file system has no block device.
     pub device: Option<DeviceStats>,
 }
 
-/// What a block device has done since the machine started.
+/// The I/O statistics of a block device since boot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeviceStats {
     /// `sdb1`.
     pub name: String,
-    /// Reading.
+    /// Reads.
     pub read: Transfers,
-    /// Writing.
+    /// Writes.
     pub write: Transfers,
     /// How long it was busy.
     pub busy_millis: u64,
-    /// The same, weighted by the requests in flight.
+    /// The busy time, weighted by the number of requests in flight.
     pub queue_millis: u64,
 }
 
-/// The requests of one direction.
+/// The totals of either reads or writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transfers {
-    /// How many.
+    /// The number of requests.
     pub operations: u64,
     /// Their size.
     pub kilobytes: u64,
@@ -41,12 +41,12 @@ pub struct Transfers {
     pub millis: u64,
 }
 
-/// A file of the kernel; empty where there is none.
+/// Reads a kernel file, such as one in `/proc`. Returns an empty string if it does not exist.
 pub(super) fn kernel_text(path: &str) -> String {
     String::from_utf8_lossy(&fs::read(Path::new(path)).unwrap_or_default()).trim_end().to_owned()
 }
 
-/// The volume that holds `path`. Blocks.
+/// Returns the volume that holds `path`. Blocking.
 pub(super) fn of(path: &Path) -> Option<Volume> {
     find(&path.canonicalize().ok()?, &kernel_text("/proc/self/mountinfo"), &kernel_text("/proc/diskstats"))
 }
@@ -63,7 +63,7 @@ fn find(path: &Path, mountinfo: &str, diskstats: &str) -> Option<Volume> {
     Some(Volume { mount: format!("{point} ({source})"), kind, device: diskstats.lines().find_map(|line| device(line, number)) })
 }
 
-/// A line of `/proc/diskstats`, if it is about the device `major:minor`.
+/// Parses a line of `/proc/diskstats`, if it describes the device `major:minor`.
 fn device(line: &str, wanted: &str) -> Option<DeviceStats> {
     let words: Vec<&str> = line.split_whitespace().collect();
     let [major, minor, name, counters @ ..] = words.as_slice() else { return None };
@@ -71,7 +71,7 @@ fn device(line: &str, wanted: &str) -> Option<DeviceStats> {
         return None;
     }
     let counter = |at: usize| counters.get(at)?.parse::<u64>().ok();
-    // The kernel counts sectors of 512 bytes, whatever the device has.
+    // The kernel counts sectors of 512 bytes, regardless of the device's sector size.
     let transfers = |at| Some(Transfers { operations: counter(at)?, kilobytes: counter(at + 2)? / 2, millis: counter(at + 3)? });
     Some(DeviceStats {
         name: (*name).to_owned(),

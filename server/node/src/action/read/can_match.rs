@@ -1,6 +1,7 @@
 //! Decides which shards count in `_shards.skipped`: those where the mapping or the range of a date field rules out every match.
 //!
-//! OpenSearch spends a round of requests on this. A query without matches is cheap here, so it runs anyway and is classified afterwards.
+//! OpenSearch uses a separate round of requests for this. A query without matches is cheap here, so it runs anyway and is classified
+//! afterwards.
 
 use serde_json::{Map, Value, json};
 use tandem_common::Settings;
@@ -25,7 +26,7 @@ fn sees_all_documents(aggregations: &Value) -> bool {
     each.any(|aggregation| aggregation.get("global").is_some() || aggregation["terms"]["min_doc_count"] == 0)
 }
 
-/// A shard under test.
+/// The shard to check.
 pub(super) struct Shard<'s> {
     pub(super) searcher: &'s ShardSearcher,
     pub(super) settings: &'s Settings,

@@ -12,7 +12,7 @@ use tandem_common::{Context, Error, IndexUuid, NodeId, Result, pattern};
 
 /// How long a read waits when a shard has no started copy.
 pub(super) const NO_COPY_WAIT: Duration = Duration::from_secs(2);
-/// How long a read whose copy has gone waits for a newer cluster state before it retries.
+/// How long a read waits for a newer cluster state before it retries, when its copy is no longer on the expected node.
 const MOVED_WAIT: Duration = Duration::from_millis(50);
 
 /// A started shard copy.
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_preference_decides_who_is_asked_and_in_which_order() {
+    fn a_preference_selects_and_orders_the_copies() {
         let (state, me) = (state(), NodeId("n1".into()));
         let order = |preference: Option<&str>, turn| -> Vec<String> {
             let preference = Preference::parse(preference).unwrap();

@@ -1,4 +1,4 @@
-//! How many documents match. As in OpenSearch, this is a search of size 0 (`indices:data/read/search`).
+//! Counts the matching documents. As in OpenSearch, this is a search of size 0 (`indices:data/read/search`).
 
 use super::search::{self, SearchRequest, SearchResponse};
 use crate::action::Services;
@@ -18,7 +18,7 @@ pub async fn execute(services: &Services, context: &Context, request: SearchRequ
     search_pipelines::begin(services, &mut request).await?;
     request.source.size = Some(0);
     request.source.track_total_hits = Some(TrackTotalHits::Exact);
-    // A count and a search for the same query differ in cost.
+    // Give the count its own shape hash, because it differs in cost from a search with the same query.
     request.source.shape = !request.source.shape;
     search::run(services, context, request).await
 }

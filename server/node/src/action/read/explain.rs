@@ -53,7 +53,7 @@ pub async fn execute(services: &Services, context: &Context, request: ExplainReq
     }
     let names = IndexNames { names: vec![document.index.clone()], ..IndexNames::default() };
     lookups::resolve(services, context, &names, &mut source).await?;
-    // Every target has the query with the filter of the alias.
+    // The source of every target has the alias filter applied.
     let source = shards::targets(services, &names, &source, None)?.first().map_or(source, |target| SearchSource::clone(&target.source));
     let read = Explain { id: document.id.clone(), source, now_millis: clock::wall_millis() };
     let shard = resolve::shard_of(&index, &document.id, routing.as_deref());

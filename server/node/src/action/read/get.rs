@@ -152,8 +152,8 @@ async fn find(
     let mut copies = copies::Round::new(services, context, (index, number), &preference, context.remaining());
     loop {
         let found = match copies.next().await?.address {
-            None => get_here(services, context, &key, request, restriction).await,
-            Some(address) => get_there(services, context, &key, &address, request, restriction).await,
+            None => get_local(services, context, &key, request, restriction).await,
+            Some(address) => get_remote(services, context, &key, &address, request, restriction).await,
         };
         match found {
             Ok(found) => return Ok(found),
@@ -162,7 +162,7 @@ async fn find(
     }
 }
 
-async fn get_here(
+async fn get_local(
     services: &Services,
     context: &Context,
     key: &ShardKey,
@@ -175,8 +175,8 @@ async fn get_here(
     }
 }
 
-/// Returns what the user may see of a document. Only a searcher can tell whether a query matches it, so under document-level security a
-/// document that is not refreshed yet causes a refresh.
+/// Returns the part of a document that the user may see. Only a searcher can tell whether a query matches it, so under document-level
+/// security a document that is not refreshed yet causes a refresh.
 #[tandem_common::boxed]
 async fn visible_part(
     services: &Services,
@@ -200,7 +200,7 @@ async fn visible_part(
     blocking::run(move || restriction.apply(&searcher, &settings)?.get(&id)).await
 }
 
-/// The copy that was read, and what it has.
+/// The copy that was read, and its result.
 type Read = (Arc<IndexShard>, Option<GetResult>);
 
 async fn get_whole(services: &Services, context: &Context, key: &ShardKey, request: &GetRequest) -> Result<Read> {
@@ -208,7 +208,7 @@ async fn get_whole(services: &Services, context: &Context, key: &ShardKey, reque
         true => match services.indices.active_primary(key) {
             Ok((shard, _)) => shard,
             Err(_) if !request.linearizable && services.cluster.check_lease().is_err() => {
-                return get_as_known(services, context, key, request).await;
+                return get_without_confirmed_primary(services, context, key, request).await;
             }
             Err(error) => return Err(error),
         },
@@ -236,7 +236,7 @@ async fn get_whole(services: &Services, context: &Context, key: &ShardKey, reque
 
 /// Reads the document from the local copy while no cluster manager can confirm the primary. If a pending operation is not acknowledged in
 /// time, falls back to a non-realtime get, which does not see it.
-async fn get_as_known(services: &Services, context: &Context, key: &ShardKey, request: &GetRequest) -> Result<Read> {
+async fn get_without_confirmed_primary(services: &Services, context: &Context, key: &ShardKey, request: &GetRequest) -> Result<Read> {
     let shard = services.indices.serving(context, key).await?;
     let found = match shard.get(&request.id, true, context.deadline.min(clock::now() + UNHEARD_WAIT)).await {
         Err(Error::Timeout { .. }) => shard.get(&request.id, false, context.deadline).await,
@@ -245,7 +245,7 @@ async fn get_as_known(services: &Services, context: &Context, key: &ShardKey, re
     Ok((shard, found?))
 }
 
-async fn get_there(
+async fn get_remote(
     services: &Services,
     context: &Context,
     key: &ShardKey,
@@ -292,7 +292,7 @@ pub async fn answer(services: &Services, context: &Context, request: wire::GetRe
         stored_fields: None,
     };
     let restriction = permission::from_wire(&request.restriction)?;
-    let found = get_here(services, context, &(IndexUuid(request.index_uuid), request.shard), &asked, restriction.as_ref()).await?;
+    let found = get_local(services, context, &(IndexUuid(request.index_uuid), request.shard), &asked, restriction.as_ref()).await?;
     Ok(wire::GetResponse {
         found: found.map(|found| wire::Document {
             version: found.version,

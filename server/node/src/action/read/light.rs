@@ -16,7 +16,7 @@ const IN_A_ROW: u8 = 5;
 /// The number of slots for kinds of searches. A collision only makes a kind look heavier.
 const KINDS: usize = 4_096;
 
-/// The queries and options whose cost depends on their values, and which may do all their work before they check the time.
+/// The queries and options whose cost depends on their values, and which may run to completion without checking the time limit.
 const UNBOUNDED: &[&str] = &[
     "fuzzy",
     "geo_shape",
@@ -81,7 +81,7 @@ impl LightSearches {
         self.of(kind).is_some_and(|known| known.load(Ordering::Relaxed) >= IN_A_ROW)
     }
 
-    /// Notes how long a search took.
+    /// Records how long a search took.
     pub(super) fn took(&self, kind: u64, duration: Duration) {
         let Some(known) = self.of(kind) else { return };
         // An update that is lost in a race does not matter.

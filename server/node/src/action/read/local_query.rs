@@ -61,7 +61,7 @@ pub(super) struct LocalQuery {
     pub(super) searcher: Option<ShardSearcher>,
     /// Whether the shard may count as skipped.
     pub(super) pre_filter: bool,
-    /// What to hide of the searcher.
+    /// The document and field restrictions of the user.
     pub(super) restriction: Option<Arc<Restriction>>,
 }
 
@@ -100,9 +100,9 @@ impl LocalQuery {
             self.shard.begin_search().await;
         }
         // Restricting a new searcher takes a pass over the shard.
-        let Some(light) = light.filter(|_| self.restriction.is_none()) else { return self.run_beside(awaited).await };
+        let Some(light) = light.filter(|_| self.restriction.is_none()) else { return self.run_on_blocking_pool(awaited).await };
         let kind = light::kind_of(self.shard.shard_id(), &self.source);
-        if light.expects(kind) && self.ends_when_told() && !simulation::is_active() {
+        if light.expects(kind) && self.is_promptly_cancellable() && !simulation::is_active() {
             let wanted = Wanted::within(light::LIMIT);
             let queried = blocking::here(|| self.search(&wanted, awaited));
             if !wanted.was_given_up() {
@@ -110,19 +110,19 @@ impl LocalQuery {
                 return queried;
             }
         }
-        let queried = self.run_beside(awaited).await?;
+        let queried = self.run_on_blocking_pool(awaited).await?;
         light.took(kind, queried.took);
         Ok(queried)
     }
 
     /// Returns whether the search reacts to cancellation promptly.
-    fn ends_when_told(&self) -> bool {
+    fn is_promptly_cancellable(&self) -> bool {
         light::is_bounded(&self.source)
             && (self.source.aggregations.is_none() || self.shard.searcher().documents() <= AGGREGATED_DOCUMENTS_MAX)
     }
 
     /// Runs the query on the blocking pool.
-    async fn run_beside(self, awaited: usize) -> Result<QueriedHere> {
+    async fn run_on_blocking_pool(self, awaited: usize) -> Result<QueriedHere> {
         // If the client disconnects or the task is cancelled, dropping this guard cancels the search.
         let waiting = Waiting::default();
         let wanted = Arc::clone(&waiting.0);

@@ -1,4 +1,4 @@
-//! Looks up what a search refers to, once for all its shards: documents, stored scripts and cluster settings.
+//! Resolves the references of a search once for all its shards: documents, stored scripts and cluster settings.
 
 use super::get::{self, GetRequest};
 use super::{permission, shards};
@@ -112,7 +112,8 @@ fn of_aggregations(value: &Value, lookups: &mut Vec<Lookup>) {
     }
 }
 
-/// Adds the stored scripts whose ids occur in `value`. Too many do no harm, so this needs no knowledge of where scripts can be.
+/// Adds the stored scripts whose ids occur anywhere in `value`. Extra scripts are harmless, so this need not know where a script can
+/// appear.
 fn named_scripts(value: &Value, stored: &StoredScripts, named: &mut StoredScripts) {
     if named.len() == stored.len() {
         return;
@@ -126,7 +127,7 @@ fn named_scripts(value: &Value, stored: &StoredScripts, named: &mut StoredScript
         Value::String(id) => add(id),
         Value::Number(id) => add(&id.to_string()),
         Value::Array(items) => items.iter().for_each(|item| named_scripts(item, stored, named)),
-        // These queries run others, which the request does not show.
+        // These queries run further queries that are not visible in the request, so include all scripts.
         Value::Object(fields) if fields.contains_key("wrapper") || fields.contains_key("percolate") => named.clone_from(stored),
         Value::Object(fields) => fields.values().for_each(|field| named_scripts(field, stored, named)),
         Value::Null | Value::Bool(_) => {}

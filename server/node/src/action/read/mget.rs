@@ -4,7 +4,7 @@ use super::get::{self, GetRequest, GetResponse};
 use crate::action::Services;
 use tandem_common::{Context, Error, Result};
 
-/// Gets each; a failed one is a value in the answer, in the order of the request.
+/// Gets each document. The results, including failures, are in the order of the request.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, requests: Vec<GetRequest>) -> Result<Vec<Result<GetResponse>>> {
     if requests.is_empty() {

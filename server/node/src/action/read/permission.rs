@@ -1,7 +1,7 @@
-//! Decides whether a user may read an index, and what stays hidden of it.
+//! Decides whether a user may read an index, and which of its documents and fields are hidden.
 //!
-//! An action first cuts its expression with `access::cut`, so that a forbidden index looks like a missing one. Then every request to a
-//! shard takes its restriction from [`admit`], which judges the concrete index once more.
+//! An action first narrows its expression with `access::cut`, so that a forbidden index looks like a missing one. Then every request to a
+//! shard gets its restriction from [`admit`], which authorizes the concrete index again.
 
 use super::lookups;
 use crate::action::{Services, access};
@@ -16,7 +16,7 @@ use tandem_engine::search::Restriction;
 /// The permission to search an index.
 pub(super) const SEARCH: &str = "indices:data/read/search";
 
-/// Requires `action` on an index, and returns what the user's roles hide of it.
+/// Requires `action` on an index, and returns the user's document and field restrictions on it.
 ///
 /// # Errors
 /// `security_exception`.
@@ -28,7 +28,7 @@ pub(super) async fn admit(services: &Services, context: &Context, action: &str, 
     }
 }
 
-/// Looks up what the queries of a role refer to. The node does so, because the user need not be allowed to read it.
+/// Resolves the lookups in the queries of a role. This runs as the node, because the user may not be allowed to read those documents.
 #[tandem_common::boxed]
 async fn resolved(services: &Services, context: &Context, index: &IndexMetadata, rules: Arc<Restrictions>) -> Result<Arc<Restriction>> {
     // An older node would ignore the restriction, and show everything.

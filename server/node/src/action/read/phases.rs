@@ -50,7 +50,7 @@ pub(super) enum Snapshot {
     None,
 }
 
-/// What a shard keeps after the query phase.
+/// The state that a shard keeps after the query phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Keep {
     Nothing,

@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_is_slow_or_busy_is_asked_later_and_tried_again_in_time() {
+    fn a_slow_or_busy_node_ranks_lower_and_is_eventually_retried() {
         let times = ResponseTimes::default();
         let copies = || ["a", "b"].map(|name| Copy { node: NodeId(name.into()), address: None });
         let first = || {

@@ -1,7 +1,7 @@
-//! `consistency=replicated`: a read responds only when followers have confirmed what it shows.
+//! `consistency=replicated`: a read responds only once followers have confirmed the operations that it returns.
 //!
-//! The read itself runs as always, on any copy. Afterwards the primary of each shard is asked to wait until the end of its translog is
-//! confirmed, which covers whatever any copy has shown.
+//! The read itself runs as usual, on any copy. Afterwards the primary of each shard is asked to wait until the end of its translog is
+//! confirmed. That covers every operation that any copy can have returned.
 
 use super::copies::{Preference, Round};
 use crate::action::Services;
@@ -16,14 +16,14 @@ use tandem_common::env::clock;
 use tandem_common::settings::catalogue::READ_CONSISTENCY;
 use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo};
 
-/// The least time for the wait. The `timeout` of a search is meant for its query, and may be very short.
+/// The minimum timeout of the wait. The `timeout` of a search is meant for its query, and may be very short.
 const WAIT_MIN: Duration = Duration::from_secs(1);
 
 /// The shards of a read that has to wait.
 pub(super) struct Unconfirmed(Vec<(Arc<IndexMetadata>, u32)>);
 
 impl Unconfirmed {
-    /// Selects the shards before they are read. A follower index shows only what its leader has, too, and never waits.
+    /// Selects the shards to wait for, before they are read. A follower index never waits, because its leader also has all its operations.
     pub(super) fn among<'a>(state: &ClusterState, context: &Context, shards: impl Iterator<Item = (&'a Arc<IndexMetadata>, u32)>) -> Self {
         let is_asked =
             |index: &IndexMetadata| context.followers.reads || READ_CONSISTENCY.text(&index.settings).eq_ignore_ascii_case("replicated");
@@ -31,7 +31,7 @@ impl Unconfirmed {
         Self(waiting.map(|(index, shard)| (Arc::clone(index), shard)).collect())
     }
 
-    /// Waits after the read. `shown` is the only operation that it shows, if there is just one.
+    /// Waits after the read. `shown` is the operation that the read returns, if there is only one.
     ///
     /// # Errors
     /// A follower does not confirm, or a primary is unavailable.
@@ -79,7 +79,7 @@ async fn ask_primary(
     }
 }
 
-/// On the primary's node: waits until `shown`, or else the end of the translog, is confirmed.
+/// Runs on the primary's node. Waits until `shown` is confirmed or, without it, the end of the translog.
 #[tandem_common::boxed]
 pub(in crate::action) async fn answer(
     services: &Services,
@@ -96,7 +96,7 @@ pub(in crate::action) async fn answer(
     FollowerWait::new(services, context, &shard).replicated(seq_no).await
 }
 
-/// The refusal for a search that includes other clusters.
+/// The error for a search that includes other clusters.
 pub(super) fn not_for_remotes() -> Error {
     Error::illegal_argument("[consistency=replicated] cannot be used with indices of remote clusters")
 }

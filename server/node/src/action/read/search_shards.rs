@@ -28,7 +28,7 @@ pub struct SearchedShard {
 pub struct SearchedIndex {
     /// The aliases by which the expression names it.
     pub aliases: Vec<String>,
-    /// The filter that they put on it.
+    /// The combined filter of those aliases.
     pub filter: Option<Value>,
 }
 

@@ -32,7 +32,7 @@ const READS: &[(&str, Handler)] = &[
 pub(super) trait ShardRead: Serialize + DeserializeOwned + Sync {
     /// Identifies the read between nodes, and in error messages.
     const NAME: &'static str;
-    /// The permission that it takes on the index.
+    /// The permission that it requires on the index.
     const ACTION: &'static str;
     /// The response.
     type Answer: Serialize + DeserializeOwned;

@@ -52,7 +52,7 @@ pub(super) fn targets_for(
     Ok(targets)
 }
 
-/// Returns the targets that have a part in the slice, each with its position among the targets of its index and their number.
+/// Returns the targets that take part in the slice, each with its position among the targets of its index and the number of those targets.
 pub(super) fn in_slice(targets: Vec<Target>, slice: Option<&Slice>) -> Vec<(Target, (u32, u32))> {
     let mut counts: BTreeMap<IndexUuid, u32> = BTreeMap::new();
     let mut placed = Vec::with_capacity(targets.len());
@@ -116,7 +116,7 @@ fn alias_routing(names: &IndexNames, index: &IndexMetadata, given: Option<&str>)
 
 /// Restricts a search by an alias filter.
 pub(super) fn filtered(source: &SearchSource, filter: &Value) -> Result<SearchSource> {
-    // Such a search returns no hits, and a query would make it return some. As in OpenSearch, suggestions are not filtered.
+    // A suggest-only search returns no hits, and adding a query would make it return some. As in OpenSearch, suggestions are not filtered.
     if source.is_only_suggest() {
         return Ok(source.clone());
     }

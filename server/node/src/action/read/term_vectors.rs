@@ -18,7 +18,7 @@ const CONCURRENT_MAX: usize = 16;
 /// A request for the term vectors of one document.
 #[derive(Clone, Debug)]
 pub struct TermVectorsRequest {
-    /// Finds the stored document. Of an artificial one, it selects the shard that gives the statistics.
+    /// Identifies the stored document. For an artificial document, it selects the shard that supplies the statistics.
     pub get: GetRequest,
     /// A document that is not in the index.
     pub artificial: Option<Value>,

@@ -10,10 +10,10 @@ use tandem_common::tasks::CancellationToken;
 use tandem_common::{Error, Result, json};
 use tandem_engine::script::{NoDocument, Runner, Value, contexts};
 
-/// The most bytes that a script may make of one page.
+/// The maximum size of one page after the script has run.
 const SCRIPTED_BYTES_MAX: usize = 512 << 20;
 
-/// What `ctx._version` is when versions were not read.
+/// The value of `ctx._version` when versions were not read.
 const NO_VERSION: i64 = -1;
 
 /// The keys of `ctx`.
@@ -89,7 +89,7 @@ fn plain_write(operation: &Operation, found: &Found) -> Result<DocumentWrite> {
     })
 }
 
-/// `ctx` shows the metadata of the original. Only what the script changes of it overrides the request.
+/// Runs the script. `ctx` holds the metadata of the original, and only the fields that the script changes override the request.
 fn scripted(runner: &mut Runner, operation: &Operation, found: &Found, mut write: DocumentWrite) -> Result<Option<DocumentWrite>> {
     let source = source_of(found)?;
     let original = json::parse_tree(&source)?;

@@ -2,10 +2,10 @@
 //!
 //! - *What it is*: one task on the coordinating node, with a worker for each slice.
 //! - *Types to know*: [`ByScrollRequest`], [`ByScrollResponse`], [`Status`], [`Remote`].
-//! - **Invariants**: every search and write runs as the caller, through the ordinary actions. A source of which roles hide a part is never
-//!   written back to its index. A page is never skipped: what cannot be read whole ends the task. A cancelled task ends between two bulk
-//!   requests, so its counts are exact.
-//! - *How it fails*: failures of documents and shards are in the response and end their slice; what was written stays.
+//! - **Invariants**: every search and write runs as the caller, through the ordinary actions. Documents that the user's roles partly hide
+//!   are never written back to their index. A page is never skipped: one that cannot be read completely ends the task. A cancelled task
+//!   ends between two bulk requests, so its counts are exact.
+//! - *How it fails*: failures of documents and shards are reported in the response and end their slice. Earlier writes are not rolled back.
 //! - *How it is tested*: scenarios, and process tests for tasks, remote sources and roles.
 
 mod documents;
@@ -48,9 +48,9 @@ pub struct ByScrollResponse {
     pub took: Duration,
     /// Whether a search timed out.
     pub timed_out: bool,
-    /// What was done.
+    /// The final counts.
     pub status: Status,
-    /// What ended it early.
+    /// The failures that ended it early.
     pub failures: Vec<Failure>,
 }
 
@@ -63,14 +63,14 @@ pub enum Failure {
         index: String,
         /// Its id, if it had one.
         id: Option<String>,
-        /// Why.
+        /// The error.
         cause: Box<Error>,
     },
     /// A shard was not read.
     Search(ShardFailure),
 }
 
-/// Runs a request and waits for it. The task goes on if the caller goes away.
+/// Runs a request and waits for it. The task continues if the caller disconnects.
 ///
 /// # Errors
 /// An invalid request, a missing permission or index, a failed script, a search or a bulk request that fails as a whole.
@@ -177,10 +177,10 @@ pub enum ReindexQuestion {
     Rethrottle(u64, Option<f64>),
 }
 
-/// The response to it.
+/// The response to a `ReindexQuestion`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ReindexAnswer {
-    /// The task, if it runs and has a pace.
+    /// The task, if it is running and can be throttled.
     Rethrottled(Option<TaskInfo>),
 }
 

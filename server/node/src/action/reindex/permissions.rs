@@ -1,4 +1,4 @@
-//! The permissions of a task. Each search and bulk request checks its own again; these checks refuse early, before anything is written.
+//! The permission checks of a task. They fail early, before anything is written. Each search and bulk request is also checked on its own.
 
 use super::{ByScrollRequest, Operation};
 use crate::action::{Services, access};
@@ -34,8 +34,8 @@ pub(super) fn check(services: &Services, context: &Context, request: &ByScrollRe
     }
 }
 
-/// Fails if a target is one of the indices that were `read`, and the user's roles hide a part of it: the write would replace documents by
-/// what the user saw of them.
+/// Fails if a target is one of the indices in `read` and the user's roles hide a part of it. The write would replace documents with the
+/// user's partial view of them.
 pub(super) fn refuse_writing_back(services: &Services, context: &Context, read: &BTreeSet<&str>, targets: &BTreeSet<&str>) -> Result<()> {
     if !matches!(context.subject, Subject::User(_)) {
         return Ok(());

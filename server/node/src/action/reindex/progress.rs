@@ -1,4 +1,4 @@
-//! What the slices of a task have done, and the pace at which they go on.
+//! The progress counters and the throttling of a task's slices.
 
 use crate::action::task_manager::Progress;
 use parking_lot::Mutex;
@@ -24,17 +24,17 @@ pub struct Counts {
     pub deleted: u64,
     /// Pages that were processed.
     pub batches: u64,
-    /// Writes that met another version.
+    /// Writes rejected with a version conflict.
     pub version_conflicts: u64,
     /// Documents that a script or a pipeline left out.
     pub noops: u64,
-    /// Bulk requests that were repeated.
+    /// Retried bulk requests.
     pub bulk_retries: u64,
-    /// Searches that were repeated.
+    /// Retried searches.
     pub search_retries: u64,
     /// The time spent waiting for the throttle.
     pub throttled: Duration,
-    /// The rest of the current wait.
+    /// The remaining time of the current wait.
     pub throttled_until: Duration,
 }
 
@@ -111,7 +111,7 @@ impl Status {
 /// The progress that the workers of a task share with the task manager.
 #[derive(Debug)]
 pub(super) struct SliceProgress {
-    /// The counts of each slice, and until when it waits.
+    /// The counts of each slice, and the end of its current wait.
     slices: Mutex<Vec<(Counts, Option<Instant>)>>,
     slice_id: Option<u32>,
     rate: watch::Sender<Option<f64>>,
@@ -149,8 +149,8 @@ impl SliceProgress {
         Duration::try_from_secs_f64(seconds).map_or(PAUSE_MAX, |time| time.min(PAUSE_MAX))
     }
 
-    /// Waits until the batch that began at `began` has taken its time. A higher rate shortens the wait. A lower one applies from the next
-    /// batch on, because the scroll is kept alive only for the time that was `planned`.
+    /// Waits until the batch that started at `began` has lasted as long as the rate requires. Raising the rate shortens the wait. Lowering
+    /// it applies from the next batch on, because the scroll is kept alive only for the `planned` time.
     pub(super) async fn pause(&self, slice: u32, (began, documents): (Instant, usize), planned: Duration, cancelled: &CancellationToken) {
         let (mut rate, since) = (self.rate.subscribe(), clock::now());
         let mut until = began + planned;

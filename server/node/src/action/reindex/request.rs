@@ -1,4 +1,4 @@
-//! A request to reindex, or to update or delete by query, and what is checked before it reads anything.
+//! A request to reindex, update by query or delete by query, and its validation.
 
 use super::Remote;
 use crate::action::IndexNames;
@@ -16,7 +16,7 @@ const AUTO_SLICES_MAX: u32 = 20;
 /// The most slices of one task.
 const SLICES_MAX: u32 = 1_024;
 
-/// A request that writes what a search finds.
+/// A request that writes or deletes the documents that a search finds.
 #[derive(Clone, Debug)]
 pub struct ByScrollRequest {
     /// What is done with each document.
@@ -61,7 +61,7 @@ pub struct Destination {
     pub creates: bool,
     /// With an external type, documents keep their versions.
     pub version_type: VersionType,
-    /// The routing of the copies.
+    /// The routing of the copied documents.
     pub routing: Routing,
     /// The ingest pipeline.
     pub pipeline: Option<String>,
@@ -79,21 +79,21 @@ pub enum Routing {
     Discard,
     /// This value.
     Set(String),
-    /// The request gave something else.
+    /// An unrecognized value.
     Invalid,
 }
 
 /// The `slices` parameter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Slices {
-    /// One for each shard of the source index with the fewest.
+    /// The lowest number of shards among the source indices.
     Auto,
     /// This many.
     Count(u32),
 }
 
 impl ByScrollRequest {
-    /// Checks what needs no cluster state.
+    /// Runs the checks that need no cluster state.
     pub(super) fn validate(&self) -> Result<()> {
         let source = &self.search.source;
         let count = if let Slices::Count(count) = self.slices { count } else { 1 };

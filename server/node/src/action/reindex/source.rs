@@ -63,14 +63,15 @@ impl Source {
         if slices > 1 {
             source.merge(&Map::from_iter([("slice".to_owned(), json!({"id": slice, "max": slices}))]))?;
         }
-        // The default pipeline of an index may rewrite hits for readers; those must not be stored.
+        // Disable the default search pipeline: it may rewrite hits, and the rewritten documents must not be stored.
         if search.pipeline.is_none() && search.source.search_pipeline.is_none() {
             search.pipeline = Some("_none".to_owned());
         }
         Ok(Source::Local { search: Box::new(search), scroll_id: None })
     }
 
-    /// Returns the next page, which is empty at the end. After an error that [`Self::may_repeat`], it returns the same page.
+    /// Returns the next page, which is empty at the end. After an error for which [`Self::may_repeat`] holds, the next call returns the
+    /// same page.
     #[tandem_common::boxed]
     pub(super) async fn next(&mut self, services: &Services, context: &Context, keep_alive: Duration) -> Result<Page> {
         let (search, scroll_id) = match self {
@@ -94,12 +95,12 @@ impl Source {
         Ok(Page { documents: documents.collect(), total, timed_out: response.timed_out, failures: response.shards.failures })
     }
 
-    /// Whether the request was turned away before it moved the scroll. After any other error, a page may be lost.
+    /// Whether the request was rejected before it advanced the scroll. After any other error, a page may be lost.
     pub(super) fn may_repeat(&self, error: &Error) -> bool {
         error.status() == 429 || matches!((self, error), (Source::Remote(remote), Error::Connect { .. }) if remote.has_answered())
     }
 
-    /// Frees the scroll. One that this misses expires.
+    /// Frees the scroll. If that fails, the scroll expires.
     #[tandem_common::boxed]
     pub(super) async fn close(self, services: &Services, context: &Context) {
         let outcome = match self {

@@ -1,4 +1,4 @@
-//! One slice of a task: reads a page, writes it, waits for the throttle, and again.
+//! One slice of a task: a loop that reads a page, writes it, and waits for the throttle.
 
 use super::permissions::{self, BULK};
 use super::source::{Found, Page, Source};
@@ -15,7 +15,7 @@ use tandem_common::settings::catalogue::{REINDEX_RETRY_BACKOFF, REINDEX_RETRY_CO
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, Backoff, Context, Error, Result, blocking};
 
-/// How often a request that is answered with 429 is repeated, and the first and the longest wait before that.
+/// The retry limit for a request that is rejected with 429, followed by the initial and the maximum backoff.
 const RETRIES_MAX: u32 = 11;
 const RETRY_FIRST: Duration = Duration::from_millis(500);
 const RETRY_LONGEST: Duration = Duration::from_secs(20);
@@ -159,7 +159,7 @@ impl<'a> Worker<'a> {
         self.write(part).await
     }
 
-    /// Writes documents, and repeats those that are answered with 429.
+    /// Writes documents, and retries those that are rejected with 429.
     async fn write(&mut self, mut items: Vec<DocumentWrite>) -> Result<()> {
         let mut retries = Retries::new(RETRIES_MAX, RETRY_FIRST);
         while !items.is_empty() && !self.cancelled.is_cancelled() {

@@ -25,7 +25,7 @@ pub fn internal_flags(services: &Services, user: &User) -> Option<Flags> {
 /// The caller is not an internal user or is reserved, the current password is wrong, or the new one is refused.
 #[tandem_common::boxed]
 pub async fn change_password(services: &Services, context: &Context, body: Value) -> Result<Reply, Refusal> {
-    // No `hash`: it would get past the rules for passwords, and let any user choose what a sign-in costs.
+    // `hash` is not accepted: it would bypass the password rules, and let any user choose the hashing cost of a sign-in.
     shape::check(&body, &[("current_password", Shape::Text), ("password", Shape::Text)], &["current_password", "password"])?;
     let caller = Caller::of(services, context)?;
     let name = caller.user.name.clone();

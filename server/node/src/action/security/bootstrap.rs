@@ -1,6 +1,7 @@
-//! Creates the security document, once for a cluster: from the YAML files and the first password, or with a generated password.
+//! Creates the security document once per cluster, from the YAML files and the initial admin password, or with a generated password.
 //!
-//! Any node that has security on may propose it, and the first proposal stays. So it also appears when security is turned on node by node.
+//! Any node with security enabled may propose it, and the first proposal wins. It is therefore also created when security is enabled node
+//! by node.
 
 use super::{files, transfer};
 use crate::action::Services;
@@ -25,16 +26,17 @@ pub(super) const ADMIN: &str = "admin";
 pub(super) const ADMIN_LEVEL_ROLE: &str = "security_rest_api_full_access";
 /// The folder of the YAML files, in the configuration folder.
 const FILES_FOLDER: &str = "opensearch-security";
-/// Exists in the data directory once the node has seen the document. From then on, files and passwords cannot stop a start.
+/// A marker file in the data directory, written once the node has seen the document. From then on, invalid files or passwords cannot fail a
+/// start.
 const SEEN: &str = "security/initialized";
 const VARIABLES: [&str; 2] = ["TANDEM_INITIAL_ADMIN_PASSWORD", "OPENSEARCH_INITIAL_ADMIN_PASSWORD"];
-/// How long a node that would generate the password lets the others go first: the cluster manager, and any other node.
+/// How long a node that would generate the password first waits for another node's proposal: on the cluster manager, then on other nodes.
 const MANAGER_WAIT: Duration = Duration::from_secs(1);
 const OTHER_WAIT: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const ACTION: Action = Action("internal:security/initialize");
 
-/// Creates the authenticator of a node. With security on, it also closes the data directory to other users and prepares the first document.
+/// Creates the authenticator of a node. With security on, it also makes the data directory private and prepares the initial document.
 ///
 /// # Errors
 /// The first password is weak, or a YAML file is invalid.
@@ -104,7 +106,7 @@ async fn propose(services: &Services, slot: &mut Option<Seed>) -> Result<Option<
         None => blocking::run(move || seed(&settings, &folder)).await?,
     };
     let seed = slot.insert(seed);
-    // The file comes first, so that no crash leaves a cluster whose password nobody knows.
+    // Write the file first, so that a crash cannot leave a cluster with an unknown password.
     if let Some(password) = seed.generated_password.clone() {
         blocking::run(move || Ok(tls::write_secret(&file, format!("{password}\n").as_bytes())?)).await?;
     }
@@ -112,7 +114,7 @@ async fn propose(services: &Services, slot: &mut Option<Seed>) -> Result<Option<
     Ok(services.cluster.submit(&context, command).await?.security.clone())
 }
 
-/// Shows the password if this node's proposal won, or else says what of its files the cluster does not have.
+/// Prints the password if this node's proposal won. Otherwise warns about the security files that differ from the cluster's configuration.
 fn finish(settings: &Settings, folder: &Path, document: &SecurityDocument, seed: Option<Seed>) -> Result<()> {
     let data = data_path(settings);
     let file = data.join(tls::PASSWORD_FILE);
@@ -135,7 +137,7 @@ fn finish(settings: &Settings, folder: &Path, document: &SecurityDocument, seed:
     }
     let mut merged = document.clone();
     transfer::merge(&mut merged, settings, &files::read_folder(&folder.join(FILES_FOLDER))?).map_err(invalid)?;
-    // A hash changes at the first sign-in, though the password stays.
+    // Ignore hashes: a password is rehashed at the first sign-in.
     for (name, entry) in &mut merged.users {
         entry.hash = document.users.get(name).map(|stored| stored.hash.clone()).unwrap_or_default();
     }

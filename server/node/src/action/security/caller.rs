@@ -1,4 +1,4 @@
-//! Who may use the security API, and who has its admin level.
+//! Decides which users may use the security API, and which have its admin level.
 
 use crate::action::{Services, access};
 use crate::audit;
@@ -10,9 +10,9 @@ use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::{RESTAPI_ADMIN_ENABLED, RESTAPI_ENDPOINTS_DISABLED, RESTAPI_ROLES_ENABLED};
 use tandem_common::{Context, Error, Result, Settings, Subject};
 
-/// The permission for the sign-in configuration and for import and export. Whoever has it can obtain every other one.
+/// The permission for the sign-in configuration and for import and export. A user who has it can obtain every other permission.
 pub const CONFIG_UPDATE: &str = "config/update";
-/// The start of the permissions of the admin level.
+/// The prefix of the admin-level permissions.
 pub(super) const ADMIN_PERMISSIONS: &str = "restapi:admin/";
 
 /// The names that `plugins.security.restapi.endpoints_disabled` knows.
@@ -47,18 +47,18 @@ impl Caller {
     /// Returns the user of a request.
     ///
     /// # Errors
-    /// Nobody has signed in.
+    /// The request is not authenticated.
     pub fn of(services: &Services, context: &Context) -> Result<Self> {
         let Subject::User(user) = &context.subject else { return Err(Error::named("security_exception", 403, "No user specified.")) };
         Ok(Self { user: Arc::clone(user), roles: access::roles_of(services, user) })
     }
 
-    /// Whether the user may use the API at all. A token never may, or it could outlive itself.
+    /// Whether the user may use the API at all. A token never may, or it could create access that outlasts its expiry.
     pub fn has_api_access(&self, settings: &Settings) -> bool {
         self.user.kind == UserKind::Admin || !self.api_roles(settings).is_empty()
     }
 
-    /// Whether the user has the admin level for `permission`, which is what follows `restapi:admin/`.
+    /// Whether the user has the admin level for `permission`, the part after `restapi:admin/`.
     pub fn is_admin(&self, services: &Services, context: &Context, permission: &str) -> bool {
         match self.user.kind {
             UserKind::Admin => true,
@@ -70,7 +70,7 @@ impl Caller {
         }
     }
 
-    /// Returns the methods that are closed to the user, by endpoint.
+    /// Returns the methods that are disabled for the user, by endpoint.
     pub fn disabled_endpoints(&self, settings: &Settings) -> BTreeMap<&'static str, Vec<&'static str>> {
         let closed = |endpoint: &'static str| {
             let methods: Vec<_> = METHODS.into_iter().filter(|method| self.is_disabled(settings, endpoint, method)).collect();
@@ -102,7 +102,7 @@ impl Caller {
         enabled.filter(|role| self.user.kind == UserKind::Mapped && self.roles.contains(role)).collect()
     }
 
-    /// A method is closed if it is closed globally, or to each of the user's roles that open the API.
+    /// A method is disabled if it is disabled globally, or for each of the user's roles that grant access to the API.
     fn is_disabled(&self, settings: &Settings, endpoint: &str, method: &str) -> bool {
         let closes = |role: &str| {
             let keys = [format!("{role}.{endpoint}"), format!("{role}.{}", endpoint.to_ascii_lowercase())];

@@ -15,7 +15,7 @@ use tandem_cluster::state::security::SecurityDocument;
 use tandem_common::Context;
 use tandem_common::settings::catalogue::RESTAPI_CONFIG_MODIFICATION;
 
-/// Stands for a secret in answers. Sent back, it keeps the secret.
+/// Replaces a secret in responses. In a request, it means that the stored secret is kept.
 const REDACTED: &str = "******";
 const LISTENERS: &str = "auth_failure_listeners";
 
@@ -85,7 +85,7 @@ impl Config {
         }
     }
 
-    /// Validates and stores the value of the key `config`. Returns the parts that cannot be used, and the remarks.
+    /// Validates and stores the value of the key `config`. Returns (unsupported parts, notes for the user).
     pub(super) fn put(self, document: &mut SecurityDocument, mut body: Value) -> Result<(Vec<String>, Vec<String>), Refusal> {
         if self == Config::Audit {
             shape::check(&body, AUDIT, &[])?;
@@ -115,7 +115,7 @@ impl Config {
         json!({"config": config})
     }
 
-    /// Like [`Self::put`], but refuses a part that cannot be used, unless an import has brought it.
+    /// Like [`Self::put`], but refuses an unsupported part, unless the stored configuration already has it from an import.
     fn put_usable(self, document: &mut SecurityDocument, body: Value) -> Result<Edited, Refusal> {
         let current = self.get(document);
         let (known, _) = self.put(document, current).unwrap_or_default();

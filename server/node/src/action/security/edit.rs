@@ -1,4 +1,4 @@
-//! The one way to change the security document: edit a copy, submit the difference, and start again if somebody else was faster.
+//! The only way to change the security document: edit a copy, submit the difference, and retry after a concurrent change.
 
 use super::caller::{ADMIN_PERMISSIONS, CONFIG_UPDATE, Caller, expand};
 use super::{Refusal, not_initialized};
@@ -26,12 +26,12 @@ const APPLY_WAIT: Duration = Duration::from_secs(5);
 /// Edits a copy of the document. It runs on the blocking pool, so it may hash passwords, and it may run more than once.
 pub(super) type Editor = Arc<dyn Fn(&mut SecurityDocument) -> Result<Edited, Refusal> + Send + Sync>;
 
-/// What an editor reports.
+/// The result of an editor.
 #[derive(Default)]
 pub(super) struct Edited {
     /// Whether the entry is new.
     pub(super) created: bool,
-    /// What the user should know.
+    /// Notes for the user.
     pub(super) notes: Vec<String>,
     /// The operation, type and name of each change. [`edit`] fills it in.
     pub(super) changes: Vec<(&'static str, &'static str, String)>,
@@ -47,7 +47,7 @@ pub(super) enum Mode {
     DryRun,
 }
 
-/// Applies an edit, all or nothing, and waits until the nodes that respond have it.
+/// Applies an edit atomically, and waits until the nodes that respond have applied it.
 #[tandem_common::boxed]
 pub(super) async fn edit(services: &Services, context: &Context, mode: Mode, editor: Editor) -> Result<Edited, Refusal> {
     let busy = || Error::Timeout { reason: "other changes of the security configuration took too long".into() };
@@ -69,7 +69,7 @@ pub(super) async fn edit(services: &Services, context: &Context, mode: Mode, edi
         if changes.is_empty() || mode == Mode::DryRun {
             return Ok(edited);
         }
-        // In a task of its own, so that a client cannot keep a change out of the audit log by hanging up.
+        // Run in a separate task, so that a client cannot keep a change out of the audit log by disconnecting.
         let (sender, receiver) = tokio::sync::oneshot::channel();
         let (cluster, own) = (services.cluster.clone(), Context::with_timeout(context.subject.clone(), context.action, SUBMIT_WAIT));
         services.tasks.spawn("security-change", async move {

@@ -11,7 +11,7 @@ use tandem_cluster::state::security::{ActionGroup, Flags, IndexPermission, Inter
 use tandem_common::Settings;
 
 const NAME_BYTES_MAX: usize = 256;
-/// The most entries of one kind.
+/// The maximum number of entries of one kind.
 const ENTRIES_MAX: usize = 100_000;
 const GLOBAL_TENANT: &str = "global_tenant";
 
@@ -248,7 +248,7 @@ fn index_permission(entry: &Value) -> IndexPermission {
     IndexPermission {
         index_patterns: texts(&entry["index_patterns"]),
         allowed_actions: texts(&entry["allowed_actions"]),
-        // Dashboards sends an empty text for no query.
+        // Dashboards sends an empty string when there is no query.
         dls: entry["dls"].as_str().filter(|query| !query.trim().is_empty()).map(str::to_owned),
         fls: texts(&entry["fls"]),
         masked_fields: texts(&entry["masked_fields"]),

@@ -1,4 +1,4 @@
-//! OpenSearch's security files: reads and writes their YAML. Everything here blocks.
+//! Reads and writes OpenSearch's YAML security files. All functions are blocking.
 
 use super::transfer::Contents;
 use crate::authentication::passwords;
@@ -40,7 +40,7 @@ pub fn read_folder(folder: &Path) -> Result<Contents> {
     Ok(contents)
 }
 
-/// Reads one file. Its type is `kind`, else that in its `_meta`, else that of its name.
+/// Reads one file. Its type comes from `kind`, or else from its `_meta`, or else from its name.
 ///
 /// # Errors
 /// The file cannot be read, is not YAML, is of another type, or names a variable that is not set.
@@ -93,7 +93,7 @@ fn decode(bytes: &[u8]) -> Option<String> {
     String::from_utf16(&pairs.iter().copied().map(unit).collect::<Vec<_>>()).ok().filter(|_| rest.is_empty())
 }
 
-/// Replaces variables in keys and texts. It comes after parsing, so that a value with quotes or `#` stays one value.
+/// Replaces variables in keys and strings. Runs after parsing, so that a value with quotes or `#` stays one value.
 fn substitute(value: Value, environment: Environment<'_>) -> Result<Value, String> {
     Ok(match value {
         Value::String(text) => {
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_read_however_it_was_saved() {
+    fn a_file_is_read_in_any_encoding() {
         let text = "---\r\n# ${env.MISSING}\r\n_meta:\r\n  type: \"roles\"\r\n  config_version: 2\r\nü: &one\r\n  a: ${env.SET}\r\n7:\r\n  <<: *one\r\n  \
                     b: \"${env.MISSING:-x}-${user.name}\"\r\n";
         let expected = json!({"ü": {"a": "a: \"b\" #c"}, "7": {"a": "a: \"b\" #c", "b": "x-${user.name}"}});
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn what_would_be_lost_is_an_error() {
+    fn content_that_would_be_lost_is_an_error() {
         for text in ["a: 1\na: 2", "a: ${env.MISSING}", "- a", "_meta: {config_version: 1}", "a: [1"] {
             assert!(parse(text.as_bytes(), &environment).is_err(), "{text}");
         }

@@ -44,7 +44,7 @@ impl Reply {
     }
 }
 
-/// Why the security API does not carry out a request. OpenSearch has other forms for these than for its usual errors.
+/// An error of the security API. OpenSearch renders these differently from its usual errors.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Refusal {
     /// An HTTP status with a message.
@@ -93,11 +93,11 @@ impl fmt::Display for Refusal {
 /// A request to one node, sent as `NodeQuestion::Security`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum SecurityQuestion {
-    /// Forgets the sign-ins of one user, or of all.
+    /// Clears the cached credentials of one user, or of all.
     FlushCache(Option<String>),
 }
 
-/// The response to it.
+/// The response to a `SecurityQuestion`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum SecurityAnswer {
     /// Success, with no payload.
@@ -110,7 +110,7 @@ pub(super) async fn answer(services: &Services, _context: &Context, question: Se
     Ok(SecurityAnswer::Done)
 }
 
-/// Makes every node forget the sign-ins of one user, or of all.
+/// Clears the cached credentials of one user, or of all, on every node.
 ///
 /// # Errors
 /// A node did not confirm it.

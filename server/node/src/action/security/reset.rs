@@ -1,4 +1,5 @@
-//! Resets a lost password. Whoever can write to a node's data directory owns the cluster anyway, so a file there is the proof.
+//! Resets a lost admin password. Write access to a node's data directory implies control of the cluster, so a file there authorizes the
+//! reset.
 
 use super::Refusal;
 use super::bootstrap::{ADMIN, ADMIN_LEVEL_ROLE, data_path};
@@ -48,7 +49,8 @@ async fn carry_out(services: &Services) -> Result<(), Refusal> {
     Ok(blocking::run(move || Ok(fs::remove_file_if_exists(&path)?)).await?)
 }
 
-/// Also undoes the other ways to lock `admin` out: deleting it, taking its roles, and removing the domain of internal users.
+/// Resets the password, and also undoes the other ways to lock `admin` out: deleting it, removing its roles, and removing the
+/// authentication domain of internal users.
 fn restore_admin(document: &mut SecurityDocument, hash: &str) {
     let admin = document.users.entry(ADMIN.to_owned()).or_default();
     hash.clone_into(&mut admin.hash);
@@ -59,7 +61,7 @@ fn restore_admin(document: &mut SecurityDocument, hash: &str) {
         }
     }
     if !SignInConfig::parse(&document.config, Path::new("")).lets_internal_users_in() {
-        // First, and without a challenge, so that the other domains work as before.
+        // Add the domain first in order and without a challenge, so that the other domains work as before.
         let mut domain = default_config()["authc"][INTERNAL_DOMAIN].take();
         domain["order"] = json!(i32::MIN);
         domain["http_authenticator"]["challenge"] = json!(false);

@@ -11,7 +11,7 @@ use tandem_cluster::state::security::SecurityDocument;
 use tandem_common::settings::catalogue::RESTAPI_NODES_DN_ENABLED;
 use tandem_common::{Context, Settings};
 
-/// The most operations in one patch.
+/// The maximum number of operations in one patch.
 const OPERATIONS_MAX: usize = 1_000;
 
 /// The entries of one kind, as one caller may see and change them.
@@ -120,7 +120,7 @@ impl View {
     fn put(&self, document: &mut SecurityDocument, name: &str, mut body: Value) -> Result<bool, Refusal> {
         let before = self.changeable(document, self.kind, name)?.unwrap_or_default();
         let Some(fields) = body.as_object_mut() else { return Err(Refusal::body("Could not parse content of request.")) };
-        // A flag that is absent stays, and one that is unchanged is accepted, so that the answer of GET can be sent back.
+        // An absent flag keeps its value, and an unchanged one is accepted, so that a GET response can be sent back.
         for flag in ["reserved", "hidden", "static"] {
             let was = before[flag] == true;
             if *fields.entry(flag).or_insert(Value::Bool(was)) != was && (flag == "static" || !self.is_admin) {

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 /// The largest entry, as JSON. Every node keeps all of them in memory.
 const ENTRY_BYTES_MAX: usize = 1 << 20;
-/// The deepest entry. The Raft log cannot read back a value that is nested more than about a hundred times.
+/// The maximum nesting depth of an entry. The Raft log cannot read back a value that is nested more than about a hundred levels deep.
 const DEPTH_MAX: usize = 16;
 
 /// The type of a value. `null` counts as absent.
@@ -40,7 +40,7 @@ pub(super) fn check(body: &Value, fields: &[(&str, Shape)], mandatory: &[&str]) 
         return Err(invalid(&[("invalid_keys", unknown.as_slice()), ("missing_mandatory_keys", missing.as_slice())]));
     }
     let wrong =
-        fields.iter().filter_map(|(name, shape)| Some(((*name).to_owned(), json!(format!("{} expected", shape.lacks(&body[*name])?)))));
+        fields.iter().filter_map(|(name, shape)| Some(((*name).to_owned(), json!(format!("{} expected", shape.type_mismatch(&body[*name])?)))));
     let wrong: Vec<(String, Value)> = wrong.collect();
     if !wrong.is_empty() {
         return Err(Refusal::Body("Wrong datatype".into(), wrong));
@@ -72,8 +72,8 @@ pub(super) fn invalid(lists: &[(&str, &[&str])]) -> Refusal {
 }
 
 impl Shape {
-    /// Returns the name of the type if `value` is of another.
-    fn lacks(self, value: &Value) -> Option<&'static str> {
+    /// Returns the name of the expected type if `value` has a different one.
+    fn type_mismatch(self, value: &Value) -> Option<&'static str> {
         let (fits, name) = match self {
             Shape::Text => (value.is_string(), "String"),
             Shape::Texts => (value.is_array() && items(value).all(|item| !item.is_array() && !item.is_object()), "Array"),
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bad_body_is_refused_in_the_words_of_opensearch() {
+    fn an_invalid_body_is_refused_with_the_messages_of_opensearch() {
         const FIELDS: Fields = &[("names", Shape::Texts), ("rules", Shape::Objects(&[("dls", Shape::Text)]))];
         for (body, expected) in [
             (json!({"names": ["a", 1], "rules": [{"dls": null}]}), ""),

@@ -12,7 +12,7 @@ const READ_AHEAD_MAX: usize = 4_096;
 pub(super) struct Cursor {
     pub(super) source: Arc<SearchSource>,
     pub(super) now_millis: i64,
-    /// What every page repeats from the first.
+    /// The totals of the first page, which every later page repeats.
     totals: QueryResult,
     /// The last top doc that was fetched.
     after: Option<TopDoc>,
@@ -49,7 +49,7 @@ impl Cursor {
         })
     }
 
-    /// Takes the result of a query, unless a concurrent request has moved the cursor since.
+    /// Stores the result of a query, unless a concurrent request has moved the cursor since.
     pub(super) fn fill(&mut self, query: &SearchSource, result: &QueryResult) {
         if query.scroll.as_ref().and_then(|scroll| scroll.after.as_ref()).map(address) == self.after.as_ref().map(address) {
             self.batch = query.size();
@@ -64,7 +64,7 @@ impl Cursor {
         QueryResult { top_docs: self.ahead.iter().take(self.source.size()).cloned().collect(), ..self.totals.clone() }
     }
 
-    /// Moves past `last`. Repeating the call changes nothing.
+    /// Moves past `last`. Idempotent.
     pub(super) fn advance(&mut self, last: &TopDoc) {
         if let Some(position) = self.ahead.iter().position(|top_doc| address(top_doc) == address(last)) {
             self.after = self.ahead.drain(..=position).next_back();

@@ -74,7 +74,7 @@ impl Drop for Opened {
         let (services, readers) = (self.services.clone(), std::mem::take(&mut self.readers));
         let context = Context { subject: self.subject.clone(), ..Context::background(Action("indices:data/read/search[free_context]")) };
         self.services.tasks.spawn("free-contexts", async move {
-            // A context that this does not reach expires.
+            // If this request is lost, the context expires.
             free(&services, &context, &readers).await;
         });
     }

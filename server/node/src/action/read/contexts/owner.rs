@@ -1,7 +1,7 @@
 //! Binds a reader context to the user who opened it.
 //!
-//! The client can write anything into an id, so the node that has a context judges each use of it: by the index that the context really
-//! belongs to, and by the roles that the user has now.
+//! A client can forge an id, so the node that holds a context authorizes each use. It checks the index that the context really belongs to
+//! against the user's current roles.
 
 use super::registry::ReaderContext;
 use crate::action::read::permission;
@@ -15,16 +15,16 @@ const DELETE_PIT: &str = "indices:data/read/point_in_time/delete";
 /// The permission to list points in time.
 const LIST_PITS: &str = "indices:data/read/point_in_time/readall";
 
-/// On whose behalf a request about reader contexts is made.
+/// The user on whose behalf a request about reader contexts is made.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Requester {
     subject: Subject,
-    /// How a remote cluster tells its users apart. It grants nothing.
+    /// An opaque identifier of a remote cluster's user. It grants no permissions.
     remote_user: String,
 }
 
 impl Requester {
-    /// Returns `None` where nothing is checked: without security, and for the node itself.
+    /// Returns `None` if no checks apply: without security, and for the node itself.
     pub(super) fn of(services: &Services, context: &Context, remote_user: &str) -> Option<Self> {
         let is_checked = match &context.subject {
             Subject::Everyone | Subject::Node => false,
@@ -52,7 +52,7 @@ impl Requester {
     }
 }
 
-/// Judges what one requester does with reader contexts.
+/// Authorizes the operations of one requester on reader contexts.
 pub(super) struct Judge<'a> {
     services: &'a Services,
     /// The context with the requester as its subject.
@@ -72,7 +72,7 @@ impl Judge<'_> {
     }
 
     fn wrong_user(&self, reader: &ReaderContext) -> Error {
-        // For the audit log.
+        // Called only to write the audit log entry.
         access::refusal(self.services, &self.context, &[permission::SEARCH], std::slice::from_ref(&reader.shard.shard_id().index));
         Error::named("security_exception", 403, "Wrong user in reader context")
     }

@@ -30,12 +30,12 @@ pub enum ContextQuestion {
     Register(Vec<u64>, PitInfo),
     /// Lists the points in time.
     PointsInTime,
-    /// One of the others, as far as this user is allowed.
+    /// Wraps another request, which then runs with this user's permissions.
     For(Requester, Box<ContextQuestion>),
 }
 
 impl ContextQuestion {
-    /// Returns the question as the caller may ask it. `remote_user` is empty unless the caller is another cluster.
+    /// Wraps the request so that it runs with the caller's permissions. `remote_user` is empty unless the caller is another cluster.
     pub(super) fn of_caller(self, services: &Services, context: &Context, remote_user: &str) -> Self {
         match Requester::of(services, context, remote_user) {
             Some(requester) => Self::For(requester, Box::new(self)),

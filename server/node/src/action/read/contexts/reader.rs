@@ -26,7 +26,7 @@ pub(crate) struct Host {
     /// The alias of the remote cluster; `None` for this one.
     pub cluster: Option<String>,
     pub node: NodeId,
-    /// The expression by which a user who has signed in named indices of the remote cluster. It is judged anew at each use.
+    /// The expression with which an authenticated user named the indices of the remote cluster. It is authorized again at each use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub named: Option<Arc<str>>,
 }
@@ -40,7 +40,7 @@ impl Host {
     }
 }
 
-/// The address of a reader context. The order of the fields is the order of shards that breaks ties between hits.
+/// The address of a reader context. The field order defines the shard order, which breaks ties between hits.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Reader {
     pub shard: u32,

@@ -40,7 +40,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Returns the permission that it takes to open a context on an index.
+    /// Returns the permission required to open a context on an index.
     pub(in crate::action::read) fn action(self) -> &'static str {
         if self == Kind::PointInTime { "indices:data/read/point_in_time/create" } else { permission::SEARCH }
     }
@@ -74,7 +74,7 @@ impl Kind {
         })
     }
 
-    /// Returns the error for a context that is gone. A single search can begin again, so its error is retryable.
+    /// Returns the error for a missing context. A single search can restart, so its error is retryable.
     pub(super) fn missing(self, id: u64) -> Error {
         let reason = format!("No search context found for id [{id}]");
         if self == Kind::Search { Error::ShardNotReady { reason } } else { Error::named("search_context_missing_exception", 404, reason) }
@@ -100,20 +100,20 @@ pub struct PitInfo {
     pub keep_alive: Duration,
 }
 
-/// A searcher, and what applies to every search of it.
+/// A searcher, and the state that applies to every search on it.
 pub(crate) struct ReaderContext {
     pub index: IndexUuid,
     pub shard: Arc<IndexShard>,
     pub searcher: ShardSearcher,
-    /// Holds the alias filter, and what that refers to.
+    /// Holds the alias filter and its resolved lookups.
     pub(super) alias: Option<Arc<SearchSource>>,
     /// The position of the shard among the searched shards of its index, and their number. Slices are assigned by it.
     pub(super) position: (u32, u32),
     /// Set by the first page of a scroll.
     pub(super) cursor: Mutex<Option<Cursor>>,
-    /// Who opened it; `None` without security.
+    /// The user who opened it; `None` without security.
     pub(super) owner: Option<String>,
-    /// What its user saw of `searcher` last, unless that was everything.
+    /// The user's last restriction with the restricted view of `searcher`; `None` if nothing was hidden.
     pub(super) restricted: Mutex<Option<(Arc<Restriction>, ShardSearcher)>>,
 }
 

@@ -1,8 +1,8 @@
 //! Reader contexts in other clusters. The remote node at the end of the connection opens them, and forwards each step to the node that
 //! has the context. So one address suffices, and shard results are reduced in one place, exactly as for local indices.
 //!
-//! Each side checks what it knows. This cluster requires a role of the user to cover `alias:index`. The remote one applies the roles of the
-//! connection, and learns nothing of the user but a text that keeps other users from its contexts.
+//! Both sides authorize. This cluster requires a role of the user to cover `alias:index`. The remote cluster applies the roles of the
+//! connection. Of the user it gets only an identifier, which keeps other users from using the contexts.
 
 use super::open::{OpenRequest, Outcomes, open_in_cluster};
 use super::questions::{ContextAnswer, ContextQuestion};
@@ -109,7 +109,8 @@ pub(super) async fn forward(
     decode(&send(&cluster, &RemoteQuestion::Forward(host.node.clone(), question), user, context.remaining()).await?)
 }
 
-/// Returns the text that a remote cluster binds contexts to. It includes `named`, so that a client cannot change that in an id.
+/// Returns the user identifier that a remote cluster binds contexts to. It includes `named`, so that a client cannot alter that part of an
+/// id.
 fn user_of(context: &Context, named: Option<&str>) -> String {
     match &context.subject {
         Subject::User(user) => json!([user.name, user.kind, named]).to_string(),

@@ -97,7 +97,8 @@ pub(super) async fn run(services: &Services, judge: Option<&Judge<'_>>, kind: Ki
     }
 }
 
-/// Returns what the user may see of a context now. A scroll has read ahead, so it goes on with the searcher that it began with, or ends.
+/// Returns the searcher of a context under the user's current restrictions. A scroll has already read ahead, so it keeps its first
+/// searcher, or fails if the user now has different rules.
 async fn visible(reader: &ReaderContext, restriction: Option<Arc<Restriction>>, settings: &Arc<Settings>) -> Result<ShardSearcher> {
     let (known, has_begun) = (reader.restricted.lock().clone(), reader.cursor.lock().is_some());
     match (known, restriction) {

@@ -15,7 +15,7 @@ const WINDOW: i32 = 10;
 /// The default for `max_concurrent_searches`.
 const CONCURRENT_SEARCHES: i32 = 10;
 
-/// What to evaluate.
+/// The parsed request.
 pub(super) struct Spec {
     pub(super) requests: Vec<RatedRequest>,
     pub(super) metric: Metric,
@@ -30,7 +30,7 @@ pub(super) struct RatedRequest {
     pub(super) ratings: BTreeMap<(String, String), i32>,
 }
 
-/// What the rated requests share.
+/// The settings shared by all rated requests.
 struct Shared {
     templates: BTreeMap<String, Template>,
     budget: mustache::Budget,
@@ -148,7 +148,7 @@ fn search_source(text: &[u8], overrides: &Map<String, Value>) -> Result<SearchSo
     Ok(source)
 }
 
-/// A JSON object, with the name that errors call it by.
+/// A JSON object, with its name for error messages.
 struct Object<'a> {
     name: &'a str,
     value: &'a Value,

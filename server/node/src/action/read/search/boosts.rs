@@ -15,7 +15,7 @@ impl Boosts {
     pub(super) fn resolve(services: &Services, context: &Context, source: &SearchSource, options: IndicesOptions) -> Result<Self> {
         let mut boosts = BTreeMap::new();
         for (name, boost) in &source.indices_boost {
-            // The error for a missing index would tell which forbidden ones exist.
+            // Narrow the names first: an error for a missing index would reveal which forbidden indices exist.
             let names = access::cut(services, context, &[permission::SEARCH], &IndexNames { names: vec![name.clone()], options })?;
             let state = services.cluster.state();
             for index in resolve::indices(&state, &names, Purpose::Open)? {

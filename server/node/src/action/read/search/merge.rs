@@ -123,8 +123,8 @@ impl Merge<'_> {
             return Err(reduce_failure(Error::clone(&failure.reason)));
         }
         let state = self.services.cluster.state();
-        // An older node cannot read a query that it does not know, or refuses what other shards of the index accept. The hits of the
-        // upgraded nodes alone would mislead.
+        // An older node may fail to parse a new query, or reject one that other shards of the index accept. Fail the search, because the
+        // hits of the upgraded nodes alone would be misleading.
         let is_unknown = |failure: &ShardFailure| {
             matches!(*failure.reason, Error::IllegalArgument { .. })
                 || (failure.reason.status() == 400 && answered.iter().any(|shard| shard.index == failure.index))

@@ -58,7 +58,7 @@ pub async fn execute(services: &Services, context: &Context, request: SearchRequ
     Ok(response)
 }
 
-/// Leaves only the indices that the user may search. Those of a point in time are judged where its contexts are.
+/// Narrows the request to the indices that the user may search. A point in time is authorized by the nodes that hold its contexts.
 pub(super) fn cut(services: &Services, context: &Context, request: &mut SearchRequest) -> Result<()> {
     if request.source.pit.is_none() {
         request.indices = access::cut(services, context, &[permission::SEARCH], &request.indices)?;
@@ -66,7 +66,7 @@ pub(super) fn cut(services: &Services, context: &Context, request: &mut SearchRe
     Ok(())
 }
 
-/// Runs a search that is valid and [`cut`], without the default timeout.
+/// Runs a search that has been validated and narrowed by [`cut`], without the default timeout.
 #[tandem_common::boxed]
 pub(super) async fn run(services: &Services, context: &Context, request: SearchRequest) -> Result<SearchResponse> {
     let mut request = request;
@@ -83,7 +83,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: SearchR
         source.request_cache = Some(false);
         let readers = point_in_time::readers_of(&id)?;
         let response = on_readers(services, context, &request, source, &readers, &[]).await?;
-        // The setting of an index was obeyed when the point in time was opened.
+        // Check only the request parameter: the index setting was applied when the point in time was opened.
         if context.followers.reads {
             if readers.iter().any(|reader| reader.host.cluster.is_some()) {
                 return Err(replicated::not_for_remotes());

@@ -22,7 +22,7 @@ use tandem_engine::search::{SearchSource, Statistics};
 /// The maximum number of attempts when copies are lost between the query and fetch phases.
 const TRIES: u32 = 3;
 
-/// What a search reads.
+/// The shards that a search reads.
 #[derive(Clone, Copy)]
 pub(super) enum Shards<'a> {
     /// The current searcher of any copy of each shard that the request names.
@@ -31,7 +31,7 @@ pub(super) enum Shards<'a> {
     Readers { readers: &'a [Reader], failures: &'a [ShardFailure] },
 }
 
-/// A running search. The source is passed separately, because collapsed groups are searched with others.
+/// A running search. The source is passed separately, because the searches for collapsed groups use different sources.
 pub(super) struct Search<'a> {
     pub(super) services: &'a Services,
     pub(super) context: &'a Context,

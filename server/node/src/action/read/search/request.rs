@@ -1,4 +1,4 @@
-//! A search request, and the options that exclude each other.
+//! A search request, and the validation of mutually exclusive options.
 
 use crate::action::{IndexNames, IndicesOptions};
 use std::time::Duration;
@@ -74,7 +74,7 @@ impl SearchRequest {
         if reasons.is_empty() { Ok(()) } else { Err(Error::ActionRequestValidation { reasons }) }
     }
 
-    /// Returns the number of batches that this many shard results make. Each batch but the first includes the result of the one before.
+    /// Returns the number of reduce phases for this many shard results. Each phase but the first also takes the result of the previous one.
     pub(super) fn reduce_phases(&self, results: usize) -> usize {
         let batch = self.batched_reduce_size.unwrap_or(BATCHED_REDUCE_SIZE).max(2);
         1 + results.saturating_sub(batch).div_ceil(batch - 1)

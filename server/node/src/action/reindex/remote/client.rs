@@ -18,9 +18,9 @@ use tandem_common::{Error, Result, Settings, blocking};
 
 /// The largest response, as in OpenSearch.
 const RESPONSE_BYTES_MAX: usize = 100 << 20;
-/// The longest time for one response, however steadily it trickles in.
+/// The total timeout of one response, even if data keeps arriving.
 const RESPONSE_TIME_MAX: Duration = Duration::from_secs(3_600);
-/// How much of a refusal is passed on.
+/// The maximum number of characters of an error response that are passed on.
 const REFUSAL_CHARS_MAX: usize = 2_000;
 
 pub(super) struct Client {
@@ -29,7 +29,7 @@ pub(super) struct Client {
 }
 
 impl Client {
-    /// Reads the files of `reindex.ssl.*` anew, so that renewed certificates need no restart.
+    /// Rereads the files of `reindex.ssl.*`, so that renewed certificates need no restart.
     pub(super) async fn new(services: &Services, remote: &Remote) -> Result<Self> {
         let (settings, folder, remote) = (Arc::clone(&services.settings), services.authenticator.folder().to_owned(), remote.clone());
         blocking::run(move || {
@@ -93,7 +93,7 @@ impl Client {
         }
     }
 
-    /// A server or a proxy may quote the request in its refusal.
+    /// Redacts the credentials, because a server or a proxy may quote the request in its error response.
     pub(super) fn without_secrets(&self, text: &str) -> String {
         let Remote { username, password, headers, .. } = &self.remote;
         let basic = username.as_ref().map(|name| STANDARD.encode(format!("{name}:{}", password.as_deref().unwrap_or_default())));
@@ -102,7 +102,7 @@ impl Client {
     }
 }
 
-/// Relative paths begin at the configuration `folder`.
+/// Relative paths are resolved against the configuration `folder`.
 fn builder(settings: &Settings, folder: &Path) -> Result<reqwest::ClientBuilder> {
     let read = |path: &String| fs::read(&folder.join(path));
     let authorities = REINDEX_AUTHORITIES.get(settings).iter().map(read).collect::<Result<Vec<_>, _>>()?.join(&b'\n');

@@ -28,9 +28,9 @@ pub struct Remote {
     pub password: Option<String>,
     /// Headers for every request.
     pub headers: Vec<(String, String)>,
-    /// How long the server may be silent.
+    /// The read timeout.
     pub socket_timeout: Duration,
-    /// How long a connection may take.
+    /// The connect timeout.
     pub connect_timeout: Duration,
     /// The body of the search as the request gave it. The query is in the server's own dialect.
     pub search: Map<String, Value>,

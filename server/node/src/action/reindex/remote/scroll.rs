@@ -26,7 +26,7 @@ pub(in crate::action::reindex) struct RemoteScroll {
     /// Known once the server has answered.
     dialect: Option<Dialect>,
     scroll_id: Option<String>,
-    /// How many documents the first page announced that have not come yet.
+    /// The number of documents not yet received, out of the total that the first page reported.
     outstanding: u64,
 }
 
@@ -90,7 +90,7 @@ impl RemoteScroll {
         if self.dialect.is_none() {
             self.dialect = Some(match self.client.send(self.client.request(Method::GET, &[""], None), Some(&mut permit)).await {
                 Ok(root) => dialect(&serde_json::from_slice(&root).unwrap_or_default()),
-                // A user may be allowed to search and nothing else. Servers with roles are recent.
+                // A user may be allowed only to search. Only recent servers have roles, so assume the current dialect.
                 Err(error) if error.status() == 403 => Dialect::Current,
                 Err(error) => return Err(error),
             });
@@ -143,7 +143,7 @@ impl RemoteScroll {
             }
         };
         let mut failures: Vec<ShardFailure> = shards["failures"].as_array().into_iter().flatten().map(failure).collect();
-        // A shard without a copy has no entry.
+        // A shard with no available copy has no entry in the failures.
         if failures.is_empty() && shards["successful"].as_u64() < shards["total"].as_u64() {
             failures.push(failure(&json!({"reason": "not all shards of the remote index answered"})));
         }
