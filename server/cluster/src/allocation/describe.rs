@@ -3,7 +3,7 @@
 use crate::state::{CopyState, IndexMetadata, IndexOrigin, ShardRouting, Unassigned};
 use tandem_common::units::iso_time;
 
-/// A copy: where it is and what it is doing.
+/// Formats a copy with its node and state.
 pub(crate) fn copy(index: &IndexMetadata, shard: u32, copy: &ShardRouting, copies: &[ShardRouting]) -> String {
     let node = copy.node.as_ref().map_or("null", |node| node.as_str());
     let role = if is_of_primary(copy, copies) { "P" } else { "R" };
@@ -28,7 +28,7 @@ pub(crate) fn copy(index: &IndexMetadata, shard: u32, copy: &ShardRouting, copie
     text
 }
 
-/// Whether it is the primary, or is going to be.
+/// Whether the copy is the primary, or will become it.
 pub(crate) fn is_of_primary(copy: &ShardRouting, copies: &[ShardRouting]) -> bool {
     copy.primary || copy.source_in(copies).is_some_and(|source| source.primary)
 }
@@ -44,7 +44,7 @@ fn recovery_source(copy: &ShardRouting, index: &IndexMetadata, shard: u32) -> &'
     }
 }
 
-/// Why a copy has no node.
+/// Formats the reason why a copy is unassigned.
 pub(crate) fn unassigned(why: &Unassigned) -> String {
     let mut text = format!("[reason={}], at[{}]", why.reason.as_str(), iso_time(why.at_millis));
     if why.failed_attempts > 0 {

@@ -101,7 +101,7 @@ pub(crate) fn host_of(address: &str) -> &str {
 }
 
 impl fmt::Display for Filter {
-    /// As OpenSearch prints it (`DiscoveryNodeFilters`).
+    /// Formats the filter as OpenSearch does (`DiscoveryNodeFilters`).
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let operator = if self.all { "AND" } else { "OR" };
         for (position, (attribute, values)) in self.values.iter().enumerate() {

@@ -9,13 +9,13 @@ use tandem_common::{IndexUuid, NodeId, Settings};
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct NodeView {
     pub(crate) node: DiscoveryNode,
-    /// Copies on it, without those that are moving away.
+    /// The copies on the node, excluding relocation sources.
     pub(crate) copies: usize,
     /// Incoming peer recoveries.
     pub(crate) incoming: usize,
     /// Outgoing peer recoveries.
     pub(crate) outgoing: usize,
-    /// Primaries that it is opening or creating.
+    /// The primaries that the node is opening or creating.
     pub(crate) initial_primaries: usize,
     pub(crate) disk: Option<DiskPressure>,
 }
@@ -34,7 +34,7 @@ impl Tally {
     }
 }
 
-/// All data nodes, and what holds for the cluster.
+/// All data nodes, and the cluster-wide counts.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Landscape {
     pub(crate) rules: Rules,
@@ -47,7 +47,7 @@ pub(crate) struct Landscape {
     pub(crate) inactive: Tally,
 }
 
-/// A copy and all that the deciders may ask about it.
+/// A copy, with the context that the deciders need.
 #[derive(Clone, Copy)]
 pub(crate) struct Subject<'a> {
     pub(crate) index: &'a IndexMetadata,
@@ -55,20 +55,20 @@ pub(crate) struct Subject<'a> {
     /// All copies of the shard.
     pub(crate) copies: &'a [ShardRouting],
     pub(crate) copy: &'a ShardRouting,
-    /// The copies of the index by node, without those that are moving away.
+    /// The number of copies of the index per node, excluding relocation sources.
     pub(crate) of_index: &'a BTreeMap<NodeId, usize>,
-    /// Whether a reroute command moves it.
+    /// Whether a reroute command moves the copy.
     pub(crate) by_hand: bool,
 }
 
 impl Subject<'_> {
-    /// Whether it is a primary that never had data.
+    /// Whether the copy is a primary that never had data.
     pub(crate) fn is_new_primary(&self) -> bool {
         let shard = self.index.shards.get(self.shard as usize);
         self.copy.primary && !self.copy.is_assigned() && shard.is_some_and(|shard| shard.in_sync.is_empty())
     }
 
-    /// The node of its primary, if that serves.
+    /// Returns the node of the shard's primary, if the primary is started.
     pub(crate) fn primary_node(&self) -> Option<&NodeId> {
         self.copies.iter().find(|copy| copy.primary && copy.is_started()).and_then(|copy| copy.node.as_ref())
     }
@@ -128,12 +128,12 @@ impl Landscape {
             shift(&mut view.copies, by);
         }
         if open {
-            self.busy(copies, copy, by);
+            self.count_recovery(copies, copy, by);
         }
     }
 
     /// Counts the recovery of an initializing copy against the nodes involved.
-    fn busy(&mut self, copies: &[ShardRouting], copy: &ShardRouting, by: isize) {
+    fn count_recovery(&mut self, copies: &[ShardRouting], copy: &ShardRouting, by: isize) {
         let Some(node) = copy.node.as_ref().filter(|_| copy.state == CopyState::Initializing) else { return };
         if copy.primary {
             if let Some(view) = self.nodes.get_mut(node) {
@@ -164,10 +164,10 @@ impl Landscape {
         } else {
             self.inactive.add(copy, 1);
         }
-        self.busy(copies, copy, 1);
+        self.count_recovery(copies, copy, 1);
     }
 
-    /// Where the copies of an index are, without those that are moving away.
+    /// Counts the copies of an index per node, excluding relocation sources.
     pub(crate) fn of_index(shards: &[Vec<ShardRouting>]) -> BTreeMap<NodeId, usize> {
         let mut counts: BTreeMap<NodeId, usize> = BTreeMap::new();
         for copies in shards {

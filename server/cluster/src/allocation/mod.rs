@@ -141,7 +141,7 @@ impl Allocation<'_> {
             promoted = self.choose_primary();
         }
         if !self.copies.iter().any(|copy| copy.primary && copy.is_assigned()) {
-            self.give_up_what_comes_up();
+            self.unassign_initializing_replicas();
         }
         if self.copies.iter().any(|copy| copy.primary && copy.is_started()) {
             for position in 0..self.copies.len() {
@@ -152,7 +152,7 @@ impl Allocation<'_> {
     }
 
     /// Unassigns initializing replicas, which cannot recover without a primary. This frees their nodes for a manually allocated primary.
-    fn give_up_what_comes_up(&mut self) {
+    fn unassign_initializing_replicas(&mut self) {
         for copy in self.copies.iter_mut().filter(|copy| copy.state == CopyState::Initializing) {
             let why = Unassigned::new(UnassignedReason::PrimaryFailed, self.facts.at_millis);
             copy.unassign(Unassigned { details: "primary failed while replica initializing".into(), ..why });
@@ -300,7 +300,7 @@ impl Allocation<'_> {
 pub struct NextLook {
     /// When the earliest allocation delay expires.
     pub delayed_until: Option<i64>,
-    /// The earliest retry of a copy that exhausted its attempts. The cause may be gone, with no operator there to ask for a retry.
+    /// The earliest retry of a copy that exhausted its attempts. It is automatic, because the cause of the failures may have gone away.
     pub given_up_until: Option<i64>,
 }
 

@@ -107,7 +107,7 @@ pub(crate) struct Rules {
     /// The limit of both incoming and outgoing recoveries for the replicas of a new index.
     pub(crate) initial_replicas: usize,
     pub(crate) awareness: Vec<String>,
-    /// Values of awareness attributes that count although no node has them.
+    /// The forced values of awareness attributes, which count even if no node has them.
     pub(crate) forced_values: BTreeMap<String, BTreeSet<String>>,
     pub(crate) filters: Filters,
     /// The maximum number of copies per node; 0 or less for no limit.

@@ -163,7 +163,7 @@ fn a_node_that_a_filter_excludes_is_emptied_primaries_too() {
 }
 
 #[test]
-fn a_primary_that_moves_is_replaced_under_a_new_term_and_its_old_data_counts_no_longer() {
+fn a_relocated_primary_gets_a_new_term_and_its_source_leaves_the_in_sync_set() {
     let mut state = cluster(&["a", "b"]);
     create(&mut state, "i", 1, 0);
     settle(&mut state);
@@ -181,7 +181,7 @@ fn a_primary_that_moves_is_replaced_under_a_new_term_and_its_old_data_counts_no_
 }
 
 #[test]
-fn a_move_ends_with_either_node_and_what_is_left_serves() {
+fn a_relocation_is_cancelled_when_either_node_leaves() {
     let moving = || {
         let mut state = cluster(&["a", "b", "c"]);
         create(&mut state, "i", 1, 1);
@@ -204,7 +204,7 @@ fn a_move_ends_with_either_node_and_what_is_left_serves() {
 }
 
 #[test]
-fn a_replica_whose_primary_is_gone_comes_up_no_further_and_a_stale_copy_may_take_its_node() {
+fn a_replica_stops_recovering_without_a_primary_and_frees_its_node_for_a_stale_primary() {
     let mut state = cluster(&["a", "b"]);
     create(&mut state, "i", 1, 1);
     settle(&mut state);
@@ -232,7 +232,7 @@ fn a_replica_whose_primary_is_gone_comes_up_no_further_and_a_stale_copy_may_take
 }
 
 #[test]
-fn a_move_that_fails_is_not_tried_for_ever() {
+fn a_failing_relocation_is_not_retried_forever() {
     let mut state = cluster(&["a", "b", "c"]);
     create(&mut state, "i", 1, 0);
     settle(&mut state);
@@ -253,7 +253,7 @@ fn a_move_that_fails_is_not_tried_for_ever() {
 }
 
 #[test]
-fn a_replica_that_keeps_failing_where_it_was_is_tried_elsewhere_and_after_a_while_once_more() {
+fn a_replica_that_keeps_failing_is_tried_on_another_node_and_again_after_a_delay() {
     let mut state = cluster(&["a", "b", "c"]);
     create(&mut state, "i", 1, 1);
     settle(&mut state);
@@ -277,7 +277,7 @@ fn a_replica_that_keeps_failing_where_it_was_is_tried_elsewhere_and_after_a_whil
 }
 
 #[test]
-fn copies_that_have_to_wait_get_their_turn() {
+fn throttled_copies_are_allocated_eventually() {
     let mut state = cluster(&["a"]);
     create(&mut state, "i", 10, 0);
     let with = |state: &ClusterState, wanted: fn(&ShardRouting) -> bool| {
@@ -292,7 +292,7 @@ fn copies_that_have_to_wait_get_their_turn() {
 }
 
 #[test]
-fn a_shard_begins_again_by_hand_in_another_history_and_far_from_the_old_terms() {
+fn a_forced_primary_starts_a_new_history_with_a_much_higher_term() {
     for stale in [true, false] {
         let mut state = cluster(&["a", "b"]);
         create(&mut state, "i", 1, 0);
@@ -325,7 +325,7 @@ fn a_shard_begins_again_by_hand_in_another_history_and_far_from_the_old_terms() 
 }
 
 #[test]
-fn what_the_rules_refuse_is_refused_by_hand_too_unless_it_is_passed_over() {
+fn a_reroute_command_that_the_deciders_reject_fails_unless_it_is_skipped() {
     let mut state = cluster(&["a", "b"]);
     create(&mut state, "i", 1, 1);
     settle(&mut state);
@@ -349,7 +349,7 @@ fn what_the_rules_refuse_is_refused_by_hand_too_unless_it_is_passed_over() {
 }
 
 #[test]
-fn an_index_on_a_flooded_disk_takes_no_writes_until_there_is_room() {
+fn an_index_on_a_flood_stage_disk_is_write_blocked_until_space_is_freed() {
     let mut state = cluster(&["a", "b"]);
     create(&mut state, "i", 1, 0);
     settle(&mut state);
@@ -366,7 +366,7 @@ fn an_index_on_a_flooded_disk_takes_no_writes_until_there_is_room() {
 }
 
 #[test]
-fn the_cluster_takes_only_so_many_copies() {
+fn the_number_of_copies_in_the_cluster_is_limited() {
     let mut state = cluster(&["a", "b"]);
     set(&mut state, "cluster.max_shards_per_node", "2");
     create(&mut state, "i", 1, 1);
@@ -387,7 +387,7 @@ fn the_cluster_takes_only_so_many_copies() {
 }
 
 #[test]
-fn fewer_replicas_leave_a_move_of_the_primary_alone() {
+fn removing_replicas_does_not_cancel_a_primary_relocation() {
     let mut state = cluster(&["a", "b", "c"]);
     create(&mut state, "i", 1, 1);
     settle(&mut state);
@@ -425,7 +425,7 @@ fn a_change_of_one_index_leaves_the_others_as_they_were() {
 }
 
 #[test]
-fn an_index_is_found_whose_routing_is_of_before_it_had_the_name() {
+fn an_index_is_found_even_if_its_routing_table_lacks_the_name() {
     let mut state = cluster(&["a"]);
     create(&mut state, "i", 1, 0);
     let uuid = IndexUuid("i".into());

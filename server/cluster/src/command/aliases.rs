@@ -1,4 +1,4 @@
-//! Aliases come and go, several changes at once: all of them or none.
+//! Adds and removes aliases. The changes of one command are atomic.
 
 use super::DeleteIndex;
 use crate::index_names;
@@ -7,26 +7,26 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{Error, IndexUuid, Result};
 
-/// Changes aliases. Names were validated and expanded by the submitter; what depends on the state is checked here.
+/// Changes aliases. The submitter has validated and expanded the names; the checks that depend on the state are made here.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct UpdateAliases {
-    /// The changes, in their order.
+    /// The changes, in order.
     pub changes: Vec<AliasChange>,
 }
 
 /// One change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum AliasChange {
-    /// An index gets an alias, or another form of it.
+    /// Adds an alias to an index, or replaces its definition.
     Add {
         /// The index.
         uuid: IndexUuid,
         /// The alias.
         alias: String,
-        /// What it is.
+        /// The definition of the alias.
         metadata: AliasMetadata,
     },
-    /// An index loses an alias, if it has it.
+    /// Removes an alias from an index, if present.
     Remove {
         /// The index.
         uuid: IndexUuid,

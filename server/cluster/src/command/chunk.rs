@@ -1,6 +1,6 @@
 //! A large command goes through the log in chunks, and is applied with the last one.
 //!
-//! No entry is large then: none holds up heartbeats while it is written, and urgent commands get in between.
+//! This keeps log entries small, so writing one does not delay heartbeats, and urgent commands can be committed between chunks.
 
 use super::Command;
 use serde::{Deserialize, Serialize};
@@ -10,22 +10,22 @@ use tandem_common::{Error, Result};
 
 /// How much of a command's JSON one chunk holds.
 pub(crate) const CHUNK_BYTES: usize = 256 << 10;
-/// The chunks of a command are dropped when no other has come for this long: its submitter is gone.
+/// An incomplete command is dropped if no chunk has arrived for this long, because its submitter is gone.
 const ABANDONED_MILLIS: i64 = 5 * 60_000;
 
 /// A part of a command.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Chunk {
-    /// The same for all chunks of a command.
+    /// The id that all chunks of a command share.
     command: u64,
-    /// From 0. Chunks come in any order, but the last one after all others.
+    /// The chunk number, from 0. Chunks may arrive in any order, except that the last one arrives last.
     number: usize,
     is_last: bool,
     json: Arc<str>,
 }
 
 impl Chunk {
-    /// The chunks of a command's JSON.
+    /// Splits a command's JSON into chunks.
     pub(crate) fn split(command: u64, mut json: &str) -> Vec<Chunk> {
         let mut chunks = Vec::new();
         while !json.is_empty() {
@@ -52,7 +52,7 @@ struct Partial {
 }
 
 impl PartialCommands {
-    /// Takes a chunk; returns the command with the last one.
+    /// Adds a chunk. Returns the command if this is its last chunk.
     pub(crate) fn add(&mut self, chunk: &Chunk, at_millis: i64) -> Result<Option<Command>> {
         let mut partial = self.0.remove(&chunk.command).unwrap_or_default();
         partial.chunks.insert(chunk.number, Arc::clone(&chunk.json));

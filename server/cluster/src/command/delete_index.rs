@@ -1,4 +1,4 @@
-//! Indices go, by identity: a name that was used again meanwhile is not touched.
+//! Deletes indices by UUID, so that a newer index with the same name is not affected.
 
 use super::streams::refuse_sources_in_use;
 use crate::state::{ClusterState, IndexOrigin};
@@ -8,13 +8,13 @@ use tandem_common::{Error, IndexUuid, Result};
 /// Deletes indices.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DeleteIndex {
-    /// Their identities.
+    /// Their UUIDs.
     pub uuids: Vec<IndexUuid>,
 }
 
 impl DeleteIndex {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
-        // A follower takes no writes, and must be free to go when its leader does.
+        // A follower accepts no writes, and must be deletable when its leader is deleted.
         let indices = self.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid));
         for index in indices.filter(|index| !matches!(index.origin, IndexOrigin::Leader { .. })) {
             if let Some(stream) = state.stream_writing_to(&index.name) {

@@ -29,7 +29,7 @@ fn level_5_feature(command: &Command) -> Option<&'static str> {
     }
 }
 
-/// Returns the index settings that a user's command gives.
+/// Returns the index settings in a user's command.
 fn index_settings(command: &Command) -> Option<&Settings> {
     match command {
         Command::CreateIndex(index) => Some(&index.settings),
@@ -65,8 +65,8 @@ fn level_4_feature(command: &Command) -> Option<&'static str> {
     }
 }
 
-/// Rejects a merged mapping with fields that older nodes reject. This is part of applying a command, because older nodes put mapping
-/// updates into the log unchecked: an update that failed on them must fail here too, also when the log is replayed after an upgrade.
+/// Rejects a merged mapping with fields that older nodes reject. The check runs when the command is applied, because older nodes append
+/// mapping updates to the log unchecked. An update that failed on them must fail here too, even when the log is replayed after an upgrade.
 pub(super) fn check_merged_mapping(state: &ClusterState, mapping: &Mapping) -> Result<()> {
     require_level_3(state, || level_3_feature(&serde_json::json!({"properties": mapping.to_json()["properties"]})))
 }

@@ -22,9 +22,9 @@ pub enum LifecycleCommand {
         id: String,
         /// The policy with its defaults filled in.
         definition: Value,
-        /// Who stores it.
+        /// The user who stores it.
         user: Option<User>,
-        /// What must be stored under the id now.
+        /// The precondition on the policy that is currently stored under the id.
         expected: Expected,
     },
     /// Deletes the policy with this id. Its indices keep their copy.
@@ -35,7 +35,7 @@ pub enum LifecycleCommand {
         indices: Vec<IndexUuid>,
         /// The policy's id.
         policy: String,
-        /// Whose permissions the actions need.
+        /// The user whose permissions the actions run with.
         user: Option<User>,
     },
     /// Removes the policies of these indices.
@@ -64,7 +64,7 @@ pub enum Expected {
     Absent,
     /// The policy has this sequence number and primary term. The primary term of a policy is always 1.
     Numbers(u64, u64),
-    /// None: a restore or a replication rule overwrites the policy.
+    /// No condition: a restore or a replication rule overwrites the policy.
     Anything,
 }
 
@@ -129,7 +129,7 @@ impl LifecycleCommand {
 fn detach(state: &mut ClusterState, lifecycle: &mut Lifecycle, indices: &[IndexUuid]) {
     for index in state.indices.values_mut().filter(|index| indices.contains(&index.uuid)) {
         lifecycle.managed.remove(&index.uuid);
-        // The setting is for clients. It does not suffice, because a follower takes its settings from its leader.
+        // The setting below only informs clients. It is not enough on its own, because a follower copies its settings from its leader.
         lifecycle.removed.insert(index.uuid.clone());
         let index = Arc::make_mut(index);
         Arc::make_mut(&mut index.settings).set(AUTO_MANAGE.key, "false");
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_policy_is_replaced_only_with_its_numbers_and_its_indices_keep_their_copy() {
+    fn replacing_a_policy_needs_its_seq_no_and_term_and_its_indices_keep_their_copy() {
         let (mut state, index) = managed_index();
         for (expected, status) in
             [(Expected::Absent, 409), (Expected::Numbers(7, 1), 409), (Expected::Numbers(0, 2), 409), (Expected::Numbers(0, 1), 200)]
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn the_entry_of_a_deleted_index_goes_with_the_next_command() {
+    fn the_next_command_removes_the_entry_of_a_deleted_index() {
         let (mut state, index) = managed_index();
         Command::DeleteIndex(DeleteIndex { uuids: vec![index] }).apply(&mut state, &mut facts()).unwrap();
         put(Expected::Anything).apply(&mut state, &mut facts()).unwrap();

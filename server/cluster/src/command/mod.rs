@@ -152,7 +152,7 @@ pub enum Command {
     Lifecycle(Box<lifecycle::LifecycleCommand>),
     /// Changes join tokens, pairing codes or paired clusters.
     Trust(Box<trust::TrustCommand>),
-    /// Changes the part that a synchronous follower has in the writes of an index.
+    /// Changes whether the writes of an index wait for a synchronous follower.
     Synchronous(Box<synchronous::SynchronousCommand>),
     /// Changes replication groups or their moments.
     Group(Box<groups::GroupCommand>),

@@ -1,4 +1,5 @@
-//! More fields. Merged here and not by the submitter, so that two shards that see a new field at once agree on its type.
+//! Mapping updates. They are merged here rather than by the submitter, so that two shards that see a new field at the same time agree on
+//! its type.
 
 use super::feature_level::check_merged_mapping;
 use crate::state::ClusterState;
@@ -8,17 +9,17 @@ use std::sync::Arc;
 use tandem_common::mapping::{Mapping, MappingRules};
 use tandem_common::{Error, IndexUuid, Result};
 
-/// Merges a mapping body into the mappings of indices: into all of them or into none.
+/// Merges a mapping body into the mappings of several indices, atomically.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PutMapping {
     /// The indices.
     pub uuids: Vec<IndexUuid>,
-    /// `{"properties": …}` as text: JSON numbers and their order survive.
+    /// `{"properties": …}` as text, which preserves JSON numbers and ordering.
     pub body: String,
 }
 
-/// Takes over a newer mapping of the leader, with its versions, so that both clusters mean the same by each.
-/// Also a mapping that the submitter has merged because [`PutMapping`] cannot.
+/// Replaces a follower's mapping with a newer one from the leader. The versions are copied too, so that they mean the same in both
+/// clusters. Also stores a mapping that the submitter has merged because [`PutMapping`] cannot merge it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ReplaceMapping {
     /// The follower index.
@@ -56,7 +57,7 @@ impl ReplaceMapping {
         let Some(index) = index else {
             return Err(Error::IndexNotFound { index: self.uuid.to_string() });
         };
-        // A slow answer of the leader must not take fields away again.
+        // A late response from the leader must not remove newer fields.
         if self.mapping.version > index.mapping.version {
             Arc::make_mut(index).mapping = Arc::new(self.mapping.clone());
         }

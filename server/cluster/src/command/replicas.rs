@@ -8,7 +8,7 @@ use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, NUMBER_OF_REPLICA
 
 /// Returns the auto-expanded replica count. `None` if auto-expansion is off, there are too few data nodes for its minimum, or the count is
 /// already right. Pure.
-fn by_nodes(index: &IndexMetadata, data_nodes: u32) -> Option<u32> {
+fn auto_expanded_count(index: &IndexMetadata, data_nodes: u32) -> Option<u32> {
     let (min, max) = settings::replicas(AUTO_EXPAND_REPLICAS.key, AUTO_EXPAND_REPLICAS.text(&index.settings)).ok()??;
     let most = data_nodes.checked_sub(1)?;
     (min <= most).then_some(most.min(max)).filter(|wanted| *wanted != index.number_of_replicas())
@@ -16,7 +16,7 @@ fn by_nodes(index: &IndexMetadata, data_nodes: u32) -> Option<u32> {
 
 /// Auto-expands the replica count of an index.
 pub(super) fn expand(index: &mut IndexMetadata, data_nodes: u32) {
-    if let Some(wanted) = by_nodes(index, data_nodes) {
+    if let Some(wanted) = auto_expanded_count(index, data_nodes) {
         Arc::make_mut(&mut index.settings).set(NUMBER_OF_REPLICAS.key, wanted.to_string());
     }
 }
@@ -24,7 +24,7 @@ pub(super) fn expand(index: &mut IndexMetadata, data_nodes: u32) {
 /// Auto-expands every index and updates its routing, after a node has joined or left.
 pub(super) fn expand_all(state: &mut ClusterState, facts: &Facts) {
     let data_nodes = state.data_nodes();
-    for index in state.indices.values_mut().filter(|index| by_nodes(index, data_nodes).is_some()) {
+    for index in state.indices.values_mut().filter(|index| auto_expanded_count(index, data_nodes).is_some()) {
         let index = Arc::make_mut(index);
         expand(index, data_nodes);
         index.settings_version += 1;

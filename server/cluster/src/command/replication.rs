@@ -197,7 +197,7 @@ impl ResumeReplication {
         entry.still_since_millis = None;
         entry.epoch += 1;
         if let Some(uuid) = &self.restored_leader {
-            // The versions of another index's settings and aliases say nothing about this one's.
+            // The restored leader is a different index, so the recorded settings and alias versions no longer apply.
             (entry.leader_uuid, entry.taken_over) = (uuid.clone(), LeaderVersions::default());
             let origin = IndexOrigin::Leader { alias: entry.leader_alias.clone(), index: entry.leader_index.clone(), uuid: uuid.clone() };
             if let Some(index) = state.indices.get_mut(&self.follower_index) {

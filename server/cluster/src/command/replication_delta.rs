@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_delta_only_the_primary_counts_and_the_other_copies_are_made_anew() {
+    fn after_a_delta_resync_only_the_primary_is_in_sync_and_the_replicas_are_rebuilt() {
         let mut state = two_nodes();
         follow_again("f").apply(&mut state, &mut facts()).unwrap();
         let uuid = state.indices["f"].uuid.clone();
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_of_another_delta_or_of_a_primary_that_is_one_no_longer_is_refused() {
+    fn a_report_of_another_delta_resync_or_from_a_stale_primary_is_rejected() {
         let mut state = two_nodes();
         let early = finish(&state, 0, 77);
         assert!(Command::FinishDelta(early.clone()).apply(&mut state, &mut facts()).is_err(), "nothing follows");
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delta_waits_while_its_index_is_paused_and_goes_with_the_replication() {
+    fn a_delta_resync_waits_while_its_index_is_paused_and_is_dropped_when_replication_stops() {
         let mut state = two_nodes();
         follow_again("f").apply(&mut state, &mut facts()).unwrap();
         let pause = PauseReplication { follower_index: "f".into(), state: ReplicationState::Paused, reason: "r".into(), epoch: Some(1) };

@@ -33,12 +33,12 @@ const NOT_COPIED: &[&Definition] = &[
     READ_CONSISTENCY.definition(),
 ];
 
-/// Whether a setting can change after an index was made.
+/// Whether a setting can change after the index is created.
 fn can_change(key: &str) -> bool {
     !matches!(scope_of(key), Some(SettingScope::IndexPrivate | SettingScope::IndexFinal))
 }
 
-/// What a follower takes from the metadata of its leader.
+/// The parts of a leader's metadata that a follower copies.
 impl IndexMetadata {
     /// Returns the settings that are replicated.
     pub fn replicated_settings(&self) -> Settings {
@@ -98,11 +98,11 @@ pub struct SyncFollower {
 pub struct ChangeOverrides {
     /// The follower index's name.
     pub follower_index: String,
-    /// All of them.
+    /// The complete set of overrides.
     pub overrides: Settings,
 }
 
-/// The leader index was deleted, so its follower is to be deleted too.
+/// Deletes a follower index because its leader index was deleted.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct AbandonReplication {
     /// The follower index's name.
@@ -119,11 +119,11 @@ impl SyncFollower {
         }
         let entry = Arc::clone(entry);
         let uuid = entry.follower_uuid.clone();
-        // A delay has begun since the submitter looked.
+        // A delay has begun since the submitter read the state.
         if state.delays.journals.contains_key(&uuid) {
             return Err(stale(&self.follower_index));
         }
-        // A slow answer of the leader must not undo a newer one.
+        // A late response from the leader must not undo a newer one.
         let newer = LeaderVersions {
             settings: self.taken_over.settings.max(entry.taken_over.settings),
             aliases: self.taken_over.aliases.max(entry.taken_over.aliases),
@@ -131,7 +131,7 @@ impl SyncFollower {
         if newer != self.taken_over {
             return Ok(());
         }
-        // An alias cannot have the name of an index that is here.
+        // An alias cannot have the name of a local index.
         let aliases: BTreeMap<String, AliasMetadata> = self
             .aliases
             .iter()
@@ -163,7 +163,7 @@ impl ChangeOverrides {
         }
         let entry = Arc::make_mut(entry);
         entry.overrides = self.overrides.clone();
-        // The task of this epoch waits for changes on the leader, whereas that of the next epoch starts with a comparison.
+        // The current task only waits for changes on the leader. A new epoch starts a new task, which first compares the settings.
         entry.taken_over.settings = 0;
         entry.epoch += 1;
         Ok(())

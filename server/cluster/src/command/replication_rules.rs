@@ -1,11 +1,11 @@
-//! Rules that name the indices of another cluster that are to be followed as soon as they are there.
+//! The commands of auto-follow rules, which follow matching indices of a remote cluster as soon as they exist.
 
 use crate::state::{ClusterState, FollowRule};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// A new rule.
+/// Adds an auto-follow rule.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PutFollowRule {
     /// The rule.
@@ -15,7 +15,7 @@ pub struct PutFollowRule {
 /// Deletes an auto-follow rule. The replications that it started continue.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DeleteFollowRule {
-    /// The connection.
+    /// The remote cluster alias.
     pub leader_alias: String,
     /// The rule's name.
     pub name: String,
@@ -24,7 +24,7 @@ pub struct DeleteFollowRule {
 /// Pauses or resumes an auto-follow rule.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PauseFollowRule {
-    /// The connection.
+    /// The remote cluster alias.
     pub leader_alias: String,
     /// The rule's name.
     pub name: String,

@@ -62,15 +62,15 @@ fn copy_of<'a>(copies: &'a mut [ShardRouting], id: &AllocationId) -> Result<&'a 
     copy.ok_or_else(|| Error::IllegalState { reason: format!("the copy [{id}] is no longer expected") })
 }
 
-/// How many terms make a block.
+/// Primary terms are divided into blocks of this size.
 const TERM_BLOCK: u64 = 1 << 20;
 
 /// A primary that recovers from disk skips a random number of terms below this bound. A disk restored to an older state reuses sequence
 /// numbers, and only a different term tells followers that the operations differ.
 const TERM_SPREAD: u64 = 1 << 16;
 
-/// Returns a random term in the block after that of `highest`. This keeps new operations distinct from those of other terms, including
-/// those of another cluster that continues the same history.
+/// Returns a random term in the block after the one that contains `highest`. New operations then do not share a term with other operations,
+/// even those of another cluster that continues the same history.
 pub(super) fn term_apart(highest: PrimaryTerm, random: u64) -> PrimaryTerm {
     PrimaryTerm((highest.0 / TERM_BLOCK + 1) * TERM_BLOCK + random % TERM_BLOCK)
 }

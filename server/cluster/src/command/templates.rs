@@ -1,4 +1,4 @@
-//! Templates come and go. Their content was checked by the submitter; only what depends on other templates is checked here.
+//! Stores and deletes templates. The submitter has validated their content; only the checks that involve other templates are made here.
 
 use crate::state::{ClusterState, ComponentTemplate, IndexTemplate, LegacyTemplate, Templates};
 use serde::{Deserialize, Serialize};
@@ -7,43 +7,43 @@ use std::sync::Arc;
 use tandem_common::pattern::matches;
 use tandem_common::{Error, Result};
 
-/// Stores a template, in place of one of the same kind and name.
+/// Stores a template, replacing any of the same kind and name.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PutTemplate {
     /// Its name.
     pub name: String,
-    /// Whether there must be none of this name.
+    /// Whether to fail if a template of this name exists.
     pub create: bool,
-    /// What it is.
+    /// The template.
     pub template: NewTemplate,
 }
 
 /// A template of one of the three kinds.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum NewTemplate {
-    /// A building block.
+    /// A component template.
     Component(ComponentTemplate),
-    /// A composable one.
+    /// A composable template.
     Composable(IndexTemplate),
-    /// A legacy one.
+    /// A legacy template.
     Legacy(LegacyTemplate),
 }
 
 /// The kinds of template.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TemplateKind {
-    /// Building blocks.
+    /// Component templates.
     Component,
-    /// Composable ones.
+    /// Composable templates.
     Composable,
-    /// Legacy ones.
+    /// Legacy templates.
     Legacy,
 }
 
-/// Removes the templates of one kind whose names fit a pattern.
+/// Deletes the templates of one kind whose names match a pattern.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DeleteTemplates {
-    /// Which kind.
+    /// The kind of template.
     pub kind: TemplateKind,
     /// A name or pattern.
     pub pattern: String,
@@ -64,11 +64,11 @@ impl PutTemplate {
         Ok(())
     }
 
-    /// Refuses a template that does not go with those that are there.
+    /// Rejects a template that conflicts with the existing ones.
     ///
     /// # Errors
-    /// `illegal_argument_exception` for a name that must be new or a priority that is taken, `invalid_index_template_exception`
-    /// for components that do not exist.
+    /// `illegal_argument_exception` if `create` is set and the name exists, or if the priority is taken; `invalid_index_template_exception`
+    /// for missing components.
     pub fn check(&self, templates: &Templates) -> Result<()> {
         let name = &self.name;
         let (exists, kind) = match &self.template {
@@ -89,7 +89,7 @@ impl PutTemplate {
     }
 }
 
-/// Refuses a template after which a data stream could no longer be rolled over.
+/// Rejects a template that would make it impossible to roll over an existing data stream.
 fn refuse_orphaned_streams(name: &str, template: &IndexTemplate, state: &ClusterState) -> Result<()> {
     if state.data_streams.is_empty() {
         return Ok(());
@@ -142,29 +142,29 @@ fn refuse_same_priority(name: &str, template: &IndexTemplate, templates: &Templa
 impl DeleteTemplates {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         if self.kind == TemplateKind::Composable {
-            refuse_used_by_streams(&self.named(&state.templates.composable)?, state)?;
+            refuse_used_by_streams(&self.matching_names(&state.templates.composable)?, state)?;
         }
         let templates = Arc::make_mut(&mut state.templates);
         match self.kind {
             TemplateKind::Component => {
-                let names = self.named(&templates.components)?;
+                let names = self.matching_names(&templates.components)?;
                 refuse_in_use(&names, templates)?;
                 templates.components.retain(|name, _| !names.contains(name));
             }
             TemplateKind::Composable => {
-                let names = self.named(&templates.composable)?;
+                let names = self.matching_names(&templates.composable)?;
                 templates.composable.retain(|name, _| !names.contains(name));
             }
             TemplateKind::Legacy => {
-                let names = self.named(&templates.legacy)?;
+                let names = self.matching_names(&templates.legacy)?;
                 templates.legacy.retain(|name, _| !names.contains(name));
             }
         }
         Ok(())
     }
 
-    /// The names that the pattern means; only the pattern for all may mean none.
-    fn named<T>(&self, known: &BTreeMap<String, T>) -> Result<Vec<String>> {
+    /// Returns the names that match the pattern. No match is an error, unless the pattern is `*`.
+    fn matching_names<T>(&self, known: &BTreeMap<String, T>) -> Result<Vec<String>> {
         let names: Vec<String> = known.keys().filter(|name| matches(&self.pattern, name)).cloned().collect();
         if names.is_empty() && self.pattern != "*" {
             return Err(Error::IndexTemplateMissing { name: self.pattern.clone() });
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_template_must_go_with_the_others() {
+    fn a_template_that_conflicts_with_existing_ones_is_rejected() {
         let mut state = ClusterState::default();
         let missing = composable("t", "a*", 1, "c").apply(&mut state).unwrap_err();
         assert_eq!(

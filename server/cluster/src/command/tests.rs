@@ -60,7 +60,7 @@ pub(super) fn start_all(state: &mut ClusterState, name: &str) {
 }
 
 #[test]
-fn a_new_index_gets_its_primaries_a_node_and_is_yellow_without_room_for_replicas() {
+fn a_new_index_has_its_primaries_allocated_and_is_yellow_without_nodes_for_replicas() {
     let mut state = cluster_with(&[joined(1), Command::CreateIndex(create("a", 2, 1))]);
     assert_eq!(health::of_index(&state, &state.indices["a"]).0, health::Health::Red);
     start_all(&mut state, "a");
@@ -146,14 +146,14 @@ fn a_stopped_follower_enters_new_histories_under_terms_of_a_new_block() {
 }
 
 #[test]
-fn a_follower_that_was_never_complete_goes_with_its_replication() {
+fn stopping_replication_deletes_a_follower_that_never_finished_its_bootstrap() {
     let mut state = cluster_with(&[joined(1), start_replication("f")]);
     stop_replication("f").apply(&mut state, &mut facts()).unwrap();
     assert!(state.indices.is_empty() && state.routing.is_empty() && state.replications.is_empty());
 }
 
 #[test]
-fn a_name_that_is_in_use_is_not_followed_into() {
+fn replication_does_not_start_if_the_follower_name_is_in_use() {
     let mut state = cluster_with(&[joined(1), Command::CreateIndex(create("f", 1, 0))]);
     let error = start_replication("f").apply(&mut state, &mut facts()).unwrap_err();
     assert_eq!(error.to_string(), "Cant use same index again for replication. Delete the index:f");
@@ -199,7 +199,7 @@ fn new_overrides_begin_an_epoch_that_compares_all_settings_again() {
 }
 
 #[test]
-fn a_follower_goes_with_its_leader_and_only_under_the_epoch_that_saw_it_go() {
+fn a_follower_is_deleted_with_its_leader_unless_the_epoch_is_stale() {
     let mut state = cluster_with(&[joined(1), start_replication("f")]);
     let abandon = |epoch| Command::AbandonReplication(AbandonReplication { follower_index: "f".into(), epoch });
     assert!(abandon(7).apply(&mut state, &mut facts()).is_err());
@@ -208,7 +208,7 @@ fn a_follower_goes_with_its_leader_and_only_under_the_epoch_that_saw_it_go() {
 }
 
 #[test]
-fn a_paused_follower_can_be_made_anew_in_one_step() {
+fn a_paused_follower_can_be_recreated_atomically() {
     let mut state = cluster_with(&[joined(1), start_replication("f")]);
     let Command::StartReplication(mut again) = start_replication("f") else { panic!("a start") };
     again.replaces = Some(state.indices["f"].uuid.clone());
@@ -243,7 +243,7 @@ fn a_rule_is_not_made_twice_and_its_removal_is_idempotent() {
 }
 
 #[test]
-fn a_rule_stands_still_and_goes_on() {
+fn a_rule_can_be_paused_and_resumed() {
     let mut state = cluster_with(&[joined(1), Command::PutFollowRule(PutFollowRule { rule: follow_rule() })]);
     for paused in [true, false] {
         let pause = PauseFollowRule { leader_alias: "east".into(), name: "r".into(), paused };
@@ -255,7 +255,7 @@ fn a_rule_stands_still_and_goes_on() {
 }
 
 #[test]
-fn a_copy_that_cannot_be_made_goes_and_its_entry_says_why() {
+fn a_failed_bootstrap_deletes_the_index_and_records_the_reason() {
     let mut state = cluster_with(&[joined(1), start_replication("f")]);
     let failed = PauseReplication {
         follower_index: "f".into(),
@@ -271,7 +271,7 @@ fn a_copy_that_cannot_be_made_goes_and_its_entry_says_why() {
 }
 
 #[test]
-fn a_rule_that_has_gone_begins_nothing() {
+fn a_deleted_rule_starts_no_replication() {
     let rule = follow_rule();
     let Command::StartReplication(mut start) = start_replication("f") else { panic!("a start") };
     start.rule = Some("east:r".into());
@@ -308,7 +308,7 @@ fn left(id: &str, session: u64) -> Command {
     Command::NodeLeft(NodeLeft { node: NodeId(id.into()), session: SessionId(session), reason: "gone".into() })
 }
 
-/// Three nodes and an index of one shard with its copies started, the primary on the first.
+/// Three nodes and a one-shard index with all copies started. The primary is on the first node.
 fn three_copies() -> ClusterState {
     let mut state = cluster_with(&[joined(1), joined_as("n2", 1), joined_as("n3", 1), Command::CreateIndex(create("a", 1, 2))]);
     start_all(&mut state, "a");
@@ -409,7 +409,7 @@ fn a_copy_that_is_not_in_sync_never_becomes_the_primary() {
 }
 
 #[test]
-fn a_replica_waits_for_its_node_before_it_is_made_anew_elsewhere() {
+fn a_replica_waits_for_its_node_before_it_is_rebuilt_elsewhere() {
     let mut state = cluster_with(&[joined(1), joined_as("n2", 1), joined_as("n3", 1), Command::CreateIndex(create("a", 1, 1))]);
     start_all(&mut state, "a");
     start_replicas(&mut state);
@@ -454,7 +454,7 @@ fn after_a_full_restart_every_copy_that_is_in_sync_may_be_the_primary() {
 }
 
 #[test]
-fn data_that_failed_is_made_anew_while_others_have_it_and_kept_while_it_is_the_last() {
+fn a_failed_copy_is_rebuilt_unless_it_is_the_last_one() {
     let mut state = three_copies();
     let uuid = state.indices["a"].uuid.clone();
     let fail = |state: &mut ClusterState, id: &AllocationId| {
@@ -477,7 +477,7 @@ fn data_that_failed_is_made_anew_while_others_have_it_and_kept_while_it_is_the_l
 }
 
 #[test]
-fn a_primary_that_makes_way_names_the_copy_that_takes_over() {
+fn a_primary_that_steps_down_names_its_successor() {
     // The named successor wins over another started replica, even while it is still initializing.
     for serves in [true, false] {
         let mut state = three_copies();
@@ -507,7 +507,7 @@ fn a_primary_that_makes_way_names_the_copy_that_takes_over() {
 }
 
 #[test]
-fn transient_settings_live_as_long_as_a_process_that_was_told_of_them() {
+fn transient_settings_last_until_a_full_cluster_restart() {
     let mut state = cluster_with(&[joined_as("n1", 1), joined_as("n2", 1)]);
     state.transient.set("search.max_buckets", "7");
     for node in ["n1", "n2"] {

@@ -1,4 +1,4 @@
-//! Changes which other clusters are trusted, and the invitations to become one.
+//! Changes the trusted remote clusters and the open pairing invitations.
 
 use super::Facts;
 use crate::state::ClusterState;
@@ -9,7 +9,7 @@ use tandem_common::{Error, Result};
 
 /// How many pairing codes may be open at once.
 const INVITATIONS_MAX: usize = 16;
-/// How many clusters may be trusted. A stranger's certificate is tried against each.
+/// How many clusters may be trusted. The certificate of an unknown caller is checked against each.
 const CLUSTERS_MAX: usize = 256;
 
 /// Changes the trusted clusters or the invitations.
@@ -22,23 +22,23 @@ pub enum TrustCommand {
         /// The time, in epoch milliseconds.
         now_millis: i64,
     },
-    /// Trusts a cluster that has proved to know a pairing code.
+    /// Trusts a cluster that has proved that it knows a pairing code.
     Pair {
-        /// The invitation that this uses up; `None` on the side where the code was typed.
+        /// The invitation that this redeems; `None` in the cluster where the code was entered.
         redeemed: Option<Invitation>,
         /// The cluster's UUID.
         uuid: String,
         /// The cluster.
         cluster: TrustedCluster,
     },
-    /// Trusts a cluster as an administrator describes it.
+    /// Trusts a cluster that an administrator has specified.
     Put {
         /// The cluster's UUID.
         uuid: String,
         /// The cluster.
         cluster: TrustedCluster,
     },
-    /// Ends the trust in a cluster.
+    /// Stops trusting a cluster.
     Remove {
         /// The cluster's UUID.
         uuid: String,
@@ -78,7 +78,7 @@ impl TrustCommand {
                     let position = trust.invitations.iter().position(|open| open == redeemed).ok_or_else(wrong_code)?;
                     trust.invitations.remove(position);
                 }
-                // A cluster names its own UUID, so it must not be able to take the place of another.
+                // A cluster reports its own UUID, so it must not be able to replace another cluster by claiming that one's UUID.
                 if trust.clusters.get(uuid).is_some_and(|known| known.certificates.trusted_cas != cluster.certificates.trusted_cas) {
                     let reason = format!("a cluster with the UUID [{uuid}] is trusted under other certificates; remove it first");
                     return Err(Error::illegal_argument(reason));
@@ -102,7 +102,7 @@ fn insert(trust: &mut Trust, uuid: &str, cluster: &TrustedCluster) -> Result<()>
     Ok(())
 }
 
-/// The refusal of a pairing code. It does not say which of the three is the case.
+/// The error for a wrong, expired or used pairing code. It does not reveal which of the three applies.
 pub fn wrong_code() -> Error {
     Error::named("security_exception", 403, "the pairing code is wrong, used or expired")
 }

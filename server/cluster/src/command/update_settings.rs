@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tandem_common::settings::catalogue::NUMBER_OF_REPLICAS;
 use tandem_common::{IndexUuid, Result, Settings};
 
-/// Changes cluster settings; null removes.
+/// Changes cluster settings. A null value removes a setting.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct UpdateClusterSettings {
     /// Changes to persistent settings.
@@ -24,7 +24,7 @@ pub struct Configure {
     pub configured: Settings,
 }
 
-/// Changes settings of indices; null removes.
+/// Changes index settings. A null value removes a setting.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct UpdateIndexSettings {
     /// The indices.

@@ -1,18 +1,18 @@
-//! Nodes that are to have no vote, as operators wrote them down.
+//! Voting configuration exclusions, stored as the operator specified them.
 
 use crate::state::{ClusterState, VotingExclusion};
 use serde::{Deserialize, Serialize};
 use tandem_common::{Error, Result};
 
-/// How many there may be, as in OpenSearch.
+/// The maximum number of exclusions, as in OpenSearch.
 const EXCLUSIONS_MAX: usize = 10;
 
-/// Adds to the list, or empties it.
+/// Adds or clears exclusions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ChangeVotingExclusions {
     /// Adds these exclusions, without duplicating existing ones.
     Add(Vec<VotingExclusion>),
-    /// All go.
+    /// Removes all exclusions.
     Clear,
 }
 

@@ -3,7 +3,7 @@
 use super::{Said, yes};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};
 
-/// The version whose interface every node serves.
+/// The OpenSearch version whose API every node serves.
 const VERSION: &str = "3.1.0";
 
 pub(super) fn allocate<'a>(_: &'a Landscape, subject: &'a Subject<'a>, _: &'a NodeView) -> Said<'a> {

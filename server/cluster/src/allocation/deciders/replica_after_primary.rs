@@ -1,4 +1,4 @@
-//! A replica is made of its primary, so that has to serve first.
+//! A replica recovers from its primary, so the primary has to start first.
 
 use super::{Said, no, yes};
 use crate::allocation::landscape::{Landscape, NodeView, Subject};

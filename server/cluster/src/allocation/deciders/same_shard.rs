@@ -1,4 +1,4 @@
-//! Two copies of a shard on one node would be lost together.
+//! Keeps the copies of a shard on different nodes, so that one node failure cannot lose two of them.
 
 use super::{Said, no, yes};
 use crate::allocation::describe;

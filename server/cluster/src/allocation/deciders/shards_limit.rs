@@ -10,14 +10,14 @@ pub(super) fn minds(landscape: &Landscape, index: &IndexMetadata) -> bool {
 }
 
 pub(super) fn allocate<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {
-    judge(landscape, subject, node, |count, limit| count >= limit)
+    check_limits(landscape, subject, node, |count, limit| count >= limit)
 }
 
 pub(super) fn remain<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView) -> Said<'a> {
-    judge(landscape, subject, node, |count, limit| count > limit)
+    check_limits(landscape, subject, node, |count, limit| count > limit)
 }
 
-fn judge<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView, too_many: fn(i64, i64) -> bool) -> Said<'a> {
+fn check_limits<'a>(landscape: &'a Landscape, subject: &'a Subject<'a>, node: &'a NodeView, too_many: fn(i64, i64) -> bool) -> Said<'a> {
     let index_limit = INDEX_SHARDS_PER_NODE.get(&subject.index.settings);
     let cluster_limit = landscape.rules.shards_per_node;
     if index_limit <= 0 && cluster_limit <= 0 {

@@ -23,7 +23,7 @@ fn node(name: &str, zone: Option<&str>) -> DiscoveryNode {
     }
 }
 
-/// Three nodes: `a` has the primary, `b` the started replica, and a second replica has no node.
+/// Three nodes: `a` has the primary, `b` the started replica, and a second replica is unassigned.
 fn state(cluster: &[(&str, &str)], index: &[(&str, &str)]) -> ClusterState {
     let mut state = ClusterState::default();
     for (name, zone) in [("a", Some("x")), ("bb", Some("y")), ("ccc", None)] {
@@ -100,7 +100,7 @@ fn a_node_that_holds_a_copy_takes_no_other_of_the_same_shard() {
 #[test]
 fn filters_name_nodes_by_name_address_id_and_attribute() {
     use Verdict::{No, Yes};
-    // (cluster settings, index settings, node, verdict, sentence)
+    // (cluster settings, index settings, node, verdict, explanation)
     type Row = (&'static [(&'static str, &'static str)], &'static [(&'static str, &'static str)], &'static str, Verdict, &'static str);
     let table: &[Row] = &[
         (&[], &[], "ccc", Yes, "node passes include/exclude/require filters"),
@@ -170,7 +170,7 @@ fn awareness_spreads_copies_over_the_values_of_an_attribute() {
                 .to_owned()
         )
     );
-    // Two zones and three copies: two of them in one zone is as many as there may be.
+    // With two zones and three copies, a zone may hold at most two.
     assert_eq!(ask(&state, "awareness", 2, "a").0, Verdict::Yes);
     let mut third = state;
     third.nodes.get_mut(&NodeId("ccc".into())).unwrap().attributes.insert("zone".into(), "x".into());
@@ -188,7 +188,7 @@ fn awareness_spreads_copies_over_the_values_of_an_attribute() {
 }
 
 #[test]
-fn a_copy_that_failed_too_often_waits_until_somebody_asks() {
+fn a_copy_that_failed_too_often_waits_for_a_manual_retry() {
     let mut state = state(&[], &[("index.allocation.max_retries", "3")]);
     let fail = |state: &mut ClusterState, times| {
         let copies = &mut state.routing_mut(&IndexUuid("u".into())).unwrap().shards[0];
@@ -211,7 +211,7 @@ fn a_copy_that_failed_too_often_waits_until_somebody_asks() {
 }
 
 #[test]
-fn nodes_make_only_so_many_copies_at_once() {
+fn concurrent_recoveries_are_throttled() {
     let mut state = state(&[], &[]);
     assert_eq!(ask(&state, "throttling", 2, "ccc").1, "below shard recovery limit of outgoing: [0 < 2] incoming: [0 < 2]");
     state.persistent.set("cluster.routing.allocation.node_concurrent_recoveries", "0");
@@ -232,7 +232,7 @@ fn nodes_make_only_so_many_copies_at_once() {
 }
 
 #[test]
-fn a_node_takes_only_so_many_copies() {
+fn the_number_of_copies_per_node_is_limited() {
     let of_index = state(&[], &[("index.routing.allocation.total_shards_per_node", "1")]);
     assert_eq!(
         ask(&of_index, "shards_limit", 2, "a"),
@@ -253,7 +253,7 @@ fn a_node_takes_only_so_many_copies() {
 }
 
 #[test]
-fn a_full_disk_takes_no_copies_and_a_fuller_one_gives_them_away() {
+fn the_low_watermark_blocks_allocation_and_the_high_one_moves_copies_away() {
     let at = |level| {
         let mut state = state(&[], &[]);
         state.disks.insert(NodeId("ccc".into()), DiskPressure { level, free_per_mille: 143 });
@@ -284,7 +284,7 @@ fn a_replica_waits_for_its_primary() {
 }
 
 #[test]
-fn copies_move_for_balance_only_when_nothing_is_missing_and_a_few_at_once() {
+fn rebalancing_waits_for_all_copies_to_be_active_and_is_throttled() {
     let mut state = state(&[], &[]);
     let said = |state: &ClusterState| -> Vec<(Verdict, String)> {
         let decisions = with_subject(state, 0, explain_rebalance);

@@ -1,4 +1,4 @@
-//! Keeps the journals: starts one for each member of a delayed group, adds the leader's metadata, and drops what no moment needs.
+//! Maintains the journals: starts one for each member of a delayed group, adds the leader's metadata, and drops unused versions.
 
 use super::super::replication::stale;
 use super::{metadata, names};
@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{IndexUuid, Result, SeqNo};
 
-/// Adds the leader's metadata to a journal. A shard does so before it stores an operation that needs the mapping, so that its translog
-/// can be applied to the end without the leader.
+/// Adds the leader's metadata to a journal. A shard submits this before it stores an operation that needs the mapping, so that its whole
+/// translog can be applied without the leader.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NoteMetadata {
     /// The follower index.
@@ -34,8 +34,8 @@ impl NoteMetadata {
     }
 }
 
-/// Raises the ceilings of a new journal to what the primaries had applied before it began. Their replicas may not have applied as much yet,
-/// and would show less until the first release.
+/// Raises the ceilings of a new journal to the global checkpoints that the primaries had when the journal began. Otherwise a lagging
+/// replica would show fewer operations than its primary until the first release.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LevelCeilings {
     /// The follower index.
@@ -67,7 +67,7 @@ pub(in crate::command) fn begin_holding(state: &mut ClusterState, name: &str) {
     settle_aliases(state, name);
 }
 
-/// Brings the journals of a group up to date after it has noted a moment. `changed` is the leader's metadata that is new in it.
+/// Updates the journals of a group after it has stored a moment. `changed` is the leader's metadata that changed in that moment.
 pub(in crate::command) fn note_moment(state: &mut ClusterState, group: &str, changed: &[Arc<IndexMetadata>]) {
     forget_deleted(state);
     names::give_free_names(state, group);
@@ -84,7 +84,7 @@ pub(in crate::command) fn note_moment(state: &mut ClusterState, group: &str, cha
     }
 }
 
-/// Starts the journal of a follower anew, because a delta resync brings it to the leader's present state, perhaps in another history.
+/// Restarts the journal of a follower, because a delta resync brings it to the leader's current state, possibly in another history.
 pub(in crate::command) fn note_resync(state: &mut ClusterState, name: &str) {
     let Some(entry) = state.replications.get(name).cloned() else { return };
     let first_moment = state.group_of_follower(name).map_or(0, |group| group.moments.last_id + 1);
@@ -93,7 +93,7 @@ pub(in crate::command) fn note_resync(state: &mut ClusterState, name: &str) {
     journal.ceilings.fill(SeqNo::NONE);
     journal.is_levelled = false;
     journal.metadata.truncate(1);
-    // Versions of another history say nothing about the leader's, so its next metadata counts as newer.
+    // Versions from different histories are not comparable, so the leader's next metadata must count as newer.
     if let Some(base) = journal.metadata.first_mut().map(Arc::make_mut) {
         (base.settings_version, base.aliases_version, base.mapping) = (1, 0, Arc::default());
     }
@@ -129,8 +129,8 @@ fn thin(state: &mut ClusterState, name: &str) {
     }
 }
 
-/// Gives a delayed follower the aliases that are released. An index has none until its creation is released and it has its name, so an
-/// alias shows what it showed on the leader at the released moment.
+/// Gives a delayed follower its released aliases. An index gets no aliases until its creation is released and it has its real name. An
+/// alias therefore covers the same indices as it did on the leader at the released moment.
 pub(super) fn settle_aliases(state: &mut ClusterState, name: &str) {
     let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get(name)) else { return };
     let Some(released) = state.delays.journals.get(&index.uuid).and_then(|journal| journal.metadata.first()).cloned() else { return };

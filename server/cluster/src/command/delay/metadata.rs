@@ -16,7 +16,7 @@ pub(super) fn take_mapping(state: &mut ClusterState, name: &str, leader: &IndexM
     }
 }
 
-/// Applies the settings, with the follower's overrides. The number of replicas stays without `facts`, or if there is no room for more.
+/// Applies the settings, with the follower's overrides. The replica count is unchanged if `facts` is `None` or more replicas do not fit.
 pub(super) fn take_settings(state: &mut ClusterState, facts: Option<&mut Facts>, name: &str, leader: &IndexMetadata) {
     let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get_mut(name)) else { return };
     let mut changes = leader.changes_for_follower(&entry.overrides, &index.settings);
@@ -38,7 +38,7 @@ pub(super) fn take_settings(state: &mut ClusterState, facts: Option<&mut Facts>,
     }
 }
 
-/// Applies the aliases, except those whose name an index or data stream has here.
+/// Applies the aliases, except those whose name is taken by a local index or data stream.
 pub(super) fn take_aliases(state: &mut ClusterState, name: &str, leader: &IndexMetadata) {
     let mut aliases = leader.replicated_aliases();
     aliases.retain(|alias, _| !state.indices.contains_key(alias) && !state.data_streams.contains_key(alias));

@@ -1,7 +1,8 @@
-//! The commands of delayed followers, and their part in the commands of groups.
+//! The commands of delayed followers, and the steps that a delay adds to the commands of groups.
 //!
-//! A delayed follower stores what its leader sends, but applies it only when a moment that has it is released. Operations wait above the
-//! ceilings of its shards, and metadata in its [`crate::state::delay::Journal`]. One command releases both.
+//! A delayed follower stores what its leader sends, but applies it only when a moment that includes it is released. Each shard has a
+//! ceiling, the highest sequence number that it may apply. Metadata waits in the follower's [`crate::state::delay::Journal`]. One command
+//! releases both operations and metadata.
 
 mod journal;
 mod metadata;
@@ -27,13 +28,13 @@ use tandem_common::{IndexUuid, Result};
 pub enum DelayCommand {
     /// Adds the leader's metadata to a journal.
     NoteMetadata(NoteMetadata),
-    /// Raises the ceilings of a new journal to what is applied already.
+    /// Raises the ceilings of a new journal to cover the operations that are already applied.
     LevelCeilings(LevelCeilings),
     /// Applies a group's operations, metadata and deletions up to a moment.
     ReleaseMoment(ReleaseMoment),
     /// Applies the changed overrides of this follower index, which are not delayed.
     TakeOverrides(IndexUuid),
-    /// Releases all that this follower index holds back, because it runs outside a delayed group.
+    /// Releases everything that this follower index holds back, because it is not in a delayed group.
     Lift(IndexUuid),
 }
 

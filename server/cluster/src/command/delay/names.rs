@@ -1,4 +1,4 @@
-//! Provisional names. A leader index that is deleted and made anew within the delay has two followers, and only one can have the name.
+//! Provisional names. A leader index that is deleted and recreated within the delay has two followers, and only one can have the name.
 //! The other is a hidden index without aliases, called `.held-<uuid>`; its `index.provided_name` is the real name.
 
 use super::journal::members;
@@ -17,8 +17,8 @@ pub(super) fn hide_if_held(state: &mut ClusterState, name: &str) {
     }
 }
 
-/// Gives their real names to the members of a group that wait for one that is free. Of several that wait for the same, it goes to the one
-/// that the leader had first.
+/// Renames the provisionally named members of a group whose real name is now free. If several wait for the same name, it goes to the one
+/// whose leader index is the oldest.
 pub(super) fn give_free_names(state: &mut ClusterState, group: &str) {
     let Some(moments) = state.groups.get(group).map(|group| &group.moments) else { return };
     let mut waiting: Vec<(usize, String, String)> = Vec::new();
@@ -57,7 +57,7 @@ pub(super) fn rename(state: &mut ClusterState, from: &str, to: &str) {
     }
     state.indices.insert(to.to_owned(), shared);
     if let Some(mut entry) = state.replications.remove(from) {
-        // The tasks of the old epoch know the old name.
+        // A new epoch restarts the replication tasks, which still use the old name.
         Arc::make_mut(&mut entry).epoch += 1;
         state.replications.insert(to.to_owned(), entry);
     }

@@ -1,4 +1,4 @@
-//! The part of a delay in a promotion: each index gets the metadata of the chosen moment, and each shard the place where it is cut.
+//! Promotion of a delayed group: each index gets the metadata of the chosen moment, and each shard a sequence number to truncate at.
 
 use super::super::{Facts, StopReplication};
 use super::{journal, metadata, names, release};
@@ -10,36 +10,36 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::{Error, IndexUuid, Result, SeqNo};
 
-/// Where the indices of a delayed group are opened.
+/// The point in time to which the indices of a delayed group are promoted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct WayBack {
     /// The moment whose metadata the indices get; `None` for the newest metadata.
     pub moment: Option<u64>,
-    /// Whether only some indices are opened, and the rest of the group goes on following.
+    /// Whether only some indices are promoted, while the rest of the group keeps following.
     pub partial: bool,
-    /// The last operation that each shard keeps, by follower index. A shard without a place keeps all that it has received, and its index
-    /// gets the newest metadata.
+    /// The last operation that each shard keeps, by follower index. A shard with `None` keeps everything that it has received, and its
+    /// index gets the newest metadata.
     pub places: BTreeMap<IndexUuid, Vec<Option<SeqNo>>>,
 }
 
-/// What is left to do after the replications of a promotion are stopped.
+/// The work that remains after a promotion has stopped the replications.
 #[must_use]
 pub(in crate::command) struct Promotion {
-    /// (present name, new name), in order.
+    /// (current name, new name), in order.
     renames: Vec<(String, String)>,
 }
 
 impl Promotion {
-    /// Gives the opened indices their real names.
+    /// Gives the promoted indices their real names.
     pub(in crate::command) fn finish(self, state: &mut ClusterState) {
         self.renames.iter().for_each(|(from, to)| names::rename(state, from, to));
     }
 }
 
-/// Ends the delay of the indices that `stops` are about to open. On error, `state` may be partly changed, so the caller passes a copy.
+/// Ends the delay of the indices that `stops` will promote. On error, `state` may be partly changed, so the caller passes a copy.
 ///
 /// # Errors
-/// The chosen moment or place has been released since it was chosen.
+/// A release has passed the chosen moment or sequence number in the meantime.
 pub(in crate::command) fn begin_promotion(
     state: &mut ClusterState,
     facts: &mut Facts,
@@ -51,10 +51,10 @@ pub(in crate::command) fn begin_promotion(
     let group = Arc::clone(state.followed_group(group)?);
     let chosen = way_back.and_then(|way_back| way_back.moment);
     if way_back.is_some_and(|way_back| !way_back.places.is_empty() && !group.is_delayed()) {
-        return Err(passed(&group));
+        return Err(already_released(&group));
     }
     let moment = match chosen {
-        Some(id) => Some(group.moments.get(id).ok_or_else(|| passed(&group))?),
+        Some(id) => Some(group.moments.get(id).ok_or_else(|| already_released(&group))?),
         None => group.moments.newest(),
     };
     journal::forget_deleted(state);
@@ -70,7 +70,7 @@ pub(in crate::command) fn begin_promotion(
         promotion.renames.extend(renames);
     }
     if !way_back.is_some_and(|way_back| way_back.partial) {
-        // An alias must not lead to an index that the leader did not have at that moment.
+        // An alias must not point to an index that the leader did not have at that moment.
         for name in members {
             let Some(leader) = state.replications.get(&name).map(|entry| entry.leader_uuid.clone()) else { continue };
             let has = |moment: &Arc<Moment>| moment.indices.contains_key(&leader);
@@ -82,17 +82,17 @@ pub(in crate::command) fn begin_promotion(
     Ok(promotion)
 }
 
-/// Applies all that a follower index holds back, before its replication is stopped.
+/// Applies everything that a follower index holds back, before its replication is stopped.
 pub(in crate::command) fn stop_holding(state: &mut ClusterState, name: &str) {
     release::release_all(state, None, name);
 }
 
-fn passed(group: &Group) -> Error {
+fn already_released(group: &Group) -> Error {
     let reason = format!("replication group [{}] has released the chosen moment meanwhile; choose a later one", group.name);
     Error::illegal_argument(reason)
 }
 
-/// Records where the shards of an index are cut.
+/// Records where the shards of an index are truncated.
 fn cut(state: &mut ClusterState, group: &Group, stop: &StopReplication, places: &[Option<SeqNo>]) -> Result<()> {
     if places.iter().all(Option::is_none) {
         return Ok(());
@@ -100,7 +100,7 @@ fn cut(state: &mut ClusterState, group: &Group, stop: &StopReplication, places: 
     let index = state.index(&stop.follower_index)?;
     for (shard, place) in (0u32..).zip(places) {
         if place.is_some_and(|place| state.ceiling(index, shard).is_none_or(|ceiling| place < ceiling)) {
-            return Err(passed(group));
+            return Err(already_released(group));
         }
     }
     let cuts =
@@ -125,8 +125,8 @@ fn open(state: &mut ClusterState, facts: &mut Facts, name: &str, moment: Option<
     }
 }
 
-/// Returns the renames that give a `.held-` index its real name, if its leader had that name at `moment`. The follower of a deleted
-/// index steps aside for it: a promotion deletes nothing.
+/// Returns the renames that give a `.held-` index its real name, if its leader had that name at `moment`. If the follower of a deleted
+/// index has the name, it is renamed too, because a promotion deletes nothing.
 fn renames_of(state: &ClusterState, name: &str, moment: &Moment) -> Vec<(String, String)> {
     let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get(name)) else { return Vec::new() };
     if !index.is_held() || !moment.indices.contains_key(&entry.leader_uuid) {

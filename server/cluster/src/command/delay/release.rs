@@ -15,7 +15,8 @@ pub struct ReleaseMoment {
     pub group: String,
     /// The group's epoch as the submitter saw it.
     pub epoch: u64,
-    /// The moment, which must be due, of a group that is not paused. `None` releases everything and ends the delay, once `apply_delay` is zero.
+    /// The moment to release. It must be due, and the group must not be paused. `None` releases everything and ends the delay, which
+    /// requires `apply_delay` to be zero.
     pub moment: Option<u64>,
     /// The follower indices to delete: the moment lacks their leader indices, and the leader cluster has confirmed that they are gone.
     pub deleted: Vec<IndexUuid>,
@@ -58,7 +59,7 @@ impl ReleaseMoment {
     }
 }
 
-/// Raises the ceilings of a follower to the places of a moment, and applies the metadata of that moment.
+/// Raises the ceilings of a follower to the checkpoints of a moment, and applies the metadata of that moment.
 fn release_up_to(state: &mut ClusterState, facts: &mut Facts, name: &str, moment: &Moment) {
     journal::begin_holding(state, name);
     let Some(entry) = state.replications.get(name).cloned() else { return };

@@ -19,7 +19,7 @@ fn uuid(text: &str) -> IndexUuid {
 }
 
 impl West {
-    /// Follows the leader index "shop" with UUID "l1", and notes moment 1 at sequence number 3.
+    /// Follows the leader index "shop" with UUID "l1", and stores moment 1 at sequence number 3.
     fn new() -> West {
         let mut west = West(cluster_with(&[joined_as("n1", 1)]));
         let rule = FollowRule { leader_alias: "east".into(), pattern: "shop*".into(), ..FollowRule::default() };
@@ -58,7 +58,7 @@ impl West {
         start_all(&mut self.0, name);
     }
 
-    /// Returns the leader's metadata in which everything has this version.
+    /// Returns leader metadata whose mapping, settings and aliases all have this version.
     fn leader(&self, leader: &str, version: u64) -> Arc<IndexMetadata> {
         let mut index = IndexMetadata::clone(self.0.indices.values().next().unwrap());
         let mut mapping = Mapping::default();
@@ -69,7 +69,7 @@ impl West {
         Arc::new(index)
     }
 
-    /// Notes a common moment a second after the last. `changed` has (leader UUID, sequence number, version of the metadata).
+    /// Stores a common moment one second after the previous one. `changed` has (leader UUID, sequence number, metadata version).
     fn note(&mut self, changed: &[(&str, i64, u64)], gone: &[&str]) {
         let mut moment = NewMoment { elapsed_millis: 1000, gone: gone.iter().map(|leader| uuid(leader)).collect(), ..NewMoment::default() };
         for (leader, seq_no, version) in changed.iter().copied() {
@@ -161,8 +161,8 @@ fn without_a_delay_everything_is_released() {
     assert_eq!(west.shows("shop"), (None, 2, vec!["a2"]));
 }
 
-/// Returns a follower whose leader index was deleted and made anew in moment 2.
-fn made_anew() -> West {
+/// Returns a follower whose leader index was deleted and recreated in moment 2.
+fn recreated() -> West {
     let mut west = West::new();
     west.note(&[("l2", 0, 1)], &["l1"]);
     west.follow(".held-l2", "l2");
@@ -173,8 +173,8 @@ fn made_anew() -> West {
 }
 
 #[test]
-fn an_index_that_was_made_anew_gets_its_name_when_the_deletion_is_released() {
-    let mut west = made_anew();
+fn a_recreated_index_gets_its_name_when_the_deletion_is_released() {
+    let mut west = recreated();
     west.note(&[], &[]);
     west.release(Some(2), &["u-shop"]).unwrap();
     let index = &west.0.indices["shop"];
@@ -185,7 +185,7 @@ fn an_index_that_was_made_anew_gets_its_name_when_the_deletion_is_released() {
 
 #[test]
 fn a_promotion_to_a_moment_records_the_cut_and_leaves_later_indices_paused() {
-    let mut west = made_anew();
+    let mut west = recreated();
     west.promote(&["u-shop"], back_to(1, "u-shop", 3)).unwrap();
     assert_eq!(west.0.cut(&west.0.indices["shop"], 0).map(|cut| cut.place), Some(SeqNo(3)));
     assert_eq!(west.shows("shop"), (None, 1, vec!["a1"]));
@@ -194,7 +194,7 @@ fn a_promotion_to_a_moment_records_the_cut_and_leaves_later_indices_paused() {
 
 #[test]
 fn a_promotion_without_a_target_gives_the_name_to_the_newer_index_and_deletes_nothing() {
-    let mut west = made_anew();
+    let mut west = recreated();
     west.promote(&["u-shop", "u-.held-l2"], None).unwrap();
     assert_eq!((&west.0.indices["shop"].uuid, &west.0.indices[".held-l1"].uuid), (&uuid("u-.held-l2"), &uuid("u-shop")));
     assert_eq!((west.shows("shop"), west.shows(".held-l1")), ((None, 1, vec!["a1"]), (None, 1, vec![])));

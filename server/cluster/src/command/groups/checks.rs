@@ -1,17 +1,17 @@
-//! What may be done to the definition of a group. Commands enforce these checks, and actions make them early. Pure.
+//! Validates changes to the definition of a group. Commands enforce these checks, and actions also run them up front. Pure.
 
 use crate::state::groups::{GROUPS_MAX, Group, Side};
 use crate::state::{ClusterState, FollowRule};
 use std::sync::Arc;
 use tandem_common::{Error, Result, pattern};
 
-/// The longest pattern, which is the longest index name. Comparing two patterns takes the product of their lengths.
+/// The maximum length of a pattern, the same as for an index name. Comparing two patterns costs the product of their lengths.
 const PATTERN_BYTES_MAX: usize = 255;
-/// How to end a delay, for the refusals of what would end it by the way.
+/// The hint in the error for a request that would end a delay as a side effect.
 const END_THE_DELAY: &str = "First set [apply_delay] to [0s], which applies all that is held back, or promote the group";
 
 impl ClusterState {
-    /// Checks that a group can be stored, in place of the one of its name if there is one.
+    /// Checks that a group can be stored, replacing any group of the same name.
     ///
     /// # Errors
     /// `illegal_argument_exception` if there are too many groups, the pattern is too long, or an index could be in two groups.
@@ -40,7 +40,7 @@ impl ClusterState {
     /// Checks that a group can be deleted.
     ///
     /// # Errors
-    /// `illegal_argument_exception` if it has a delay or automatic failover, whose protection a deletion would end.
+    /// `illegal_argument_exception` if it has a delay or automatic failover, because a deletion would remove that protection.
     pub fn check_group_deletable(&self, group: &Group) -> Result<()> {
         if group.may_hold_back() {
             let name = &group.name;
@@ -51,13 +51,13 @@ impl ClusterState {
         self.leads.refuse_while_on(&group.name, "be deleted")
     }
 
-    /// Returns what this cluster stores for a group that its follower announces, with the epoch of the group that it replaces.
+    /// Returns the group to store on the leader when a follower announces one. It keeps the epoch of the group that it replaces.
     ///
     /// # Errors
     /// `illegal_argument_exception` if this cluster follows the group, or is bound to another follower of a group of that name.
     pub fn adopted(&self, announced: &Group) -> Result<Group> {
         let mut group = announced.for_leader(announced.peer.clone());
-        // Only the commands of the lead switch failover on and off.
+        // Only lead commands switch failover on and off.
         group.options.failover = None;
         let Some(before) = self.groups.get(&group.name) else { return Ok(group) };
         let is_bound = before.options.synchronous || before.options.failover.is_some();
@@ -66,7 +66,7 @@ impl ClusterState {
             return Err(Error::illegal_argument(format!("the leader cluster has a replication group [{}], and {role}", group.name)));
         }
         group.options.failover.clone_from(&before.options.failover);
-        // A group that was promoted here keeps its connection and roles, with which it can follow again.
+        // A group that was promoted here keeps its connection and roles, so that it can follow again.
         let rule =
             FollowRule { pattern: group.rule.pattern.clone(), excludes: group.rule.excludes.clone(), ..FollowRule::clone(&before.rule) };
         let promotions = group.promotions.max(before.promotions);
@@ -80,7 +80,7 @@ impl Group {
         self.rule.renamed(&self.rule.pattern)
     }
 
-    /// Whether this group leaves out all that the pattern of `other` matches.
+    /// Whether this group excludes every index that the pattern of `other` matches.
     fn excludes(&self, other: &Group) -> bool {
         self.rule.excludes.iter().any(|excluded| pattern::matches(&self.rule.renamed(excluded), &other.local_pattern()))
     }
@@ -88,7 +88,7 @@ impl Group {
     /// Checks that the definition of a followed group may be replaced by `wanted`.
     ///
     /// # Errors
-    /// `illegal_argument_exception` if the members would change while operations are held back: an index that left would apply them.
+    /// `illegal_argument_exception` if the members would change while operations are held back: a removed member would apply them early.
     pub fn check_change(&self, wanted: &Group) -> Result<()> {
         let (old, new) = (&self.rule, &wanted.rule);
         let has_same_members = old.leader_alias == new.leader_alias

@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{IndexUuid, Result};
 
-/// Creates or changes a group that this cluster follows. A group that this cluster has led turns round.
+/// Creates or changes a group that this cluster follows. If this cluster led the group, the direction of replication is reversed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PutGroup {
-    /// The definition. Only its name, rule, options, peer and promotions count.
+    /// The definition. Only its name, rule, options, peer and promotions are used.
     pub group: Group,
     /// The epoch of the group of this name that the submitter saw; `None` if there was none.
     pub replaces: Option<u64>,
@@ -19,7 +19,7 @@ pub struct PutGroup {
     pub resyncs: Vec<FollowAgain>,
 }
 
-/// Deletes a group. Its members go on as single indices.
+/// Deletes a group. Its members remain as independent indices.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DeleteGroup {
     /// The group.
@@ -38,7 +38,7 @@ pub struct AdoptGroup {
 pub struct WithdrawGroup {
     /// The group.
     pub group: String,
-    /// The UUID of the follower cluster. The group of another follower stays.
+    /// The UUID of the follower cluster. The group is kept if it belongs to another follower.
     pub follower: String,
 }
 
@@ -50,7 +50,7 @@ impl PutGroup {
             return Err(stale(name));
         }
         let mut group = self.group.clone();
-        // Only the commands of the lead switch failover on and off.
+        // Only lead commands switch failover on and off.
         group.options.failover = before.as_ref().and_then(|before| before.options.failover.clone());
         let followed = before.filter(|before| before.is_followed());
         let has_new_settings =
@@ -68,7 +68,7 @@ impl PutGroup {
             }
             if has_new_settings {
                 entry.overrides = self.group.rule.settings.clone();
-                // The task of the new epoch then begins with a comparison of the settings.
+                // This makes the task of the new epoch start by comparing the settings.
                 entry.taken_over.settings = 0;
             }
         }
@@ -80,7 +80,7 @@ impl PutGroup {
     }
 }
 
-/// Stores a group that this cluster begins to follow, in place of the one that it has led, if any.
+/// Stores a group that this cluster starts to follow. It replaces any group of that name that this cluster led.
 fn follow(state: &mut ClusterState, mut group: Group) -> Result<()> {
     let before = state.groups.get(&group.name);
     group.side = Side::Follower;
@@ -106,7 +106,7 @@ fn change(state: &mut ClusterState, before: &Group, wanted: Group) -> Result<()>
         epoch: before.epoch + 1,
         ..before.clone()
     };
-    // The moments of another cluster say nothing here. Those without a delay have no metadata, so they cannot be released.
+    // Moments from another leader cluster do not apply. Moments taken without a delay have no metadata, so they cannot be released.
     if group.peer.uuid != before.peer.uuid || (group.is_delayed() && !before.may_hold_back()) {
         group.moments.clear();
     }

@@ -1,4 +1,4 @@
-//! The commands of replication groups. Each changes all indices of a group or none, so no crash leaves half a group.
+//! The commands of replication groups. Each changes all indices of a group atomically, so a crash cannot leave a group half changed.
 
 mod checks;
 mod definition;

@@ -20,19 +20,19 @@ pub struct NoteMoment {
     pub after: u64,
     /// The new moment, if there is one.
     pub moment: Option<NewMoment>,
-    /// The id of the newest moment whose places are all confirmed, if it has advanced. It may be the new one.
+    /// The id of the newest moment that is confirmed on every shard, if it has advanced. It may be the new moment.
     pub common: Option<u64>,
     /// The leader indices that no longer exist and whose followers leave the group.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deleted: Vec<IndexUuid>,
 }
 
-/// A moment, as its difference from the one before.
+/// A moment, encoded as its difference from the previous one.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct NewMoment {
     /// The wall clock of the cluster that took it, in epoch milliseconds.
     pub at_millis: i64,
-    /// For how long the leader has been heard since the moment before, in milliseconds.
+    /// How long the follower has been in contact with the leader since the previous moment, in milliseconds.
     pub elapsed_millis: u64,
     /// The indices that are new or have changed.
     pub changed: BTreeMap<IndexUuid, IndexPlace>,
@@ -44,7 +44,7 @@ pub struct NewMoment {
 }
 
 impl NewMoment {
-    /// Returns the whole moment that follows `before`.
+    /// Applies this difference to `before` and returns the full moment.
     pub fn after(&self, before: Option<&Arc<Moment>>, id: u64) -> Moment {
         let mut indices = before.map(|moment| moment.indices.clone()).unwrap_or_default();
         indices.retain(|uuid, _| !self.gone.contains(uuid));
@@ -80,7 +80,7 @@ impl NoteMoment {
         Ok(())
     }
 
-    /// Adds the deleted leader indices to the group, and forgets those that nothing refers to any more.
+    /// Records the deleted leader indices in the group, and drops the records that are no longer referenced.
     fn note_departures(&self, state: &mut ClusterState) -> Result<()> {
         let followed: BTreeSet<IndexUuid> = state.replications.values().map(|entry| entry.leader_uuid.clone()).collect();
         let group = state.group_mut(&self.group)?;

@@ -23,7 +23,7 @@ pub struct ResumeGroup {
     pub group: String,
     /// The group's epoch as the submitter saw it.
     pub epoch: u64,
-    /// The members that go on from their checkpoints or by a delta resync.
+    /// The members that continue from their checkpoints or with a delta resync.
     pub resumed: Vec<ResumeReplication>,
     /// The members that share no history with their leader any more, and are replaced by a new bootstrap.
     pub replaced: Vec<StartReplication>,

@@ -20,15 +20,15 @@ pub struct PromoteGroup {
     pub group: String,
     /// The group's epoch as the submitter saw it.
     pub epoch: u64,
-    /// The members to open.
+    /// The members to promote.
     pub indices: Vec<OpenedIndex>,
-    /// Whether this cluster leads the group from now on. Otherwise the members that are not in `indices` go on following.
+    /// Whether this cluster leads the group from now on. Otherwise the members that are not in `indices` keep following.
     pub whole: bool,
-    /// Where a delayed group is cut; `None` to open all that was received.
+    /// Where a delayed group is truncated; `None` to keep everything that was received.
     pub way_back: Option<WayBack>,
 }
 
-/// A member that a promotion opens.
+/// A member to promote.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenedIndex {
     /// The UUID of the follower index.
@@ -86,7 +86,7 @@ impl PromoteGroup {
         Ok(())
     }
 
-    /// Deals with the members that a whole promotion has not opened.
+    /// Handles the members that a promotion of the whole group has left out.
     fn leave_behind(&self, state: &mut ClusterState, facts: &Facts) -> Result<()> {
         for name in member_names(state, &self.group)? {
             if self.way_back.is_some() {
@@ -95,7 +95,7 @@ impl PromoteGroup {
                 // Its bootstrap has finished since the promotion was planned.
                 return Err(stale(&self.group));
             } else {
-                // A part of a bootstrap is of no use, and the stop drops it.
+                // An incomplete bootstrap is unusable, so stopping the replication deletes the index.
                 let stop = StopReplication { follower_index: name, histories: Vec::new(), highest_op_term: PrimaryTerm(0), term_offset: 0 };
                 stop.apply(state)?;
             }
@@ -104,7 +104,7 @@ impl PromoteGroup {
     }
 }
 
-/// Makes an opened index the write index of these aliases, except where another index is that already.
+/// Makes a promoted index the write index of these aliases, unless an alias already has one.
 fn restore_write_aliases(state: &mut ClusterState, name: &str, aliases: &[String]) {
     for alias in aliases {
         let is_taken = state.alias(alias).iter().any(|index| index.aliases[alias].is_write_index == Some(true));
@@ -115,7 +115,7 @@ fn restore_write_aliases(state: &mut ClusterState, name: &str, aliases: &[String
     }
 }
 
-/// Turns a followed group into one that this cluster leads, with its patterns in this cluster's names.
+/// Turns a followed group into one that this cluster leads, and translates its patterns to the local index names.
 fn lead(state: &mut ClusterState, name: &str) -> Result<()> {
     let group = state.group_mut(name)?;
     let rule = &group.rule;

@@ -140,7 +140,7 @@ fn an_alias_whose_new_write_index_never_arrived_keeps_the_one_before() {
 }
 
 #[test]
-fn after_a_promotion_in_part_the_rest_goes_on_following() {
+fn after_a_partial_promotion_the_other_members_keep_following() {
     let mut state = shop();
     let part = promotion(&state, &["shop-a"], false);
     apply(&mut state, part).unwrap();
@@ -149,7 +149,7 @@ fn after_a_promotion_in_part_the_rest_goes_on_following() {
 }
 
 #[test]
-fn a_moment_builds_on_the_one_before_and_those_before_the_common_one_go() {
+fn a_moment_builds_on_the_previous_one_and_those_before_the_common_checkpoint_are_dropped() {
     let mut state = shop();
     let first = note(&state, &[("shop-a", 3), ("shop-b", 4)]);
     apply(&mut state, GroupCommand::NoteMoment(first.clone())).unwrap();
@@ -164,7 +164,7 @@ fn a_moment_builds_on_the_one_before_and_those_before_the_common_one_go() {
 }
 
 #[test]
-fn nothing_ends_a_delay_by_the_way() {
+fn no_command_ends_a_delay_as_a_side_effect() {
     let mut state = shop();
     let mut delayed = group("shop", "shop-*");
     delayed.options.apply_delay = Duration::from_secs(60);

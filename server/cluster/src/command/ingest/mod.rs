@@ -38,7 +38,8 @@ impl IngestCommand {
         match self {
             IngestCommand::Put { id, definition } => {
                 state.awaited_pipelines.remove(id);
-                // Shippers store their pipelines at every start. The same `Arc` keeps the compiled pipeline and its statistics.
+                // Log shippers store their pipelines at every start. Keeping the same `Arc` preserves the compiled pipeline and its
+                // statistics.
                 if state.ingest_pipelines.get(id).is_none_or(|known| **known != *definition) {
                     state.ingest_pipelines.insert(id.clone(), Arc::new(definition.clone()));
                 }
@@ -55,8 +56,8 @@ impl IngestCommand {
     }
 }
 
-/// Notes the pipelines that indices and templates name when pipelines become possible. Earlier releases stored those settings without
-/// obeying them, and the upgrade must not stop their writes.
+/// Records the pipelines that indices and templates refer to when an upgrade enables ingest pipelines. Earlier releases stored those
+/// settings but ignored them, and the upgrade must not make writes to those indices fail.
 pub(super) fn await_named_pipelines(state: &mut ClusterState) {
     let templates = &state.templates;
     let of_indices = state.indices.values().map(|index| &*index.settings);

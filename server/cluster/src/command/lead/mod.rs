@@ -15,7 +15,7 @@ pub struct LeadCommand {
     pub id: String,
     /// The change.
     pub change: Change,
-    /// The alias of the connection to the witness, if the submitter knows it. It is only shown.
+    /// The alias of the connection to the witness, if the submitter knows it. For display only.
     pub witness_alias: Option<String>,
 }
 
@@ -63,7 +63,7 @@ fn check_group(state: &ClusterState, record: &Record) -> Result<()> {
     Err(Error::illegal_argument(format!("replication group [{}] is shared with another cluster", record.group)))
 }
 
-/// A follower becomes an heir only in a state in which it is complete. It may have fallen out since the holder looked.
+/// Only a follower that has every acknowledged write may become an heir. It may have fallen behind since the holder checked.
 fn check_heirs(state: &ClusterState, record: &Record) -> Result<()> {
     let other = &record.other(&state.cluster_uuid).uuid;
     let is_added = record.heirs.contains(other) && state.leads.record(&record.group).is_some_and(|before| !before.heirs.contains(other));
@@ -73,13 +73,13 @@ fn check_heirs(state: &ClusterState, record: &Record) -> Result<()> {
     Ok(())
 }
 
-/// Pauses a follower in a group with failover whose primary was forced onto a stale or empty copy. Its cluster may still be listed as an
-/// heir, and does not stand for election while an index is paused.
+/// Pauses a follower index whose primary was forced onto a stale or empty copy, if its group has failover. This cluster may still be listed
+/// as an heir, and the pause keeps it from standing for election.
 pub(super) fn pause_after_data_loss(state: &mut ClusterState, index: &str, facts: &Facts) {
     if state.group_of_follower(index).is_some_and(|group| state.leads.get(&group.name).is_some()) {
         let reason = "A primary was allocated with data loss".to_owned();
         let pause = PauseReplication { follower_index: index.to_owned(), state: ReplicationState::Paused, reason, epoch: None };
-        // It fails only if the index does not run anyway.
+        // This fails only if the replication is not running anyway.
         let _ = pause.apply(state, facts);
     }
 }

@@ -77,7 +77,7 @@ impl SecurityCommand {
     }
 }
 
-/// Leaves out the contents, so that no log shows a hash or a key.
+/// Omits the contents, to keep hashes and keys out of logs.
 impl fmt::Debug for SecurityCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.source())

@@ -21,7 +21,7 @@ use tandem_common::{Error, Result};
 
 /// How many failed snapshots are remembered.
 const FAILED_MAX: usize = 100;
-/// How many outcomes are remembered. A waiting request reads its own at once.
+/// How many outcomes are kept. A waiting request reads its outcome immediately, so few are needed.
 const OUTCOMES_MAX: usize = 256;
 
 /// Changes repositories, snapshots in progress or restores.
@@ -44,7 +44,7 @@ pub enum SnapshotCommand {
         /// How it ended.
         outcome: ShardOutcome,
     },
-    /// Makes the snapshot with this UUID fail for a reason.
+    /// Fails the snapshot with this UUID, with the given reason.
     Stop(String, String),
     /// Ends the snapshot with this UUID, whose manifest is written. Refused once it is stopped.
     Succeed(String),
@@ -56,7 +56,7 @@ pub enum SnapshotCommand {
     EndDeletion(String, Option<String>),
     /// Starts a restore.
     StartRestore(StartRestore),
-    /// Ends the restore with this id, if none of its shards is still on its way.
+    /// Ends the restore with this id, unless one of its shards is still recovering.
     EndRestore(String),
 }
 

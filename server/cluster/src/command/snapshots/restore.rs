@@ -60,7 +60,7 @@ impl StartRestore {
         let mut reason = UnassignedReason::NewIndexRestored;
         if let Some(closed) = state.indices.get(&index.name) {
             self.check_replaceable(state, closed, &index)?;
-            self.succeed(closed, &mut index);
+            self.inherit_from_closed(closed, &mut index);
             reason = UnassignedReason::ExistingIndexRestored;
         }
         for shard in &mut index.shards {
@@ -100,8 +100,8 @@ impl StartRestore {
         Ok(())
     }
 
-    /// Gives `index` the identity of the closed index that it replaces, and versions and terms above that index's.
-    fn succeed(&self, closed: &IndexMetadata, index: &mut IndexMetadata) {
+    /// Gives `index` the UUID of the closed index that it replaces, and raises its versions and terms to follow that index's.
+    fn inherit_from_closed(&self, closed: &IndexMetadata, index: &mut IndexMetadata) {
         index.uuid = closed.uuid.clone();
         Arc::make_mut(&mut index.settings).set(INDEX_UUID.key, closed.uuid.as_str());
         index.settings_version = closed.settings_version + 1;
@@ -114,7 +114,7 @@ impl StartRestore {
         }
     }
 
-    /// Checks that the names of a restored index, its aliases and its data stream mean nothing else.
+    /// Checks that the names of a restored index, its aliases and its data stream do not conflict with existing names.
     fn check_names(&self, state: &ClusterState, name: &str) -> Result<()> {
         let index = state.index(name)?;
         let invalid = |detail: &str| Error::InvalidIndexName { name: name.to_owned(), detail: detail.to_owned() };
@@ -146,8 +146,8 @@ impl StartRestore {
     }
 }
 
-/// Returns how many shards of a restore have failed; `None` while any is still on its way. A shard has failed if its index was deleted, if
-/// no node may take it, or if it has used up its attempts.
+/// Returns how many shards of a restore have failed; `None` while any is still recovering. A shard has failed if its index was deleted, if
+/// no node accepts it, or if it has exhausted its retries.
 pub fn restore_failures(state: &ClusterState, restore: &Restore) -> Option<u32> {
     let mut failed = 0;
     for (uuid, shards) in &restore.indices {

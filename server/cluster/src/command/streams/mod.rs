@@ -1,4 +1,4 @@
-//! Creates and deletes data streams, rolls them and aliases over, and creates the targets of resizes.
+//! Creates and deletes data streams, rolls over data streams and aliases, and creates the targets of resizes.
 
 mod resize;
 mod rollover;
@@ -25,7 +25,7 @@ pub enum StreamCommand {
         /// Its first backing index.
         index: Box<CreateIndex>,
     },
-    /// Deletes data streams with their backing indices. A name that no stream has is passed over.
+    /// Deletes data streams with their backing indices. Unknown names are ignored.
     Delete {
         /// Their names.
         names: Vec<String>,

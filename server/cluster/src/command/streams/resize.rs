@@ -1,4 +1,4 @@
-//! The target of a shrink, split or clone. Its primaries fill themselves from the source, which must stay until they have started.
+//! Creates the target of a shrink, split or clone. Its primaries recover from the source, which must exist until they have started.
 
 use crate::command::{CreateIndex, Facts};
 use crate::state::{ClusterState, IndexMetadata, IndexOrigin, IndexState};
@@ -10,15 +10,15 @@ use tandem_common::{Error, IndexUuid, PrimaryTerm, Result};
 /// Creates an index whose origin is [`IndexOrigin::Resize`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Resize {
-    /// The target, with the settings that it takes over from the source.
+    /// The target, with the settings that it inherits from the source.
     pub index: CreateIndex,
 }
 
 impl Resize {
-    /// Refuses a source whose documents may still change or are not all there.
+    /// Rejects a source that is incomplete or whose documents may still change.
     ///
     /// # Errors
-    /// The source is closed, takes writes, follows another cluster or is still being filled itself.
+    /// The source is closed, accepts writes, follows another cluster or is itself still recovering.
     pub fn check_source(state: &ClusterState, source: &IndexMetadata) -> Result<()> {
         let name = &source.name;
         if source.state == IndexState::Close {
@@ -48,9 +48,9 @@ impl Resize {
         Self::check_source(state, &source)?;
         self.index.apply(state, facts)?;
         if let Some(target) = state.indices.get_mut(&self.index.name).map(Arc::make_mut) {
-            // The copied segments were written under this very mapping, which a write in flight may just have extended.
+            // The copied segments need the source's current mapping, which an in-flight write may just have extended.
             target.mapping = Arc::clone(&source.mapping);
-            // The documents keep their op terms, so the target goes on above them.
+            // The documents keep their op terms, so the target's primary terms must be higher.
             let highest = source.shards.iter().map(|shard| shard.primary_term.0).max().unwrap_or(0);
             target.shards.iter_mut().for_each(|shard| shard.primary_term = PrimaryTerm(highest + 1));
         }
@@ -58,7 +58,7 @@ impl Resize {
     }
 }
 
-/// Refuses to delete or close the source of an unfinished resize without its target.
+/// Refuses to delete or close the source of an unfinished resize, unless the request includes the target.
 pub(in crate::command) fn refuse_sources_in_use(state: &ClusterState, uuids: &[IndexUuid], verb: &str) -> Result<()> {
     for target in state.indices.values().filter(|index| !index.was_whole()) {
         if let IndexOrigin::Resize { index, uuid } = &target.origin

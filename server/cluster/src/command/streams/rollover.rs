@@ -1,4 +1,4 @@
-//! A rollover: the new index appears and takes over the writes in one change, so a writer always finds exactly one write index.
+//! Rollover. One change creates the new index and makes it the write index, so a writer always finds exactly one write index.
 
 use crate::command::{AliasChange, CreateIndex, Facts, UpdateAliases};
 use crate::index_names;
@@ -14,17 +14,17 @@ use tandem_common::{Error, IndexUuid, Result};
 pub struct Rollover {
     /// The alias or data stream.
     pub target: String,
-    /// The write index that the submitter has judged.
+    /// The write index against which the submitter evaluated the conditions.
     pub old: IndexUuid,
     /// The new write index.
     pub index: CreateIndex,
-    /// The limits that the old index has reached, by the name of their condition.
+    /// The rollover conditions that the old index has met, by name.
     pub met_conditions: BTreeMap<String, String>,
 }
 
 impl Rollover {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
-        // Of two concurrent rollovers, the second mostly fails here, as in OpenSearch.
+        // Of two concurrent rollovers, the second usually fails here, as in OpenSearch.
         index_names::refuse_taken(state, &self.index.name)?;
         let old = Arc::clone(index_names::write_index(state, &self.target)?);
         if old.uuid != self.old {
@@ -44,7 +44,7 @@ impl Rollover {
         Ok(())
     }
 
-    /// An alias that names its write index stays on the old index for reads. Any other moves.
+    /// An alias with `is_write_index: true` stays on the old index for reads. Any other alias moves to the new index.
     fn alias_changes(&self, old: &IndexMetadata, metadata: &AliasMetadata) -> Vec<AliasChange> {
         let (uuid, alias) = (old.uuid.clone(), self.target.clone());
         let of_old = match metadata.is_write_index {

@@ -1,4 +1,4 @@
-//! The commands of data streams, rollovers and resizes, applied to states.
+//! Tests that apply data stream, rollover and resize commands and check the resulting state.
 
 use super::*;
 use crate::command::tests::{cluster_with, create, facts, joined_as};
@@ -66,7 +66,7 @@ fn followers_of_backing_indices_make_up_a_stream_in_any_order() {
 }
 
 #[test]
-fn a_rollover_that_was_overtaken_changes_nothing() {
+fn a_stale_rollover_changes_nothing() {
     let mut state = cluster();
     let first = CreateIndex { aliases: [("w".to_owned(), AliasMetadata::default())].into(), ..create("a", 1, 0) };
     first.apply(&mut state, &mut facts()).unwrap();
@@ -78,7 +78,7 @@ fn a_rollover_that_was_overtaken_changes_nothing() {
 }
 
 #[test]
-fn the_source_of_a_resize_stays_until_the_target_is_whole() {
+fn the_source_of_a_resize_is_kept_until_the_target_has_started() {
     let mut state = cluster();
     let mut source = create("a", 1, 0);
     source.settings.set("index.blocks.write", "true");

@@ -1,4 +1,5 @@
-//! The commands of synchronous followers.
+//! The commands of synchronous followers. A *part* ([`FollowerPart`]) records whether the writes of one index wait for one follower
+//! cluster.
 
 #[cfg(test)]
 mod tests;
@@ -10,21 +11,21 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{Error, IndexUuid, Result};
 
-/// The most synchronous rules that a cluster takes from its followers.
+/// The maximum number of synchronous rules that a cluster accepts from its followers.
 const RULES_MAX: usize = 256;
 
-/// Changes the part that a synchronous follower has in the writes of an index.
+/// Changes whether the writes of an index wait for a synchronous follower.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum SynchronousCommand {
-    /// On the leader: changes parts. A change that is out of date is skipped.
+    /// On the leader: changes parts. A stale change is skipped.
     SetFollowerParts(Vec<SetFollowerPart>),
     /// On the leader: stores a rule of a follower cluster.
     PutRule(Box<SynchronousRule>),
     /// On the leader: removes the rule with this key. Its parts stay until their followers have answered.
     DeleteRule(String),
-    /// On the follower: records what the leader said.
+    /// On the follower: records the state that the leader reported.
     Note(NotePart),
-    /// Drops the parts of indices that are no longer led here, and the notes of those that no longer follow.
+    /// Drops the parts of indices that this cluster no longer leads, and the recorded states of indices that are no longer followers.
     Prune,
 }
 
@@ -41,14 +42,14 @@ pub struct SetFollowerPart {
     pub next: Option<(PartState, FollowerIndex)>,
 }
 
-/// Records the part that a follower index has in the writes of its leader.
+/// Records on the follower whether the leader's writes wait for a follower index.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NotePart {
     /// The name of the follower index.
     pub index: String,
     /// The epoch of its replication entry that the submitter saw.
     pub epoch: u64,
-    /// `None` if it has no part.
+    /// The state that the leader reported; `None` if the leader has no part for this index.
     pub noted: Option<NotedPart>,
 }
 
@@ -85,7 +86,7 @@ impl SetFollowerPart {
         }
         let synchronous = Arc::make_mut(&mut state.synchronous);
         match &self.next {
-            // Only a follower that writes already wait for can be known to have them all.
+            // A follower can be known to have every write only if writes already wait for it.
             Some((PartState::Complete, _)) if !before.as_ref().is_some_and(|part| part.state.holds_writes()) => {}
             Some((next, follower)) => {
                 let keeps_time = |part: &&FollowerPart| part.state.as_str() == next.as_str();
@@ -130,8 +131,9 @@ impl NotePart {
     }
 }
 
-/// Makes a new, empty index of a synchronous rule or group complete from the start, so that no write is ever acknowledged alone. If the
-/// follower is complete in none of the other indices, it is away or still joining, and the new index joins like them.
+/// Marks the follower of a new, empty index of a synchronous rule or group as complete at once, so that no write is ever acknowledged
+/// without it. The exception is a follower that has other synchronous indices and is complete in none of them. It is unreachable or still
+/// joining, so the new index joins in the usual way.
 pub(in crate::command) fn index_created(state: &mut ClusterState, name: &str, facts: &Facts) {
     let Some(index) = state.indices.get(name).filter(|index| index.origin == IndexOrigin::Empty).cloned() else { return };
     for follower in state.asking_followers(&index) {
@@ -145,7 +147,8 @@ pub(in crate::command) fn index_created(state: &mut ClusterState, name: &str, fa
     }
 }
 
-/// Stops waiting for a cluster in those of `indices` that no setting, rule or group names it for any more, without its answer.
+/// Makes `indices` stop waiting for a cluster, without asking it. Skips an index for which a setting, rule or group still names the
+/// cluster.
 pub(in crate::command) fn release(state: &mut ClusterState, indices: &[IndexUuid], cluster_uuid: &str) {
     for uuid in indices {
         let is_wanted = state.index_by_uuid(uuid).is_some_and(|index| state.synchronous_followers(index).contains_key(cluster_uuid));

@@ -11,7 +11,7 @@ use tandem_common::{Error, Result};
 /// The limit on the number of groups.
 const GROUPS_MAX: usize = 100;
 
-/// Shares that add up to 1 in decimals may exceed it by this much in binary.
+/// The tolerance for floating-point error: decimal shares that add up to 1 may slightly exceed it as `f64`.
 const ROUNDING: f64 = 1e-9;
 
 /// Changes workload groups.
@@ -72,7 +72,7 @@ impl WorkloadCommand {
     }
 }
 
-/// Stores a group, unless all groups together would then have more than the whole of a resource.
+/// Stores a group, unless the shares of a resource would then add up to more than 1.
 fn put(state: &mut ClusterState, name: &str, group: WorkloadGroup) -> Result<()> {
     for (resource, share) in &group.resource_limits {
         let others = state.workload_groups.iter().filter(|(other, _)| *other != name);
