@@ -2,13 +2,13 @@
 
 use crate::state::IndexMetadata;
 
-/// The shard of a document: OpenSearch's murmur3 of the routing value (the id without one) over the routing slots.
+/// Returns the shard of a document. As in OpenSearch, the murmur3 hash of the routing value, or else of the id, selects a routing slot.
 pub fn shard_of(index: &IndexMetadata, id: &str, routing: Option<&str>) -> u32 {
     let shards = index.number_of_shards().max(1);
     shard_among(shards, index.number_of_routing_shards().max(shards), routing.unwrap_or(id))
 }
 
-/// Shards are equal groups of slots.
+/// Each shard owns an equal range of slots.
 fn shard_among(shards: u32, slots: u32, routing: &str) -> u32 {
     let slot = murmur3_of_utf16(routing).rem_euclid(i32::try_from(slots).unwrap_or(i32::MAX));
     u32::try_from(slot).unwrap_or(0) / (slots / shards)
@@ -41,7 +41,7 @@ mod tests {
 
     #[test]
     fn documents_go_to_the_shards_that_opensearch_gives_them() {
-        // (routing value, shard of 8, shard of 5), as `_search_shards` of OpenSearch 3.1 tells them.
+        // (routing value, shard of 8, shard of 5), as reported by `_search_shards` in OpenSearch 3.1.
         let known = [
             ("hell", 7, 1),
             ("hello", 3, 4),

@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_same_batch_gives_the_same_names_and_each_another() {
+    fn ids_are_deterministic_and_distinct_within_a_batch() {
         let names = |seed| {
             let mut facts = Facts::new(seed, 0);
             (0..100).map(|_| facts.allocation_id()).collect::<std::collections::BTreeSet<_>>()

@@ -1,4 +1,4 @@
-//! Index expressions: names, aliases, data streams, wildcards, exclusions, to concrete indices.
+//! Resolves index expressions (names, aliases, data streams, wildcards and exclusions) to concrete indices.
 
 use crate::state::{ClusterState, IndexMetadata, IndexState};
 use std::collections::BTreeMap;
@@ -19,9 +19,9 @@ pub struct NameOptions {
     pub expand_closed: bool,
     /// Wildcards match hidden indices.
     pub expand_hidden: bool,
-    /// Aliases and data streams count as names (not so for deleting).
+    /// Whether aliases and data streams are resolved. False for deletions.
     pub resolve_aliases: bool,
-    /// A closed index is an error, whatever it was named by.
+    /// A closed index is an error, however the expression matched it.
     pub forbid_closed: bool,
 }
 
@@ -34,7 +34,7 @@ impl NameOptions {
         }
     }
 
-    /// Whether an index that the expression names is among those that are meant.
+    /// Whether a matched index is included in the result. A closed one may be skipped or be an error.
     fn admits(self, index: &IndexMetadata) -> Result<bool> {
         if index.state == IndexState::Open || !self.forbid_closed {
             return Ok(true);
@@ -46,16 +46,16 @@ impl NameOptions {
     }
 }
 
-/// The concrete indices of an expression, in the order of their names. No parts, `_all` or `*` mean all.
+/// Returns the concrete indices of an expression, sorted by name. An empty expression, `_all` and `*` match all indices.
 ///
 /// # Errors
-/// `index_not_found_exception` for a concrete name, or for a wildcard when nothing may not be allowed;
+/// `index_not_found_exception` for a missing concrete name, or for a wildcard without matches unless `allow_no_indices` is set;
 /// `index_closed_exception`.
 pub fn resolve(state: &ClusterState, names: &[String], options: NameOptions) -> Result<Vec<Arc<IndexMetadata>>> {
     resolve_with(state, names, options, if options.resolve_aliases { Streams::Count } else { Streams::Unknown })
 }
 
-/// As [`resolve`], for the requests to which the name of a data stream means nothing.
+/// Like [`resolve`], for requests that do not support data stream names.
 ///
 /// # Errors
 /// As [`resolve`].
@@ -78,7 +78,7 @@ fn resolve_with(state: &ClusterState, names: &[String], options: NameOptions, st
     let all = names.is_empty() || names.iter().all(|name| name == "_all");
     let everything = ["*".to_owned()];
     let parts: &[String] = if all { &everything } else { names };
-    // All indices are not all aliases: a visible one may cover a hidden index.
+    // Matching all indices must not resolve aliases, because a visible alias may point to a hidden index.
     let options = NameOptions { resolve_aliases: options.resolve_aliases && parts != everything, ..options };
     let mut wildcard_seen = false;
     for part in parts {
@@ -106,7 +106,7 @@ fn resolve_with(state: &ClusterState, names: &[String], options: NameOptions, st
             None => named(state, part, options, &mut found)?,
         }
     }
-    // What was left out again does not matter any more.
+    // Check for closed indices last, so that an excluded index causes no error.
     let admit = |index: Arc<IndexMetadata>| options.admits(&index).map(|is_meant| is_meant.then_some(index)).transpose();
     let admitted = found.into_values().filter_map(admit).collect::<Result<Vec<_>>>()?;
     if admitted.is_empty() && !options.allow_no_indices {
@@ -133,19 +133,19 @@ fn named(state: &ClusterState, name: &str, options: NameOptions, found: &mut BTr
     if options.ignore_unavailable {
         return Ok(());
     }
-    if let Some(detail) = starts_wrongly(name) {
+    if let Some(detail) = invalid_prefix(name) {
         return Err(Error::InvalidIndexName { name: name.to_owned(), detail });
     }
     Err(Error::IndexNotFound { index: name.to_owned() })
 }
 
-fn starts_wrongly(name: &str) -> Option<String> {
+fn invalid_prefix(name: &str) -> Option<String> {
     name.starts_with('_').then(|| "must not start with '_'.".to_owned())
 }
 
-/// Whether a wildcard matches an index by its name or by an alias. It is the matched name that is hidden or not.
+/// Whether a wildcard matches an index by its name or by an alias. The hidden flag that counts is that of the matched index or alias.
 fn is_matched(index: &IndexMetadata, pattern: &str, options: NameOptions) -> bool {
-    // A pattern that begins with a dot means what others pass over.
+    // A pattern that begins with a dot also matches hidden names.
     let with_hidden = options.expand_hidden || pattern.starts_with('.');
     let by_name = matches(pattern, &index.name) && (with_hidden || !index.is_hidden());
     let by_alias = || index.aliases.iter().any(|(name, alias)| matches(pattern, name) && (with_hidden || alias.is_hidden != Some(true)));
@@ -157,10 +157,10 @@ pub fn exists(state: &ClusterState, name: &str) -> bool {
     state.indices.contains_key(name) || state.data_streams.contains_key(name) || !state.alias(name).is_empty()
 }
 
-/// Refuses a name for a new index that is in use.
+/// Rejects the name of a new index if it is already in use.
 ///
 /// # Errors
-/// `resource_already_exists_exception` for that of an index, else `invalid_index_name_exception`.
+/// `resource_already_exists_exception` if an index has the name, otherwise `invalid_index_name_exception`.
 pub fn refuse_taken(state: &ClusterState, name: &str) -> Result<()> {
     if let Some(existing) = state.indices.get(name) {
         return Err(Error::ResourceAlreadyExists { index: name.to_owned(), uuid: existing.uuid.clone() });
@@ -175,7 +175,7 @@ pub fn refuse_taken(state: &ClusterState, name: &str) -> Result<()> {
     Err(Error::InvalidIndexName { name: name.to_owned(), detail: detail.into() })
 }
 
-/// The error for a data stream and an index or alias of one name.
+/// The error for a data stream that has the same name as an index or alias.
 pub(crate) fn name_clash(name: &str) -> Error {
     let reason = format!(
         "index, alias, and data stream names need to be unique, but the following duplicates were found [{name} conflicts with data stream]"
@@ -207,7 +207,7 @@ pub fn write_index<'a>(state: &'a ClusterState, name: &str) -> Result<&'a Arc<In
     }
 }
 
-/// Refuses a name that no index may have, in OpenSearch's words.
+/// Validates an index name, with OpenSearch's error messages.
 ///
 /// # Errors
 /// `invalid_index_name_exception`.
@@ -222,7 +222,7 @@ pub fn validate(name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Refuses a name that no alias may have: all rules of index names but one.
+/// Validates an alias name. The rules are those for index names, except that upper case is allowed.
 ///
 /// # Errors
 /// `invalid_alias_name_exception`.

@@ -1,6 +1,6 @@
 //! The cluster state, its commands and consensus, shard allocation, and the transport between nodes and clusters.
 //!
-//! Knows openraft and gRPC clients. Knows nothing of documents, of the engine, or of HTTP.
+//! This crate depends on openraft and the gRPC clients. It does not deal with documents, the engine or HTTP.
 #![warn(missing_docs)]
 
 pub mod allocation;

@@ -1,9 +1,10 @@
-//! How deep JSON nests. serde_json writes any depth but reads only [`DEPTH_MAX`] levels, so what is sent or stored is measured first.
+//! Measures the nesting depth of JSON. serde_json writes any depth but reads only [`DEPTH_MAX`] levels, so JSON is measured before it is
+//! sent or stored.
 
-/// The deepest that serde_json reads.
+/// The maximum depth that serde_json parses.
 pub(crate) const DEPTH_MAX: usize = 127;
 
-/// The levels of objects and arrays in valid JSON.
+/// Returns the nesting depth of objects and arrays in valid JSON.
 pub(crate) fn depth(json: &str) -> usize {
     let (mut depth, mut deepest) = (0_usize, 0);
     let mut in_string = false;

@@ -185,7 +185,7 @@ impl ClusterService {
         &self.peers
     }
 
-    /// The TLS of this node, unless it is open.
+    /// This node's TLS configuration; `None` if it runs without TLS.
     pub fn tls(&self) -> Option<&Arc<Tls>> {
         self.tls.as_ref()
     }
@@ -519,7 +519,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_restart_keeps_everything_that_was_agreed_on() {
+    async fn a_restart_keeps_every_committed_change() {
         let folder = tempfile::tempdir().unwrap();
         let tasks = Tasks::new();
         let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
@@ -540,7 +540,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_snapshot_takes_the_place_of_the_log_behind_it() {
+    async fn a_snapshot_replaces_the_log_entries_that_it_covers() {
         let folder = tempfile::tempdir().unwrap();
         let tasks = Tasks::new();
         let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
@@ -560,7 +560,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn what_the_manager_has_configured_holds_until_the_cluster_says_otherwise() {
+    async fn the_managers_configuration_applies_unless_a_cluster_setting_overrides_it() {
         const KEY: &str = "cluster.routing.allocation.enable";
         let folder = tempfile::tempdir().unwrap();
         let tasks = Tasks::new();

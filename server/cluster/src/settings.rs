@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn all_that_is_wrong_with_settings_is_told() {
+    fn every_invalid_setting_is_reported() {
         let settings = |body| Settings::from_json(&body).unwrap();
         let reasons = |outcome: Result<()>| {
             let error = outcome.unwrap_err();

@@ -7,12 +7,12 @@ use tandem_common::Error;
 use tandem_common::env::clock::{self, Instant};
 use tokio::sync::watch;
 
-/// Nodes that are started together are given this long to find each other before one of them counts as isolated.
+/// How long nodes that start together have to find each other before a node counts as isolated.
 const START_GRACE: Duration = Duration::from_secs(1);
-/// How often the log says that there is still no cluster.
+/// How often to log that no cluster has been found yet.
 const WARN_INTERVAL: Duration = Duration::from_secs(10);
 
-/// By address, why the last call failed; `None` where it was answered.
+/// The error of the last call to each address; `None` if the call succeeded.
 type Outcomes = BTreeMap<String, Option<String>>;
 
 pub(crate) struct Contacts {
@@ -50,7 +50,7 @@ impl Contacts {
         let _ = self.outcomes.subscribe().wait_for(is_isolated).await;
     }
 
-    /// The error of a process that has not joined, with every host that was asked.
+    /// Returns the error for a process that has not joined. It lists every host that was contacted.
     pub(crate) fn not_discovered(&self) -> Error {
         let outcomes = self.outcomes.borrow();
         let hosts = outcomes.iter().flatten().map(|(address, failure)| failure.clone().unwrap_or_else(|| format!("[{address}] answers")));
@@ -58,7 +58,7 @@ impl Contacts {
         Error::ClusterManagerNotDiscovered { reason: reason.join("; ") }
     }
 
-    /// Logs that error: at once when nobody answers, and again at intervals.
+    /// Logs [`Self::not_discovered`]: immediately if no host responds, and then periodically.
     pub(super) fn warn(&self) {
         let (now, mut warned) = (clock::now(), self.warned.lock());
         let is_news = warned.is_none() && is_isolated(&self.outcomes.borrow());

@@ -60,7 +60,7 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
                 tracing::warn!("this node is no longer a member of the cluster; it joins again");
             }
             let mut pause = backoff.step();
-            match look_around(&service, &config, was_member).await {
+            match run_round(&service, &config, was_member).await {
                 Ok(()) => {}
                 Err(error) if error.is_retryable() => {
                     tracing::debug!(%error, "no cluster yet");
@@ -79,14 +79,14 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
                 }
             }
             if !service.is_member() {
-                clock::timeout(pause, news(&service)).await;
+                clock::timeout(pause, await_join_or_new_manager(&service)).await;
             }
         }
     });
 }
 
 /// Resolves when this process has become a member, or learns of a cluster manager that it did not know.
-async fn news(service: &ClusterService) {
+async fn await_join_or_new_manager(service: &ClusterService) {
     let (mut states, mut changes) = (service.watch(), service.raft.changes());
     let known = service.raft.leader();
     loop {
@@ -126,7 +126,7 @@ pub(crate) fn is_member(state: &ClusterState, node: &DiscoveryNode) -> bool {
 }
 
 /// Runs one discovery round: probes the peers, bootstraps if this node should, finds the cluster manager and asks to join.
-async fn look_around(service: &ClusterService, config: &DiscoveryConfig, was_member: bool) -> Result<()> {
+async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_member: bool) -> Result<()> {
     if !service.raft.takes_part() {
         rollback_check::take_part(service, config).await?;
     }
@@ -157,7 +157,7 @@ async fn look_around(service: &ClusterService, config: &DiscoveryConfig, was_mem
     let mut managers: BTreeSet<String> = told.map(str::to_owned).collect();
     if me.initialized || config.alone {
         // A sole voter is elected at once. Otherwise the next round follows soon.
-        clock::timeout(ELECTED_WAIT, news(service)).await;
+        clock::timeout(ELECTED_WAIT, await_join_or_new_manager(service)).await;
     }
     match service.manager_address() {
         Ok(None) => {

@@ -28,7 +28,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
             // Until this process has joined the cluster, it would count itself as a voter that has left.
             if service.is_manager()
                 && service.is_member()
-                && let Err(error) = look(&service).await
+                && let Err(error) = check_duties(&service).await
             {
                 tracing::debug!(%error, "a duty of the cluster manager is tried again");
             }
@@ -46,7 +46,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     });
 }
 
-async fn look(service: &ClusterService) -> Result<()> {
+async fn check_duties(service: &ClusterService) -> Result<()> {
     // A voter change takes two steps (joint consensus), and the cluster manager that made the first may be gone.
     if let [_, .., new] = service.raft.voting_configurations().as_slice() {
         tracing::info!(voters = new.len(), "completing an interrupted change of the voters");
@@ -63,7 +63,7 @@ async fn look(service: &ClusterService) -> Result<()> {
     }
     // A joining node is added to Raft before the cluster state, so reconcile the two only while no join is in progress.
     if let Ok(_turn) = service.membership_turn.try_lock() {
-        keep_members(service).await?;
+        reconcile_members(service).await?;
     }
     if state.configured != *service.configured {
         let configured = (*service.configured).clone();
@@ -80,16 +80,16 @@ async fn look(service: &ClusterService) -> Result<()> {
 }
 
 /// Reconciles the Raft membership with the nodes in the cluster state.
-async fn keep_members(service: &ClusterService) -> Result<()> {
+async fn reconcile_members(service: &ClusterService) -> Result<()> {
     let (_, known) = service.raft.members();
-    // A join begun by the previous cluster manager may have committed after this one removed the node from Raft as unknown.
+    // A join that the previous cluster manager began may commit after the current one has removed the node from Raft as unknown.
     if let Some(missing) = service.state().nodes.values().find(|node| !known.contains_key(&node.id.raft_id())) {
         service.raft.add_member(missing.id.raft_id(), &missing.transport_address).await?;
     }
-    if stranger(service).is_some() {
+    if unknown_learner(service).is_some() {
         // A newly elected cluster manager may not have applied the node's join yet.
         service.raft.confirm_leadership().await?;
-        if let Some(stranger) = stranger(service) {
+        if let Some(stranger) = unknown_learner(service) {
             service.raft.remove_member(stranger).await?;
         }
     }
@@ -97,7 +97,7 @@ async fn keep_members(service: &ClusterService) -> Result<()> {
 }
 
 /// Returns a Raft learner that is not a node in the cluster state.
-fn stranger(service: &ClusterService) -> Option<u64> {
+fn unknown_learner(service: &ClusterService) -> Option<u64> {
     let (voters, members) = service.raft.members();
     let known: BTreeSet<u64> = service.state().nodes.values().map(|node| node.id.raft_id()).collect();
     members.into_keys().find(|id| !known.contains(id) && !voters.contains(id))

@@ -58,7 +58,7 @@ impl Check {
 }
 
 /// Waits until the process at `address` has failed, and returns the reason.
-async fn gone(service: &ClusterService, address: &str, check: Check, is_it: impl Fn(&DiscoveryNode) -> bool) -> &'static str {
+async fn await_failure(service: &ClusterService, address: &str, check: Check, is_it: impl Fn(&DiscoveryNode) -> bool) -> &'static str {
     loop {
         let CheckSettings { interval: silence, timeout: limit, retries: times } = check.settings(service);
         // A suspended process keeps its connections open but does not respond.
@@ -149,7 +149,7 @@ async fn watch_member(service: ClusterService, node: DiscoveryNode, ends: tandem
     let reason = tokio::select! {
         biased;
         () = ends.cancelled() => return,
-        reason = gone(&service, &node.transport_address, Check::Follower, |found| found.id == node.id && found.session == session) => reason,
+        reason = await_failure(&service, &node.transport_address, Check::Follower, |found| found.id == node.id && found.session == session) => reason,
     };
     tracing::warn!(node = node.name, reason, "a node is gone");
     let left = NodeLeft { node: node.id, session, reason: reason.to_owned() };
@@ -187,16 +187,16 @@ async fn watch_manager(service: ClusterService) {
         tokio::select! {
             biased;
             () = other_leader => continue,
-            reason = gone(&service, &address, Check::Leader, |found| found.id.raft_id() == leader.id) => {
+            reason = await_failure(&service, &address, Check::Leader, |found| found.id.raft_id() == leader.id) => {
                 tracing::warn!(reason, "the cluster manager is gone");
             }
         }
-        succeed(&service, leader).await;
+        run_for_election(&service, leader).await;
     }
 }
 
 /// Stands for election until a cluster manager other than `gone` is elected.
-async fn succeed(service: &ClusterService, gone: Leader) {
+async fn run_for_election(service: &ClusterService, gone: Leader) {
     let mut spread = ELECT_SPREAD;
     while service.node.is_manager_eligible() {
         let voted = service.raft.voted_for_another();

@@ -11,15 +11,15 @@ pub(crate) struct Found {
     /// Whether it has any Raft state.
     pub(crate) initialized: bool,
     pub(crate) manager_eligible: bool,
-    /// Whether this process of it is a member, as far as this node knows.
+    /// Whether the node's current process is a cluster member, as far as the local node knows.
     pub(crate) member: bool,
 }
 
 /// Returns the voters with which this node should bootstrap a cluster now, or `None` if it should not.
 ///
-/// Only the first of the configured names in order ever bootstraps, because two nodes that did so at the same time would form two clusters.
-/// It waits for a majority of the names, none of which may know of a cluster, so that a node that has lost its disk does not bootstrap a
-/// second one.
+/// Only the node whose name sorts first among the configured names ever bootstraps, because two nodes that did so at the same time would
+/// form two clusters. It waits until it has found a majority of the named nodes, and none of them may know of a cluster. This keeps a node
+/// that has lost its disk from bootstrapping a second cluster.
 pub(crate) fn voters_to_begin_with(me: &Found, initial: &[String], found: &[Found]) -> Option<BTreeMap<u64, String>> {
     if me.initialized || initial.iter().min() != Some(&me.name) || found.iter().any(|node| node.initialized) {
         return None;
@@ -39,7 +39,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_of_the_names_begins_with_more_than_half_of_them() {
+    fn the_first_named_node_bootstraps_once_it_has_found_a_majority() {
         let initial: Vec<String> = ["b", "a", "c"].map(str::to_owned).into();
         let (a, b, c) = (node("a", 1, false), node("b", 2, false), node("c", 3, false));
         assert_eq!(voters_to_begin_with(&a, &initial, &[]), None, "one of three is not enough");
@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_begins_beside_a_cluster_that_is_there() {
+    fn no_node_bootstraps_if_a_cluster_already_exists() {
         let initial: Vec<String> = ["a", "b", "c"].map(str::to_owned).into();
         let a = node("a", 1, false);
         assert_eq!(voters_to_begin_with(&a, &initial, &[node("b", 2, true), node("c", 3, false)]), None);

@@ -4,7 +4,7 @@
 //! request arrived. The lease is timed from when the request was *sent*. It takes effect once this node has applied everything committed
 //! before the response. So any change that fences this node is either known to it or newer than the start of the lease.
 //!
-//! The leads of replication groups travel with it, and are timed in the same way.
+//! The leads of replication groups are delivered with the node lease, and are timed in the same way.
 
 use super::discovery::JOIN_LIMIT;
 use super::fault_detection;
@@ -21,7 +21,7 @@ const RENEW_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_millis(30);
 /// How long one renewal may take.
 const RENEW_LIMIT: Duration = Duration::from_secs(2);
-/// How long the cluster manager waits for a node that asks for a lease and is no member.
+/// The timeout for probing a node that requests a lease but is not a member.
 const PROBE_LIMIT: Duration = Duration::from_millis(500);
 /// The type of the error for a caller that the cluster manager does not count as a member.
 const NOT_A_MEMBER: &str = "not_a_member_exception";
@@ -80,7 +80,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     });
 }
 
-/// A node that is no voter gets no more entries once it is removed, so its own state may never tell it of the removal.
+/// Rejoins the cluster. A removed non-voter receives no more log entries, so its own cluster state may never show the removal.
 async fn join_again(service: &ClusterService) -> Result<()> {
     let address = service.manager_address()?.ok_or_else(crate::raft::not_discovered)?;
     tracing::warn!("the cluster manager has removed this node; it joins again");
@@ -110,7 +110,7 @@ pub(crate) async fn grant(service: &ClusterService, request: &wire::LeaseRequest
     if member {
         return Ok(wire::LeaseResponse { version: state.version, leads: service.leads_left(&state) });
     }
-    // Only a process that can be reached is told to join again. One that is stopping, or is cut off one way, would be removed again.
+    // Tell only a reachable process to rejoin. One that is stopping, or is behind a one-way partition, would be removed again.
     let address = service.address_of(NodeId(request.node_id.clone()).raft_id()).ok_or_else(crate::raft::not_discovered)?;
     match fault_detection::ask(service, &address, PROBE_LIMIT).await {
         Some(node) if node.session.0 == request.session => Err(Error::named(NOT_A_MEMBER, 503, "the node is not a member of the cluster")),

@@ -48,7 +48,7 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
     }
     let owed = confirmed.filter(|confirmed| Some(*confirmed) > remembered);
     if let Some(owed) = owed {
-        let forgotten = forgotten(remembered, owed);
+        let forgotten = rollback_error(remembered, owed);
         if !config.accept_old_metadata {
             return Err(forgotten);
         }
@@ -58,7 +58,7 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
     Ok(())
 }
 
-fn forgotten(remembered: Option<LogPosition>, confirmed: LogPosition) -> Error {
+fn rollback_error(remembered: Option<LogPosition>, confirmed: LogPosition) -> Error {
     let end = remembered.map_or_else(|| "nowhere".to_owned(), |place| format!("at entry [{place}]"));
     let reason = format!(
         "the metadata of this node are older than what it has confirmed to its cluster: they end {end} and it has confirmed entry \

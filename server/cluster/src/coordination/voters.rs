@@ -2,16 +2,15 @@
 
 use std::collections::BTreeSet;
 
-/// A cluster never has more voters than this: each more makes every change slower and only helps when three are gone at once.
+/// The maximum number of voters. Each extra voter slows down every change, and more than five only help if three fail at once.
 const VOTERS_MAX: usize = 5;
 /// Below this number, absent voters are kept, so that the cluster recovers when they return (OpenSearch's
 /// `cluster.auto_shrink_voting_configuration`).
 const VOTERS_KEPT: usize = 3;
 
-/// The voters that there should be: an odd number of them, those that are here before those that are gone, those that vote
-/// already before others.
+/// Returns the desired voters, an odd number of them. Live nodes are preferred to absent ones, and current voters to other nodes.
 ///
-/// `live` are the nodes that are here and may vote; `excluded` shall not vote if that can be helped.
+/// `live` are the present nodes that may vote. Nodes in `excluded` are left out if possible.
 pub(crate) fn wanted(current: &BTreeSet<u64>, live: &BTreeSet<u64>, excluded: &BTreeSet<u64>) -> BTreeSet<u64> {
     let candidates: Vec<u64> = live.difference(excluded).copied().collect();
     let odd = |count: usize| if count.is_multiple_of(2) { count.saturating_sub(1) } else { count };
@@ -32,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_number_of_voters_is_odd_and_those_that_are_gone_stay_while_they_are_needed() {
+    fn the_number_of_voters_is_odd_and_absent_voters_are_kept_while_needed() {
         let set = |ids: &[u64]| ids.iter().copied().collect::<BTreeSet<u64>>();
         // (current, live, excluded, wanted)
         let table = [

@@ -443,7 +443,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_agreed_on_is_known_after_a_restart() {
+    async fn the_commit_index_survives_a_restart() {
         let folder = tempfile::tempdir().unwrap();
         written(folder.path());
         let mut store = LogStore::open(folder.path()).unwrap();
@@ -455,7 +455,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_is_kept_whatever_bit_of_it_flips() {
+    fn the_vote_survives_any_single_bit_flip() {
         let folder = tempfile::tempdir().unwrap();
         written(folder.path());
         let (before, vote) = (Vote::new(2, 7), Vote::new_committed(3, 7));
@@ -479,7 +479,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_in_a_file_of_its_own_is_taken_over() {
+    fn a_vote_in_the_old_separate_file_is_loaded() {
         let folder = tempfile::tempdir().unwrap();
         let vote = Vote::new_committed(3, 7);
         checked_file::write(&folder.path().join("vote"), &vote).unwrap();
@@ -490,7 +490,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_full_disk_is_waited_for_and_nothing_is_lost() {
+    async fn writes_wait_while_the_disk_is_full_and_nothing_is_lost() {
         let folder = tempfile::tempdir().unwrap();
         written(folder.path());
         let store = LogStore::open(folder.path()).unwrap();
@@ -506,7 +506,7 @@ mod tests {
     }
 
     #[test]
-    fn room_is_reserved_behind_the_end() {
+    fn space_is_preallocated_after_the_end_of_the_log() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("log");
         let reserved = || {
@@ -527,7 +527,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_end_is_cut() {
+    fn a_torn_last_frame_is_discarded() {
         let folder = tempfile::tempdir().unwrap();
         let length = written(folder.path());
         File::open(&folder.path().join("log")).unwrap().set_len(length - 3).unwrap();
@@ -553,7 +553,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_is_written_anew_once_it_is_large_and_purged() {
+    fn a_purge_compacts_a_large_file() {
         let folder = tempfile::tempdir().unwrap();
         written(folder.path());
         let store = LogStore::open(folder.path()).unwrap();

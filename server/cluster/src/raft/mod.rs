@@ -69,7 +69,7 @@ openraft::declare_raft_types!(
     pub(crate) TypeConfig: D = Batch, R = BatchOutcome, AsyncRuntime = runtime::SeamRuntime,
 );
 
-/// Raft's heartbeat, milliseconds.
+/// The Raft heartbeat interval, in milliseconds.
 const HEARTBEAT: u64 = 100;
 /// The minimum election timeout, in milliseconds. Voters also reject other candidates for this long after a heartbeat.
 const ELECTION_MIN: u64 = 400;

@@ -54,7 +54,7 @@ pub(super) struct Connection {
     in_flight: Option<InFlight>,
 }
 
-/// Entries that were sent and not answered yet.
+/// Entries that were sent and are not acknowledged yet.
 #[derive(Clone)]
 struct InFlight {
     vote: Vote<u64>,
@@ -125,7 +125,7 @@ impl Link {
 }
 
 impl InFlight {
-    /// Sends as many entries as fill one message.
+    /// Sends as many entries as fit in one message.
     fn begin(link: Arc<Link>, mut rpc: Append) -> Self {
         let mut bytes = 0;
         let but_last = rpc.entries.iter().take(rpc.entries.len().saturating_sub(1));

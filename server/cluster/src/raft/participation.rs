@@ -1,8 +1,8 @@
 //! Limits what a restarted node may do in Raft.
 //!
-//! Raft is safe only if no node forgets an entry that it acknowledged, and a restored disk does forget. So the node sends and answers
-//! nothing until the rollback check has passed. If an operator admits it with a shorter log, then until it has caught up it does not
-//! stand for election, and votes for no candidate whose log ends before the position that it had acknowledged.
+//! Raft is safe only if no node loses an entry that it acknowledged, which happens when a disk is restored from a backup. So the node sends
+//! and answers nothing until the rollback check has passed. An operator may admit it with a shorter log. Until it has caught up, it then
+//! does not stand for election, and does not vote for a candidate whose log ends before the position that the node had acknowledged.
 
 use super::not_discovered;
 use openraft::LogId;
@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_has_forgotten_votes_for_nobody_who_knows_less_than_it_had_confirmed() {
+    fn a_rolled_back_node_rejects_candidates_behind_its_acknowledged_position() {
         let place = |term, index| Some(LogPosition { term, leader: 1, index });
         let part = Participation::silent();
         part.take(place(3, 20));

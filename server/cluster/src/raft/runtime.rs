@@ -1,21 +1,21 @@
-//! The runtime of openraft: tokio, with random numbers from `env`. openraft's default draws them from the system, so a seed would not
-//! determine which node stands for election first.
+//! The async runtime for openraft: tokio, with random numbers from `env`. openraft's default uses system randomness, so a simulation seed
+//! would not determine which node stands for election first.
 
 use super::CALL_LIMIT;
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 use std::time::Duration;
 use tandem_common::env::rng;
 
-/// tokio, but for randomness and the timeouts of calls.
+/// Delegates to tokio, except for randomness and call timeouts.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct SeamRuntime;
 
-/// The random numbers of the seam.
+/// A random number generator backed by `env`.
 pub(crate) struct SeamRandom;
 
 impl rand_core::RngCore for SeamRandom {
     fn next_u32(&mut self) -> u32 {
-        // The upper half is as good as any.
+        // Any 32 of the 64 bits will do.
         (rng::next_u64() >> 32) as u32
     }
 
@@ -61,7 +61,8 @@ impl AsyncRuntime for SeamRuntime {
         TokioRuntime::sleep_until(deadline)
     }
 
-    /// openraft limits a call to its heartbeat interval and has no setting for that: over a longer round trip nothing would be agreed on.
+    /// Raises short timeouts. openraft limits a call to the heartbeat interval and has no setting for that, so nothing could be committed
+    /// over a link with a longer round trip.
     fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
         TokioRuntime::timeout(duration.max(CALL_LIMIT), future)
     }

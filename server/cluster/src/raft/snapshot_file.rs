@@ -1,7 +1,7 @@
-//! The snapshot of the cluster state on disk, which only ever moves forward.
+//! The Raft snapshot of the cluster state on disk. It is only ever replaced by a newer one.
 //!
-//! openraft builds a snapshot in a task of its own, also while a newer one from the leader is being installed. The log up to the
-//! newer one is purged then, so the older one must not replace it.
+//! openraft builds snapshots in a separate task, even while a newer snapshot from the leader is being installed. The log is then purged up
+//! to the newer snapshot, so the older one must not replace it.
 
 use super::once_there_is_space;
 use openraft::LogId;
@@ -15,7 +15,7 @@ use tandem_common::{Result, blocking, checked_file};
 #[derive(Clone)]
 pub(super) struct SnapshotFile {
     path: PathBuf,
-    /// The last entry that the file covers. Held while the file is replaced.
+    /// The last entry that the file covers. The lock is held while the file is replaced.
     last: Arc<Mutex<Option<LogId<u64>>>>,
 }
 
@@ -25,7 +25,7 @@ impl SnapshotFile {
         Self { path, last: Arc::new(Mutex::new(last)) }
     }
 
-    /// What the file at `path` holds, if there is one. Blocking.
+    /// Reads the file at `path`, if it exists. Blocking.
     pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>> {
         fs::read_if_exists(path)?.map(|bytes| checked_file::unseal(path, &bytes)).transpose()
     }

@@ -45,8 +45,8 @@ impl ClusterService {
     ///
     /// # Errors
     /// The command's own error; an oversized command; a full queue; `cluster_manager_not_discovered_exception` if there is no cluster
-    /// manager or the deadline passes. After a timeout, the change may still be committed. So may a change to the indices of a
-    /// replication group that fails because this cluster does not hold their lead.
+    /// manager or the deadline passes. After a timeout, the change may still be committed. The same holds for a change to the indices of a
+    /// replication group that fails because this cluster does not hold the lead.
     #[tandem_common::boxed]
     pub async fn submit(&self, context: &Context, command: Command) -> Result<Arc<ClusterState>> {
         let guarded = guarded::indices(&self.state(), &command);
@@ -159,7 +159,7 @@ pub(super) async fn run_batches(service: ClusterService, mut waiting: mpsc::Rece
         let service = service.clone();
         service.pending.begin(&orders);
         tasks.spawn("cluster-state-batch", async move {
-            let outcomes = match agree(&service, &submissions).await {
+            let outcomes = match commit_batch(&service, &submissions).await {
                 Ok(outcomes) => outcomes,
                 Err(error) => answers.iter().map(|_| Err(error.clone())).collect(),
             };
@@ -174,7 +174,7 @@ pub(super) async fn run_batches(service: ClusterService, mut waiting: mpsc::Rece
 }
 
 /// Commits a batch, locally or through the cluster manager. Returns for each change the version of the state that includes it.
-async fn agree(service: &ClusterService, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
+async fn commit_batch(service: &ClusterService, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
     let give_up = clock::now() + BATCH_LIMIT;
     loop {
         let attempt = match service.manager_address() {
@@ -183,8 +183,8 @@ async fn agree(service: &ClusterService, submissions: &[Submission]) -> Result<V
                 // Retry as soon as the cluster manager changes. The submission ids deduplicate whatever the old one committed.
                 tokio::select! {
                     biased;
-                    outcome = hand_over(service, &address, submissions) => outcome,
-                    () = another_manager(service) => Err(not_discovered()),
+                    outcome = forward_to_manager(service, &address, submissions) => outcome,
+                    () = await_manager_change(service) => Err(not_discovered()),
                 }
             }
             Err(error) => Err(error),
@@ -204,7 +204,7 @@ async fn agree(service: &ClusterService, submissions: &[Submission]) -> Result<V
 }
 
 /// Waits until the cluster manager changes.
-async fn another_manager(service: &ClusterService) {
+async fn await_manager_change(service: &ClusterService) {
     let mut changes = service.raft.changes();
     let now = service.raft.leader();
     while service.raft.leader() == now {
@@ -220,7 +220,7 @@ async fn propose(service: &ClusterService, submissions: &[Submission]) -> Result
     Ok(outcome.outcomes.into_iter().map(|outcome| outcome.map(|()| version)).collect())
 }
 
-async fn hand_over(service: &ClusterService, address: &str, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
+async fn forward_to_manager(service: &ClusterService, address: &str, submissions: &[Submission]) -> Result<Vec<Result<u64>>> {
     let mut request = wire::SubmitRequest::default();
     for submission in submissions {
         request.submissions.push(wire::Submission { id: submission.id, command: to_bytes(&submission.command)? });

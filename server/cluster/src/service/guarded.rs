@@ -1,4 +1,4 @@
-//! Which changes of the cluster state need the lead of a replication group.
+//! Determines which cluster state changes require the lead of a replication group.
 
 use crate::command::streams::StreamCommand;
 use crate::command::{AliasChange, Command};

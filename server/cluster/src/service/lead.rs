@@ -1,4 +1,4 @@
-//! The leads of replication groups on this node: how they arrive with the node lease, and the checks of a request.
+//! The leads of replication groups on this node: their delivery with the node lease, and the checks that requests must pass.
 
 use super::{ClusterService, LEASE_WAIT};
 use crate::coordination::lead::{Held, may_acknowledge, may_serve};
@@ -19,13 +19,13 @@ use tokio::sync::watch;
 /// Leases on leads, by the id of the record.
 #[derive(Debug, Default)]
 pub(super) struct LeadLeases {
-    /// What the voters have granted to this node as the cluster manager.
+    /// The leases that the voters have granted to this node as the cluster manager.
     granted: Mutex<BTreeMap<String, Held>>,
-    /// What this node has got with its node lease.
+    /// The leases that this node has received with its node lease.
     held: watch::Sender<BTreeMap<String, Held>>,
 }
 
-/// The checks of a request. They cost nothing in a cluster without failover.
+/// The checks that requests must pass. They cost nothing in a cluster without failover.
 impl ClusterService {
     /// Checks that this node holds the lead over an index, and waits briefly for one that is about to arrive.
     ///
@@ -35,8 +35,8 @@ impl ClusterService {
         self.checked(context, index, Self::serves)
     }
 
-    /// Waits briefly while [`Self::check_lead`] would fail for a reason that passes, such as a change of the heirs. The caller checks
-    /// after this wait, together with its other conditions.
+    /// Waits briefly while [`Self::check_lead`] would fail for a transient reason, such as a change of the heirs. The caller must run the
+    /// check afterwards, together with its other conditions.
     pub fn wait_for_heirs<'a>(&'a self, context: &'a Context, index: &'a str) -> impl Future<Output = ()> + Send + 'a {
         self.checked(context, index, Self::acknowledges).map(drop)
     }
@@ -49,7 +49,7 @@ impl ClusterService {
         self.check(index, Self::acknowledges).map_err(|(_, error)| error)
     }
 
-    /// Checks that this node still holds the lead over an index, whoever the heirs are.
+    /// Checks that this node still holds the lead over an index, regardless of the heirs.
     ///
     /// # Errors
     /// The block [`crate::state::lead::LEAD_BLOCK`].
@@ -65,20 +65,20 @@ impl ClusterService {
         self.state().lead_over(index)?.open_epoch().ok()
     }
 
-    /// Returns for how long this node still holds the lead of a group.
+    /// Returns the remaining time of this node's lease on the lead of a group.
     ///
     /// # Errors
-    /// Why it does not.
+    /// The reason why this node does not hold the lead.
     pub fn lead_left(&self, seat: Seat<'_>) -> std::result::Result<Duration, Blocked> {
         let (held, now) = (self.held(seat), clock::lease_now());
         may_serve(seat, held, now)?;
         Ok(held.map_or(Duration::ZERO, |held| held.until.saturating_duration_since(now)))
     }
 
-    /// Waits until no election can find the cluster `follower` among the heirs of the group of `index`.
+    /// Waits until the cluster `follower` can no longer be elected as an heir of the group of `index`.
     ///
     /// # Errors
-    /// A quorum of voters has not stored that by the context's deadline.
+    /// A quorum of voters has not stored its removal by the context's deadline.
     #[tandem_common::boxed]
     pub async fn wait_until_no_heir(&self, context: &Context, index: &str, follower: &str) -> Result<()> {
         let is_heir = |seat: Seat<'_>| seat.other() == follower && seat.other_may_be_heir();
@@ -138,7 +138,7 @@ impl ClusterService {
 type Checked = std::result::Result<u64, Blocked>;
 type Check = fn(&ClusterService, &ClusterState, Seat<'_>, &str) -> Checked;
 
-/// The way of a lead from the voters to the nodes.
+/// Delivery of leads from the voters to the nodes.
 impl ClusterService {
     /// Returns the Raft term in which this node is the cluster manager, if it is.
     pub fn manager_term(&self) -> Option<u64> {
@@ -146,7 +146,7 @@ impl ClusterService {
         (self.is_manager() && self.raft.raft_term() == term).then_some(term)
     }
 
-    /// Confirms with a quorum that this node is the cluster manager and has applied all that was committed. Returns the Raft term.
+    /// Confirms with a quorum that this node is the cluster manager and has applied every committed entry. Returns the Raft term.
     ///
     /// # Errors
     /// It is not the cluster manager.
@@ -157,15 +157,15 @@ impl ClusterService {
         self.manager_term().filter(|now| *now == term).ok_or_else(not_discovered)
     }
 
-    /// How long a node that is cut off may go on acknowledging writes without knowing of a change that is committed now.
+    /// How long a partitioned node may keep acknowledging writes without knowing of a newly committed change.
     pub const STALE_NODE_LIMIT: Duration = crate::state::NODE_LEASE.saturating_add(Duration::from_millis(625));
 
-    /// Notes, on the cluster manager, the lease that the voters have granted for the record `id`.
+    /// Records on the cluster manager the lease that the voters have granted for the record `id`.
     pub fn extend_lead(&self, id: &str, lease: Held) {
         extend(&mut self.leads.granted.lock(), id.to_owned(), lease);
     }
 
-    /// Returns what is left of each lead, for a node that has asked for its lease.
+    /// Returns the remaining time of each lead, for the response to a node lease request.
     pub(crate) fn leads_left(&self, state: &ClusterState) -> Vec<wire::LeadLease> {
         let mut granted = self.leads.granted.lock();
         granted.retain(|id, _| state.leads.votes.contains_key(id));
@@ -180,7 +180,7 @@ impl ClusterService {
         state.leads.groups.keys().filter_map(|group| left(state.seat(group)?)).collect()
     }
 
-    /// Notes the leads that came with a node lease that was asked for at `sent`.
+    /// Records the leads that came with a node lease. `sent` is when the lease was requested.
     pub(crate) fn note_leads(&self, leads: Vec<wire::LeadLease>, sent: Instant) {
         if leads.is_empty() {
             return;
@@ -202,7 +202,7 @@ impl ClusterService {
         let seats = state.leads.groups.keys().filter_map(|group| state.seat(group)).filter(|seat| seat.open_epoch().is_ok());
         let interval = |seat: Seat<'_>| {
             let terms = &seat.record().terms;
-            // Less is left than usual while the voters are slow, or right after an election of the cluster manager.
+            // The remaining time is shorter than usual while the voters are slow, or right after a cluster manager election.
             (self.lead_left(seat).unwrap_or_default() / 4).clamp(terms.retry_pause(), terms.heartbeat())
         };
         let pause = seats.map(interval).fold(pause, Duration::min);

@@ -1,16 +1,16 @@
-//! The limits on a change of the cluster state. They are checked before the change is proposed, because an entry that the log cannot write
-//! stops the node, and one that it cannot read stops the cluster.
+//! The limits on a cluster state change. They are checked before the change is proposed, because a log entry that cannot be written stops
+//! the node, and one that cannot be parsed stops the cluster.
 
 use crate::nesting;
 use crate::state::ClusterState;
 use tandem_common::units::format_bytes;
 use tandem_common::{Error, Result};
 
-/// The largest command, as JSON.
+/// The maximum size of a command, as JSON.
 const BYTES_MAX: usize = 64 << 20;
-/// The same while it has to be one log entry, during which no node can do anything else in Raft.
+/// The maximum size of a command that cannot be chunked. Its single log entry blocks all other Raft work on every node.
 const UNCHUNKED_BYTES_MAX: usize = 8 << 20;
-/// A message of Raft wraps a command in seven levels.
+/// A Raft message adds seven levels of nesting around a command.
 const DEPTH_MAX: usize = nesting::DEPTH_MAX - 7;
 
 /// Checks a command's JSON.

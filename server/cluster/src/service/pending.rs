@@ -1,4 +1,4 @@
-//! The changes that wait at this node, as `_cluster/pending_tasks` shows them.
+//! The pending cluster state changes of this node, for `_cluster/pending_tasks`.
 
 use crate::command::Command;
 use parking_lot::Mutex;
@@ -18,11 +18,11 @@ pub struct PendingChange {
     pub priority: String,
     /// Whether it is being committed.
     pub executing: bool,
-    /// For how long it has waited, milliseconds.
+    /// How long it has waited, in milliseconds.
     pub in_queue_millis: u64,
 }
 
-/// The changes that wait at this node, by their order.
+/// The pending changes of this node, in insertion order.
 #[derive(Default)]
 pub(super) struct PendingChanges {
     next: AtomicU64,

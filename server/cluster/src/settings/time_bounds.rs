@@ -25,7 +25,7 @@ const LOWEST: [(&str, &str); 11] = [
     (NODE_LEFT_DELAY.definition().key, "0ms"),
 ];
 
-/// Checks those of `changes` that differ from the `present` settings.
+/// Checks the values in `changes` that differ from the `present` settings.
 ///
 /// # Errors
 /// A value that is not a valid time, or is below its bound.

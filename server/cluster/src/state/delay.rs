@@ -1,4 +1,4 @@
-//! The persistent state of delayed followers: how far each may apply its translog, and the leader's metadata that waits meanwhile.
+//! The persistent state of delayed followers: how far each may apply its translog, and the leader's metadata that is not applied yet.
 
 use super::groups::{HELD_PREFIX, IndexPlace};
 use super::{ClusterState, IndexMetadata, LeaderVersions, ReplicationEntry};
@@ -14,25 +14,25 @@ use tandem_common::{HistoryId, IndexUuid, SeqNo};
 pub struct Delays {
     /// The delayed follower indices, by their own UUID. A journal outlives its group if the group is promoted without the index.
     pub journals: BTreeMap<IndexUuid, Arc<Journal>>,
-    /// The indices that were promoted to an earlier moment, with an entry for each shard. A copy that was away learns from it where to
-    /// truncate, so it stays as long as the index.
+    /// The indices that were promoted to an earlier moment, with an entry for each shard. A copy that was offline reads here where to
+    /// truncate, so the entry is kept as long as the index exists.
     pub cuts: BTreeMap<IndexUuid, Vec<Option<Cut>>>,
 }
 
 /// What one delayed follower index holds back.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Journal {
-    /// The ceiling of each shard's global checkpoint.
+    /// The ceiling of each shard: the upper bound on its global checkpoint.
     pub ceilings: Vec<SeqNo>,
     /// Whether the ceilings have been raised to what the primaries had applied when the delay began.
     pub is_levelled: bool,
-    /// Versions of the leader's metadata, oldest first. The first is in force. The last is enough for every operation in the translogs.
+    /// Versions of the leader's metadata, oldest first. The first is in effect. The last covers every operation in the translogs.
     pub metadata: Vec<Arc<IndexMetadata>>,
-    /// The first moment that applies to the index. Those before a delta resync name places of another history.
+    /// The first moment that applies to the index. Moments from before a delta resync have sequence numbers of another history.
     pub first_moment: u64,
 }
 
-/// Where a promoted shard leaves the history of its leader.
+/// The point where a promoted shard forks from its leader's history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cut {
     /// The last operation that it keeps.
@@ -41,7 +41,7 @@ pub struct Cut {
     pub history: HistoryId,
 }
 
-/// The versions of the mapping, the settings and the aliases. On one leader index, each only grows.
+/// Returns the versions of the mapping, the settings and the aliases. Each is monotonic for a given leader index.
 fn versions(index: &IndexMetadata) -> [u64; 3] {
     [index.mapping.version, index.settings_version, index.aliases_version]
 }
@@ -51,10 +51,10 @@ fn is_at_least(index: &IndexMetadata, wanted: [u64; 3]) -> bool {
 }
 
 impl Journal {
-    /// Starts the journal of a follower with the metadata that it has now. Nothing more is released.
+    /// Starts the journal of a follower with its current metadata. No further operations are released yet.
     pub(crate) fn begin(index: &IndexMetadata, entry: &ReplicationEntry) -> Journal {
         let LeaderVersions { settings, aliases } = entry.taken_over;
-        // Version 0 stands for overrides that are not applied yet, so no entry has it.
+        // Settings version 0 means that the overrides are not applied yet, so a journal entry must not use it.
         let own = IndexMetadata { settings_version: settings.max(1), aliases_version: aliases, ..index.clone() };
         Journal { ceilings: vec![SeqNo::NONE; index.shards.len()], is_levelled: false, metadata: vec![Arc::new(own)], first_moment: 0 }
     }
@@ -76,13 +76,13 @@ impl Journal {
         }
     }
 
-    /// Returns the position of the metadata that the leader had at a moment, or else of the next later one, or else of the last.
+    /// Returns the position of the leader's metadata as of a moment. Falls back to the next later version, or else to the last.
     pub(crate) fn position_at(&self, place: &IndexPlace) -> usize {
         let wanted = [place.mapping_version, place.versions.settings, place.versions.aliases];
         self.metadata.partition_point(|known| !is_at_least(known, wanted)).min(self.metadata.len().saturating_sub(1))
     }
 
-    /// Drops the versions that are neither the first, nor the last, nor that of one of `places`.
+    /// Drops all versions except the first, the last, and those that `places` refer to.
     pub(crate) fn thin<'a>(&mut self, places: impl Iterator<Item = &'a Arc<IndexPlace>>) {
         let last = self.metadata.len().saturating_sub(1);
         let mut needed: Vec<bool> = (0..=last).map(|position| position == 0 || position == last).collect();
@@ -100,7 +100,7 @@ impl IndexMetadata {
         self.name != self.wanted_name()
     }
 
-    /// Returns the name that a `.held-` index waits for or has given up; for any other index, its name.
+    /// Returns the real name of a `.held-` index, or the current name of any other index.
     pub fn wanted_name(&self) -> &str {
         let provided = self.name.starts_with(HELD_PREFIX).then(|| self.settings.text(PROVIDED_NAME.key)).flatten();
         provided.unwrap_or(self.name.as_str())
@@ -120,8 +120,8 @@ impl ClusterState {
             && self.replications.get(&index.name).is_some_and(|entry| entry.follows(index))
     }
 
-    /// Returns the ceiling of a follower shard's global checkpoint. There is none while it waits for a delta resync, which starts from a
-    /// translog that is applied to its end.
+    /// Returns the ceiling of a follower shard's global checkpoint. A shard that waits for a delta resync has none, because the resync
+    /// starts from a fully applied translog.
     pub fn ceiling(&self, index: &IndexMetadata, shard: u32) -> Option<SeqNo> {
         if !self.holds_back(index) || self.replications.get(&index.name)?.deltas.get(&shard).is_some_and(|delta| delta.wanted().is_some()) {
             return None;
@@ -130,7 +130,7 @@ impl ClusterState {
         Some(released.copied().unwrap_or(SeqNo::NONE))
     }
 
-    /// Returns where a shard was cut, if its present history began with a promotion to an earlier moment.
+    /// Returns where a shard was truncated, if its current history began with a promotion to an earlier moment.
     pub fn cut(&self, index: &IndexMetadata, shard: u32) -> Option<&Cut> {
         let cut = self.delays.cuts.get(&index.uuid)?.get(shard as usize)?.as_ref()?;
         let follows = self.replications.get(&index.name).is_some_and(|entry| entry.follows(index));

@@ -2,14 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A watermark that a disk has reached, in OpenSearch's words.
+/// A disk watermark, named as in OpenSearch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum DiskLevel {
     /// No more copies are allocated to it, except new primaries.
     Low,
     /// Copies move away from it.
     High,
-    /// Indices that have a copy on it take no writes.
+    /// Indices that have a copy on it are write-blocked.
     Flood,
 }
 
@@ -18,6 +18,6 @@ pub enum DiskLevel {
 pub struct DiskPressure {
     /// The highest watermark that it has reached.
     pub level: DiskLevel,
-    /// How much was free when it was found so, in thousandths of the disk.
+    /// The free space when this level was recorded, in thousandths of the disk.
     pub free_per_mille: u32,
 }

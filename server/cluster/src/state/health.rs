@@ -26,7 +26,7 @@ impl Health {
     }
 }
 
-/// Copies by their state.
+/// The number of copies in each state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CopyCounts {
     /// Started primaries.

@@ -31,7 +31,7 @@ pub struct IndexMetadata {
     pub aliases: BTreeMap<String, AliasMetadata>,
     /// Incremented on each alias change.
     pub aliases_version: u64,
-    /// Where its first documents come from.
+    /// The source of its initial documents.
     pub origin: IndexOrigin,
     /// One entry per shard.
     pub shards: Vec<ShardMetadata>,
@@ -49,7 +49,7 @@ pub enum IndexState {
     Close,
 }
 
-/// Where the first documents of an index come from.
+/// The source of an index's initial documents.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum IndexOrigin {
     /// The index starts empty.

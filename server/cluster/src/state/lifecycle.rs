@@ -1,4 +1,4 @@
-//! Index state management: the stored policies, and how far each managed index has come.
+//! Index state management: the stored policies, and the progress of each managed index.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -41,7 +41,7 @@ pub struct StoredPolicy {
     pub seq_no: u64,
     /// The policy with its defaults filled in, as `GET` returns it.
     pub definition: Value,
-    /// Who stored it. Indices that get it from a template are managed with this user's permissions.
+    /// The user who stored it. Indices that get it from a template are managed with this user's permissions.
     pub user: Option<User>,
 }
 
@@ -52,11 +52,11 @@ pub struct ManagedIndex {
     pub revision: u64,
     /// The policy as it was when it was attached.
     pub policy: Arc<StoredPolicy>,
-    /// Whose permissions its actions need; `None` if it was attached without security.
+    /// The user whose permissions its actions run with; `None` if the policy was attached without security.
     pub user: Option<User>,
     /// A requested change of policy that has not taken effect yet.
     pub change: Option<PolicyChange>,
-    /// How far it has come.
+    /// Its progress through the policy.
     pub progress: Progress,
 }
 
@@ -67,7 +67,7 @@ pub struct PolicyChange {
     pub policy: Arc<StoredPolicy>,
     /// The state to enter.
     pub state: Option<String>,
-    /// Who asked for it.
+    /// The user who requested it.
     pub user: Option<User>,
 }
 
@@ -94,7 +94,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Whether an action has failed for good. Only `_plugins/_ism/retry` restarts it.
+    /// Whether an action has failed permanently. Only `_plugins/_ism/retry` restarts it.
     pub fn has_failed(&self) -> bool {
         self.action.as_ref().is_some_and(|action| action.failed)
     }
@@ -127,11 +127,11 @@ pub struct Step {
     pub name: String,
     /// When it began.
     pub start_time: i64,
-    /// How it stands.
+    /// Its status.
     pub step_status: StepStatus,
 }
 
-/// How a step stands.
+/// The status of a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum StepStatus {

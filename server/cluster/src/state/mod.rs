@@ -106,7 +106,8 @@ pub struct ClusterState {
     /// The definitions of ingest pipelines, by id.
     #[serde(default)]
     pub ingest_pipelines: BTreeMap<String, Arc<serde_json::Value>>,
-    /// The pipelines that indices and templates named before there were pipelines. Writes skip each until it is first stored.
+    /// The pipelines that indices and templates referred to before ingest pipelines were supported. Writes skip each until it is first
+    /// stored.
     #[serde(default)]
     pub awaited_pipelines: BTreeSet<String>,
     /// The data streams, by name.
@@ -228,12 +229,12 @@ impl ClusterState {
     pub fn changed_since(&self, before: &ClusterState) -> BTreeSet<IndexUuid> {
         let mut changed = BTreeSet::new();
         let mut note = |index: Option<&Arc<IndexMetadata>>| changed.extend(index.map(|index| index.uuid.clone()));
-        others(&self.indices, &before.indices).for_each(|name| {
+        differing_keys(&self.indices, &before.indices).for_each(|name| {
             note(self.indices.get(name));
             note(before.indices.get(name));
         });
-        others(&self.replications, &before.replications).for_each(|name| note(self.indices.get(name)));
-        changed.extend(others(&self.routing, &before.routing).cloned());
+        differing_keys(&self.replications, &before.replications).for_each(|name| note(self.indices.get(name)));
+        changed.extend(differing_keys(&self.routing, &before.routing).cloned());
         changed
     }
 
@@ -399,7 +400,7 @@ impl ClusterState {
 }
 
 /// Returns the keys that are in only one map or point to different `Arc`s. Uses a merge join, as the maps are large and nearly equal.
-fn others<'a, K: Ord, V>(one: &'a BTreeMap<K, Arc<V>>, other: &'a BTreeMap<K, Arc<V>>) -> impl Iterator<Item = &'a K> {
+fn differing_keys<'a, K: Ord, V>(one: &'a BTreeMap<K, Arc<V>>, other: &'a BTreeMap<K, Arc<V>>) -> impl Iterator<Item = &'a K> {
     let (mut one, mut other) = (one.iter().peekable(), other.iter().peekable());
     std::iter::from_fn(move || {
         loop {

@@ -31,7 +31,7 @@ impl PersistentTask<'_> {
         }
     }
 
-    /// Its number, the same on every node: what runs for it has `cluster:<number>` as its parent.
+    /// Its allocation id, the same on every node. The tasks that run for it have `cluster:<number>` as their parent.
     pub fn allocation_id(self) -> u64 {
         crc32fast::hash(self.id().as_bytes()).into()
     }

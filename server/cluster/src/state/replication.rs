@@ -176,13 +176,13 @@ pub struct FollowRule {
     /// Whether the rule is paused.
     #[serde(default)]
     pub paused: bool,
-    /// What else of the leader to mirror.
+    /// The leader's other definitions to mirror.
     #[serde(default, skip_serializing_if = "Kept::is_empty")]
     pub kept: Kept,
     /// The roles of the rule and of the replications that it starts; `None` if it was made without security.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub roles: Option<UseRoles>,
-    /// Who made the rule, if it keeps policies. They act with this user's permissions.
+    /// The user who created the rule, if it mirrors policies. The policies run with this user's permissions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<User>,
     /// Whether the rule has asked the leader to acknowledge writes only when this cluster has them.
@@ -203,7 +203,7 @@ pub struct Kept {
 }
 
 impl Kept {
-    /// Whether nothing is named.
+    /// Whether all lists are empty.
     pub fn is_empty(&self) -> bool {
         self.pipelines.is_empty() && self.scripts.is_empty() && self.policies.is_empty()
     }
@@ -247,7 +247,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rule_takes_what_matches_and_is_not_excluded_and_may_rename_it() {
+    fn a_rule_matches_excludes_and_renames_indices() {
         let mut rule = FollowRule {
             name: "r".into(),
             leader_alias: "east".into(),

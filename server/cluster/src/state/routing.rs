@@ -18,7 +18,7 @@ pub struct IndexRouting {
 pub struct ShardRouting {
     /// Whether it is the primary.
     pub primary: bool,
-    /// What it is doing.
+    /// Its state.
     pub state: CopyState,
     /// Its node; `None` while unassigned.
     pub node: Option<NodeId>,
@@ -26,7 +26,7 @@ pub struct ShardRouting {
     pub allocation_id: Option<AllocationId>,
     /// The session of its store that was reported as started.
     pub session: Option<SessionId>,
-    /// Why it has no node, while it has none.
+    /// Why it is unassigned; `None` while it is assigned.
     pub unassigned: Option<Unassigned>,
     /// The source of the relocation, if this copy is a target.
     pub relocates: Option<AllocationId>,
@@ -35,12 +35,12 @@ pub struct ShardRouting {
     pub failed_moves: u32,
 }
 
-/// Why a copy has no node.
+/// Why a copy is unassigned.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Unassigned {
     /// What happened.
     pub reason: UnassignedReason,
-    /// When, epoch milliseconds.
+    /// When it happened, in epoch milliseconds.
     pub at_millis: i64,
     /// Human-readable details.
     pub details: String,
@@ -106,7 +106,7 @@ pub enum UnassignedReason {
     AllocationFailed,
     /// A reroute command cancelled it.
     RerouteCancelled,
-    /// Its node starts again.
+    /// Its node is restarting.
     NodeRestarting,
     /// A reroute command allocated an empty primary.
     ForcedEmptyPrimary,
@@ -138,7 +138,7 @@ impl UnassignedReason {
 }
 
 impl Unassigned {
-    /// A copy that never had a node.
+    /// Creates the details for a copy that was never assigned.
     pub fn new(reason: UnassignedReason, at_millis: i64) -> Self {
         Self {
             reason,
@@ -152,7 +152,7 @@ impl Unassigned {
     }
 }
 
-/// The life of a copy.
+/// The lifecycle of a copy.
 ///
 /// ```text
 /// Unassigned ──allocated──► Initializing ──reported started──► Started
@@ -165,7 +165,7 @@ pub enum CopyState {
     Unassigned,
     /// Its node is opening, creating or copying it.
     Initializing,
-    /// It serves.
+    /// It is serving requests.
     Started,
 }
 
@@ -187,7 +187,7 @@ impl CopyState {
 }
 
 impl ShardRouting {
-    /// A copy without a node.
+    /// Creates an unassigned copy.
     pub fn unassigned(primary: bool, why: Unassigned) -> Self {
         Self {
             primary,
@@ -220,7 +220,7 @@ impl ShardRouting {
         self.unassigned = Some(Unassigned { last_node, failed_attempts: why.failed_attempts + failed, ..why });
     }
 
-    /// Whether it serves.
+    /// Whether it is started.
     pub fn is_started(&self) -> bool {
         self.state == CopyState::Started
     }

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, Settings};
 
-/// Begins the id of a history that a restore has forked, so that followers can tell it from a failover.
+/// The prefix of the id of a history that a restore has forked. It lets followers distinguish a restore from a failover.
 pub(crate) const RESTORED: &str = "restored-";
 
-/// The repositories and the work on them.
+/// The repositories and the operations in progress on them.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Snapshots {
@@ -36,12 +36,12 @@ pub struct RepositoryMetadata {
     pub settings: Settings,
 }
 
-/// What was asked of a snapshot. It is also part of the manifest in the repository.
+/// The identity and request parameters of a snapshot. It is also part of the manifest in the repository.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SnapshotHeader {
     /// Its name.
     pub name: String,
-    /// Its identity.
+    /// Its UUID.
     pub uuid: String,
     /// Whether it holds the global state.
     pub include_global_state: bool,
@@ -56,7 +56,7 @@ pub struct SnapshotHeader {
 pub struct RunningSnapshot {
     /// The name of the repository.
     pub repository: String,
-    /// What was asked of it.
+    /// Its identity and request parameters.
     pub header: SnapshotHeader,
     /// Whether it may succeed without some shards.
     pub partial: bool,
@@ -118,14 +118,14 @@ pub struct FileCount {
     pub bytes: u64,
 }
 
-/// The figures of the snapshot of one shard.
+/// The statistics of the snapshot of one shard.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardSnapshotStats {
     /// All files of the commit.
     pub total: FileCount,
-    /// Those that the repository did not have.
+    /// The files that the repository did not have yet.
     pub incremental: FileCount,
-    /// Those of them that have been copied.
+    /// The incremental files that have been copied so far.
     pub processed: FileCount,
     /// When the copy began, in epoch milliseconds.
     pub start_millis: i64,
@@ -138,7 +138,7 @@ pub struct ShardSnapshotStats {
 pub struct FailedSnapshot {
     /// The name of the repository.
     pub repository: String,
-    /// What was asked of it.
+    /// Its identity and request parameters.
     pub header: SnapshotHeader,
     /// The names of its indices.
     pub indices: Vec<String>,
@@ -165,7 +165,7 @@ pub struct SnapshotSource {
     pub restore: String,
 }
 
-/// A restore in progress. How far it has come is in the routing table.
+/// A restore in progress. The routing table shows its progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Restore {
     /// The name of the repository.

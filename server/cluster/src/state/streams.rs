@@ -1,7 +1,7 @@
-//! Data streams, and what an index remembers of its rollovers.
+//! Data streams, and the rollover history of an index.
 //!
-//! A backing index has the name of its stream in its own name and the timestamp field in its mapping. So a follower cluster and a restore
-//! rebuild a stream from its indices alone.
+//! The name of a backing index contains the name of its stream, and its mapping contains the timestamp field. So a follower cluster or a
+//! restore can rebuild a stream from its indices alone.
 
 use super::{ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
@@ -35,12 +35,12 @@ pub struct DataStreamTemplate {
 pub struct RolloverInfo {
     /// Epoch milliseconds.
     pub time: i64,
-    /// The limits that the index had reached, by the name of their condition.
+    /// The rollover conditions that the index had met, by name.
     pub met_conditions: BTreeMap<String, String>,
 }
 
 impl RolloverInfo {
-    /// As the cluster state API shows it.
+    /// Renders it as in the cluster state API.
     pub fn to_json(&self) -> Value {
         let shown = |(name, limit): (&String, &String)| (name.clone(), limit.parse::<i64>().map_or_else(|_| json!(limit), Value::from));
         json!({"met_conditions": self.met_conditions.iter().map(shown).collect::<Map<_, _>>(), "time": self.time})
@@ -54,7 +54,7 @@ impl DataStream {
     }
 
     /// Restores the order of the indices and the generation after the list has changed.
-    fn settle(&mut self) {
+    fn sort_indices(&mut self) {
         let generation = |name: &str| split_backing_name(name).map_or(0, |(_, generation)| generation);
         self.indices.sort_by_key(|name| generation(name));
         self.indices.dedup();
@@ -67,7 +67,7 @@ pub fn backing_index_name(stream: &str, generation: u64) -> String {
     format!("{BACKING_PREFIX}{stream}-{generation:06}")
 }
 
-/// Returns the stream and the generation in a name that [`backing_index_name`] could have made.
+/// Parses a name in the format of [`backing_index_name`] into the stream and the generation.
 pub fn split_backing_name(index: &str) -> Option<(&str, u64)> {
     let (stream, digits) = index.strip_prefix(BACKING_PREFIX)?.rsplit_once('-')?;
     let generation: u64 = digits.parse().ok()?;
@@ -75,7 +75,7 @@ pub fn split_backing_name(index: &str) -> Option<(&str, u64)> {
 }
 
 impl IndexMetadata {
-    /// Returns the stream for which this index was created, in whichever cluster.
+    /// Returns the stream for which this index was created, in this or another cluster.
     pub fn backed_stream(&self) -> Option<&str> {
         self.mapping.timestamp_field().and(split_backing_name(&self.name)).map(|(stream, _)| stream)
     }
@@ -109,15 +109,15 @@ impl ClusterState {
         let new = || Arc::new(DataStream { timestamp_field: field.to_owned(), ..DataStream::default() });
         let stream = Arc::make_mut(self.data_streams.entry(name.to_owned()).or_insert_with(new));
         stream.indices.push(index.to_owned());
-        stream.settle();
+        stream.sort_indices();
     }
 
-    /// Takes an index out of its stream, if it has one. The stream ends with its last index.
+    /// Removes an index from its stream, if it has one. Removing the last index deletes the stream.
     pub(crate) fn release_backing_index(&mut self, index: &str) {
         let Some((name, _)) = split_backing_name(index) else { return };
         let Some(stream) = self.data_streams.get_mut(name).map(Arc::make_mut) else { return };
         stream.indices.retain(|other| other != index);
-        stream.settle();
+        stream.sort_indices();
         if stream.indices.is_empty() {
             self.data_streams.remove(name);
         }

@@ -1,7 +1,7 @@
 //! The persistent state of synchronous followers.
 //!
-//! Settings and rules say which clusters *should* take part in the writes of an index. Only a [`FollowerPart`] decides whether a write
-//! waits, so removing a setting or a rule never weakens a guarantee by itself.
+//! Settings and rules say which follower clusters the writes of an index *should* wait for. Only a [`FollowerPart`] (a *part*) decides
+//! whether a write does wait, so removing a setting or a rule never weakens a guarantee by itself.
 
 use super::groups::Group;
 use super::streams::split_backing_name;
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use tandem_common::settings::catalogue::{MAY_HOLD_WRITES, SYNCHRONOUS_FOLLOWERS};
 use tandem_common::{IndexUuid, pattern};
 
-/// The synchronous followers of the indices that this cluster leads, and its own part in those that it follows.
+/// The synchronous followers of the indices that this cluster leads, and this cluster's own state as a synchronous follower.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Synchronous {
@@ -21,26 +21,26 @@ pub struct Synchronous {
     pub epoch: u64,
     /// The synchronous auto-follow rules of follower clusters, by `cluster uuid:name`.
     pub rules: BTreeMap<String, SynchronousRule>,
-    /// What leaders last said about the follower indices of this cluster.
+    /// The state that the leaders last reported for the follower indices of this cluster.
     pub noted: BTreeMap<IndexUuid, NotedPart>,
 }
 
-/// The part of one follower cluster in the writes of one index.
+/// Records whether the writes of one index wait for one follower cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct FollowerPart {
     /// Whether writes wait for it.
     pub state: PartState,
-    /// Changes with every command, and fences those that were decided earlier.
+    /// Changes with every command, and fences commands that are based on an earlier state.
     pub epoch: u64,
     /// When `state` began, in epoch milliseconds.
     pub since_millis: i64,
-    /// The index whose confirmations count while writes wait. Its UUID is empty until the follower of a new index has created it.
+    /// The follower index whose confirmations the writes wait for. For a new index, its UUID is empty until the follower has created it.
     pub follower: FollowerIndex,
-    /// How often the leader has gone on alone.
+    /// How often the leader has stopped waiting for the follower and continued alone.
     pub times_alone: u64,
 }
 
-/// An index in a follower cluster. Unknown parts are empty.
+/// An index in a follower cluster. Unknown fields are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct FollowerIndex {
     /// The UUID of the cluster.
@@ -82,14 +82,14 @@ pub struct SynchronousRule {
     pub rule: FollowRule,
 }
 
-/// The part that a follower index has in the writes of its leader, as of the last contact.
+/// The follower's record of whether the leader's writes wait for a follower index, as of the last contact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotedPart {
     /// The state on the leader.
     pub state: PartState,
     /// When it began, by the leader's clock, in epoch milliseconds.
     pub since_millis: i64,
-    /// Whether this cluster has begun to give the copy up, so that the leader may have stopped waiting for it.
+    /// Whether this cluster has begun to abandon its copy, so that the leader may have stopped waiting for it.
     pub is_given_up: bool,
 }
 
@@ -122,7 +122,7 @@ impl FollowerIndex {
 }
 
 impl FollowerPart {
-    /// Returns the name of the cluster for people. `key` is the one of this part.
+    /// Returns the display name of the cluster. `key` is the key of this part.
     pub fn shown<'a>(&'a self, key: &'a str) -> &'a str {
         if self.follower.cluster_name.is_empty() { key } else { &self.follower.cluster_name }
     }
@@ -156,7 +156,7 @@ impl ClusterState {
         parts.any(|(_, part)| part.state == PartState::Complete && part.follower.cluster_uuid == cluster_uuid)
     }
 
-    /// Whether the index takes writes of clients here, rather than following another.
+    /// Whether the index accepts client writes in this cluster, rather than following another index.
     pub fn is_leader_index(&self, index: &IndexMetadata) -> bool {
         !self.replications.get(&index.name).is_some_and(|entry| entry.follows(index))
     }
@@ -170,9 +170,9 @@ impl ClusterState {
             index_uuid: String::new(),
         };
         let group = self.group_of_leader(index).filter(|group| group.options.synchronous);
-        // After a promotion, the former leader needs no permission: it had the writes to itself.
+        // After a promotion, the former leader needs no permission to block writes: it used to control them entirely.
         let group = group.filter(|group| group.promotions > 0 || self.may_hold_writes(&group.peer.uuid, &group.peer.name));
-        // The leader does not know how a group renames its indices. One with failover cannot.
+        // The leader does not know how a group renames its indices, but a group with failover cannot rename them.
         let name_in = |group: &Group| if group.options.failover.is_some() { index.name.clone() } else { String::new() };
         let mut asking = Vec::from_iter(group.map(|group| follower(&group.peer.uuid, &group.peer.name, name_in(group))));
         for asked in self.synchronous.rules.values() {
@@ -194,14 +194,14 @@ impl ClusterState {
         MAY_HOLD_WRITES.get(self).iter().any(|allowed| pattern::matches(allowed, cluster_name) || pattern::matches(allowed, cluster_uuid))
     }
 
-    /// Returns the parts that an index should have by their keys, with what is known of the follower beforehand.
+    /// Returns the synchronous followers that an index should have, by part key. Fields that are not known yet are empty.
     pub fn synchronous_followers(&self, index: &IndexMetadata) -> BTreeMap<String, FollowerIndex> {
         let named = SYNCHRONOUS_FOLLOWERS.explicit(&index.settings).filter(|_| self.is_leader_index(index));
         let named = named.into_iter().flatten().map(|cluster| (cluster, FollowerIndex::default()));
         named.chain(self.asking_followers(index).into_iter().map(|follower| (follower.cluster_uuid.clone(), follower))).collect()
     }
 
-    /// Returns the indices that have parts but are no longer led here, and those that have a note but no longer follow.
+    /// Returns the indices with obsolete entries: former leader indices that have parts, and former followers that have a recorded state.
     pub fn obsolete_synchronous(&self) -> (Vec<IndexUuid>, Vec<IndexUuid>) {
         let is_led = |uuid: &IndexUuid| self.index_by_uuid(uuid).map(|index| self.is_leader_index(index));
         let parts = self.synchronous.parts.keys().filter(|uuid| is_led(uuid) != Some(true));

@@ -22,44 +22,44 @@ pub struct Templates {
     pub legacy: BTreeMap<String, Arc<LegacyTemplate>>,
 }
 
-/// The parts of an index; `None` where a template does not mention one.
+/// The settings, mappings and aliases of a template; `None` for those that it omits.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct TemplateParts {
     /// Flat `index.…` keys.
     pub settings: Option<Settings>,
-    /// As it was sent.
+    /// The mappings as they were sent.
     pub mappings: Option<Value>,
-    /// By name, in which `{index}` stands for the index.
+    /// The aliases by name. `{index}` in a name stands for the index name.
     pub aliases: Option<BTreeMap<String, AliasMetadata>>,
 }
 
-/// A building block.
+/// A component template.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ComponentTemplate {
-    /// What it contributes.
+    /// Its settings, mappings and aliases.
     pub template: TemplateParts,
-    /// For its owner.
+    /// A user-defined version.
     pub version: Option<i64>,
-    /// For its owner.
+    /// User-defined metadata.
     pub meta: Option<Value>,
 }
 
 /// A composable template.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct IndexTemplate {
-    /// The names for which it is.
+    /// The patterns of the index names that it applies to.
     pub index_patterns: Vec<String>,
-    /// What it contributes on top of its components.
+    /// Its own settings, mappings and aliases, which override those of its components.
     pub template: Option<TemplateParts>,
-    /// Its components, the last one on top.
+    /// Its components. Later ones override earlier ones.
     pub composed_of: Option<Vec<String>>,
-    /// The highest of those that match wins.
+    /// Among matching templates, the one with the highest priority wins.
     pub priority: Option<i64>,
-    /// For its owner.
+    /// A user-defined version.
     pub version: Option<i64>,
-    /// For its owner.
+    /// User-defined metadata.
     pub meta: Option<Value>,
-    /// Set if the names are those of data streams, not of indices.
+    /// Set if the template creates data streams rather than indices.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_stream: Option<DataStreamTemplate>,
 }
@@ -67,35 +67,35 @@ pub struct IndexTemplate {
 /// A legacy template.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct LegacyTemplate {
-    /// The names for which it is.
+    /// The patterns of the index names that it applies to.
     pub index_patterns: Vec<String>,
     /// Templates with a higher order override those with a lower one.
     pub order: i32,
-    /// For its owner.
+    /// A user-defined version.
     pub version: Option<i32>,
     /// Flat `index.…` keys.
     pub settings: Settings,
-    /// As it was sent; an object.
+    /// The mappings as they were sent; a JSON object.
     pub mappings: Value,
-    /// By name, in which `{index}` stands for the index.
+    /// The aliases by name. `{index}` in a name stands for the index name.
     pub aliases: BTreeMap<String, AliasMetadata>,
 }
 
 /// What templates contribute to one index.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Layers {
-    /// All settings, higher layers over lower ones.
+    /// The merged settings. Higher layers override lower ones.
     pub settings: Settings,
     /// Every mapping, the lowest layer first.
     pub mappings: Vec<Value>,
-    /// All aliases, higher layers over lower ones.
+    /// The merged aliases. Higher layers override lower ones.
     pub aliases: BTreeMap<String, AliasMetadata>,
     /// Whether they come from legacy templates, whose mappings merge as plain JSON.
     pub legacy: bool,
 }
 
 impl IndexTemplate {
-    /// Its priority; the lowest when it has none.
+    /// Returns its priority, or zero if it has none.
     pub fn priority_or_zero(&self) -> i64 {
         self.priority.unwrap_or(0)
     }
@@ -107,8 +107,8 @@ impl IndexTemplate {
 }
 
 impl Templates {
-    /// What applies to a new index: the composable template with the highest priority, else every legacy one. A hidden index
-    /// gets nothing from templates for all names.
+    /// Returns the layers for a new index: from the matching composable template with the highest priority, or else from every matching
+    /// legacy template. Match-all templates do not apply to a hidden index.
     pub fn layers(&self, index: &str, hidden: bool) -> Layers {
         match self.composable_for(index, hidden) {
             Some((_, template)) => self.layers_of(template),
@@ -136,7 +136,7 @@ impl Templates {
         })
     }
 
-    /// What a composable template and its components contribute; a component that is not there contributes nothing.
+    /// Returns the layers of a composable template and its components. Missing components are skipped.
     pub fn layers_of(&self, template: &IndexTemplate) -> Layers {
         let mut layers = Layers::default();
         let components = template.components().iter().filter_map(|name| self.components.get(name));

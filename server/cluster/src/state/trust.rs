@@ -1,4 +1,4 @@
-//! The other clusters that may call this one, and the open invitations to become one of them.
+//! The remote clusters that may call this one, and the open pairing invitations.
 
 use super::ClusterState;
 use serde::{Deserialize, Serialize};
@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use tandem_common::tls::RemoteCertificates;
 
-/// The role of a remote cluster that was given no other.
+/// The default role of a remote cluster.
 pub const DEFAULT_REMOTE_ROLE: &str = "cross_cluster_replication_leader_full_access";
 
-/// Trusted clusters and pairing codes. It holds secrets, so no response may render it whole.
+/// Trusted clusters and pairing codes. It holds secrets, so it must never be rendered in full in a response.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Trust {
@@ -57,13 +57,13 @@ pub fn trusted_clusters(state: &ClusterState) -> &BTreeMap<String, TrustedCluste
 
 /// Returns the roles of `Subject::RemoteCluster { uuid, .. }`.
 ///
-/// The listener has refused every cluster that is not trusted. One without an entry has shown a certificate of `nodes_dn`, or has called
-/// without TLS in dual mode.
+/// The listener has already rejected untrusted clusters. So a cluster without an entry has either presented a certificate listed in
+/// `nodes_dn`, or called without TLS in dual mode. It gets the default roles.
 pub fn remote_roles(state: &ClusterState, uuid: &str) -> BTreeSet<String> {
     trusted_clusters(state).get(uuid).map_or_else(default_remote_roles, |cluster| cluster.roles.clone())
 }
 
-/// The roles of a remote cluster that was given no others.
+/// Returns the default roles of a remote cluster.
 pub fn default_remote_roles() -> BTreeSet<String> {
     BTreeSet::from([DEFAULT_REMOTE_ROLE.to_owned()])
 }

@@ -143,7 +143,7 @@ pub(super) fn connect_when_called(address: &str, dialer: Dialer) -> Result<Chann
     Ok(endpoint(address)?.connect_with_connector_lazy(tower::service_fn(move |uri| dial(dialer.clone(), uri))))
 }
 
-/// The innermost cause, which is what a person needs to read.
+/// Returns the innermost cause, which is the most useful one in a message.
 fn source_of(error: &dyn std::error::Error) -> String {
     let mut inner = error;
     while let Some(source) = inner.source() {
@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_host_without_a_port_is_asked_at_the_usual_one() {
+    fn a_seed_host_without_a_port_gets_the_default_port() {
         for (host, expected) in
             [("a", "a:9300"), ("a:1", "a:1"), ("10.0.0.1", "10.0.0.1:9300"), ("::1", "[::1]:9300"), ("[::1]:5", "[::1]:5")]
         {
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn why_there_is_no_connection_is_said_once() {
+    fn a_connection_error_states_its_cause_once() {
         let failed = failed("h:1", "cannot connect to h:1: Connection refused (os error 111)");
         assert_eq!(failed, Error::no_connection("h:1", "Connection refused"));
     }

@@ -8,15 +8,15 @@ use tandem_proto::cluster as wire;
 use tandem_proto::cluster::enrolment_client::EnrolmentClient;
 use tonic::transport::Channel;
 
-/// The timeout of either call. A node keeps the connection of a stranger only a little longer.
+/// The timeout of either call. A node closes the connection of an untrusted caller shortly after this.
 pub const LIMIT: Duration = Duration::from_secs(8);
 
 type Client = EnrolmentClient<Channel>;
 
-/// Gives a join token to the node at `address`, for the authority of its cluster.
+/// Exchanges a join token for the cluster's certificate authority, at the node at `address`.
 ///
 /// # Errors
-/// The node cannot be reached, is not of the authority that the token names, or refuses the token.
+/// The node is unreachable, its certificate is not from the authority that the token names, or it rejects the token.
 #[tandem_common::boxed]
 pub async fn enrol(address: &str, token: &JoinToken) -> Result<Authority> {
     let channel = connect(address, None, Dialer::Enrolment(token.fingerprint.clone())).await?;
@@ -25,7 +25,7 @@ pub async fn enrol(address: &str, token: &JoinToken) -> Result<Authority> {
     Authority::of(Issued { certificate: answer.certificate, key: answer.key })
 }
 
-/// Sends an offer to pair to whoever answers at `address`. The caller must check the proof in the answer.
+/// Sends a pairing offer to `address` without authenticating the server. The caller must check the proof in the response.
 ///
 /// # Errors
 /// The node cannot be reached, or refuses the proof.

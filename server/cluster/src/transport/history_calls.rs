@@ -28,7 +28,8 @@ pub struct HistoryCalls {
 
 type Client = HistoryClient<Channel>;
 
-/// The messages of a follower. A named type, because the compiler cannot prove a future `Send` that holds a `dyn Stream` in generic code.
+/// The request stream of a follower. It is a named type because, in generic code, the compiler cannot prove that a future holding a `dyn
+/// Stream` is `Send`.
 struct Requests(BoxStream<'static, wire::FollowRequest>);
 
 impl futures::Stream for Requests {
@@ -39,7 +40,7 @@ impl futures::Stream for Requests {
     }
 }
 
-/// Gives the status for an unknown method an error of its own. It would otherwise pass for a broken connection.
+/// Maps the status for an unknown method to a distinct error. It would otherwise look like a broken connection.
 fn typed(error: tonic::Status) -> tonic::Status {
     if error.code() != tonic::Code::Unimplemented {
         return error;
@@ -131,7 +132,7 @@ impl HistoryCalls {
         }
     }
 
-    /// Asks for a change in the part that this cluster has in the writes of the other, or only for that part.
+    /// Changes or queries whether the writes of the other cluster wait for this one.
     ///
     /// # Errors
     /// An error of the type [`Self::UNIMPLEMENTED`] if the node runs a release without synchronous followers.

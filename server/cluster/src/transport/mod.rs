@@ -2,8 +2,8 @@
 //!
 //! - *What it is*: [`Peers`] for the nodes of this cluster; [`RemoteClusters`] with one connection per alias.
 //! - *Types to know*: [`HistoryCalls`], [`ShardCalls`], [`RemoteCluster`].
-//! - **Invariants**: every call has a deadline. With TLS a caller is known by its certificate, and without it by the metadata. The typed
-//!   error travels inside the status.
+//! - **Invariants**: every call has a deadline. A caller is identified by its certificate with TLS, and by the request metadata without
+//!   TLS. The gRPC status carries the typed error.
 //! - *How it fails*: `connect_transport_exception` at once when a port is closed; the next call reconnects.
 //! - *How it is tested*: with real clusters in `cluster-tests`.
 

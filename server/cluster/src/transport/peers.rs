@@ -28,12 +28,12 @@ enum Purpose {
     Documents,
 }
 
-/// A message of this size would hold up the heartbeats behind it.
+/// A message of this size would delay the heartbeats behind it.
 const LARGE_BYTES: usize = 32 << 10;
-/// The time limit of a large message allows for a link this slow: a megabit per second.
+/// The slowest link that the timeout of a large message allows for: one megabit per second.
 const BYTES_PER_MILLISECOND_MIN: usize = 125;
 
-/// The connection and the time limit for a message of `bytes`, given those of a small one.
+/// Returns the connection and the timeout for a message of `bytes`, given those for a small message.
 fn by_size(bytes: usize, purpose: Purpose, limit: Duration) -> (Purpose, Duration) {
     if bytes < LARGE_BYTES {
         (purpose, limit)
@@ -59,7 +59,7 @@ struct Inner {
 type Outcome<A> = std::result::Result<tonic::Response<A>, tonic::Status>;
 
 impl Peers {
-    /// No connections yet.
+    /// Creates the pool, without any connections yet.
     pub fn new(cluster_name: &str) -> Self {
         let peers = Self::default();
         peers.inner.lock().identity = Identity { cluster_name: cluster_name.to_owned(), is_member: true, ..Identity::default() };
@@ -220,7 +220,7 @@ impl ShardCalls {
         refresh, RefreshRequest, RefreshResponse
     );
     shard_call!(
-        /// One document.
+        /// Gets one document.
         get, GetRequest, GetResponse
     );
     shard_call!(
@@ -240,7 +240,7 @@ impl ShardCalls {
         fetch, FetchRequest, FetchResponse
     );
     shard_call!(
-        /// Asks a node about its part in cross-cluster replication.
+        /// Asks a node for its cross-cluster replication status.
         ask_replication, AskRequest, AskResponse
     );
     shard_call!(

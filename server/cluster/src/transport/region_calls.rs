@@ -1,7 +1,7 @@
 //! The client of a remote cluster's `Region` service: moments, votes and forwarded writes.
 //!
-//! No call is repeated here. A lease is counted from the sending of its request, and a write may have been applied, so only the caller
-//! knows whether to send again.
+//! Calls are never retried here. A lease is timed from when its request was sent, and a write may already have been applied, so only the
+//! caller can decide to retry.
 
 use super::channels::unary;
 use super::remote_cluster::RemoteCluster;

@@ -206,7 +206,7 @@ impl RemoteCluster {
         }
     }
 
-    /// Whether this cluster has the same identity, and trusts the same others, as when the connection was set up.
+    /// Whether this cluster's UUID and its trusted clusters are unchanged since the connection was set up.
     fn is_current(&self, state: &ClusterState) -> bool {
         let trusts_same = match &self.dialer {
             Dialer::Remote(_, trust) => trust.known.iter().eq(trusted_clusters(state).values().map(|cluster| &cluster.certificates)),
@@ -292,7 +292,7 @@ impl RemoteCluster {
         self.ask(request, move |calls, request| async move { calls.read_operations(request, limit).await }).await
     }
 
-    /// Asks for a change in the part that this cluster has in the writes of the remote one, or only for that part.
+    /// Changes or queries whether the writes of the remote cluster wait for this one.
     #[tandem_common::boxed]
     pub async fn change_synchronous(
         &self,

@@ -1,4 +1,4 @@
-//! Finds out what listens at an address that accepts connections and fails the handshake: gRPC's own errors do not say.
+//! Identifies the service at an address that accepts connections but fails the handshake. gRPC's own errors do not reveal it.
 
 use serde_json::Value;
 use std::fmt;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use tandem_common::env::{clock, net};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-/// HTTP/1.0, so that the answer is not chunked and ends with the connection.
+/// HTTP/1.0, so that the response is not chunked and ends when the connection closes.
 const REQUEST: &[u8] = b"GET /_nodes/_local?filter_path=cluster_name,nodes.*.transport_address HTTP/1.0\r\n\r\n";
 const ANSWER_BYTES_MAX: u64 = 4 << 10;
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
@@ -38,7 +38,7 @@ impl fmt::Display for OtherService {
     }
 }
 
-/// What listens at `address`, if it can be recognized.
+/// Returns the service that listens at `address`, if it is recognized.
 pub(super) async fn identify(address: &str) -> Option<OtherService> {
     let mut answer = Vec::new();
     let exchange = async {
@@ -46,7 +46,7 @@ pub(super) async fn identify(address: &str) -> Option<OtherService> {
         stream.write_all(REQUEST).await?;
         stream.take(ANSWER_BYTES_MAX).read_to_end(&mut answer).await
     };
-    // What has arrived counts, however the exchange ended.
+    // Use the bytes received so far, even after an error or a timeout.
     clock::timeout(ANSWER_LIMIT, exchange).await;
     recognize(&String::from_utf8_lossy(&answer))
 }

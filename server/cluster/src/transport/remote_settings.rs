@@ -90,7 +90,7 @@ impl RemoteSettings {
             addresses: addresses(settings, &key),
             server_name: REMOTE_SERVER_NAME.explicit_for(alias, settings).unwrap_or_default(),
             is_plain: REMOTE_TLS.explicit_for(alias, settings) == Some(false),
-            // One that cannot be read still pins the connection: it matches nothing.
+            // A malformed fingerprint is kept, so that the connection stays pinned. It matches no certificate.
             fingerprints: fingerprints.into_iter().map(|text| fingerprint_of(&text).unwrap_or(text)).collect(),
             trusted_cas: REMOTE_TRUSTED.explicit_for(alias, settings).unwrap_or_default(),
             connections_max: connections.explicit_for(alias, settings).unwrap_or(default),
@@ -198,14 +198,14 @@ mod tests {
     }
 
     #[test]
-    fn a_node_s_own_number_of_connections_counts_where_a_cluster_has_none() {
+    fn the_node_wide_connection_count_is_the_default_for_a_cluster() {
         let remotes = RemoteSettings::all(&settings(json!({"connections_per_cluster": 7, "x": {"seeds": "a:1"}})));
         assert_eq!(remotes["x"].connections_max, 7);
         assert_eq!(remotes.len(), 1);
     }
 
     #[test]
-    fn no_pings_are_sent_without_a_time() {
+    fn no_pings_are_sent_without_a_ping_interval() {
         let ping = |text: &str| {
             let remote = json!({"x": {"seeds": "a:1", "transport.ping_schedule": text}});
             RemoteSettings::all(&settings(remote))["x"].ping_schedule
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_that_do_not_go_together_are_refused() {
+    fn conflicting_settings_are_rejected() {
         let refused = |body| check_remotes(&settings(json!({"x": body}))).unwrap_err().to_string();
         let enabled = "Cannot configure setting [cluster.remote.x.skip_unavailable] if remote cluster is not enabled.";
         assert_eq!(refused(json!({"skip_unavailable": true, "seeds": []})), enabled);

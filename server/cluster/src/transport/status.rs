@@ -1,7 +1,7 @@
-//! Errors on the wire: the enum itself travels inside the gRPC status, so that the caller sees the real variant.
+//! Errors on the wire. The error enum is serialized into the gRPC status, so that the caller gets the original variant.
 //!
-//! A status travels in HTTP/2 headers, which peers limit to 16 KB; far above that they close the connection. So an error that quotes
-//! much of a request is abridged. It keeps its type and its status.
+//! A status is sent in HTTP/2 headers, which peers limit to 16 KB. They close the connection if the headers are much larger. So an error
+//! that quotes much of a request is abridged. It keeps its type and its status.
 
 use crate::nesting;
 use serde_json::Value;
@@ -10,7 +10,7 @@ use tonic::{Code, Status, TimeoutExpired};
 
 /// In base64 and with the other headers this stays below 16 KB.
 const DETAILS_BYTES_MAX: usize = 11 << 10;
-/// Texts are not abridged to less than this.
+/// Strings are never abridged below this length.
 const LENGTH_MIN: usize = 100;
 
 /// The status that carries `error`.
@@ -29,7 +29,7 @@ pub fn from_error(error: &Error) -> Status {
     Status::with_details(code, error.type_name(), details(error).into())
 }
 
-/// The error as JSON of at most [`DETAILS_BYTES_MAX`], abridged no more than it takes.
+/// Serializes the error as JSON of at most [`DETAILS_BYTES_MAX`], abridging it as little as possible.
 fn details(error: &Error) -> Vec<u8> {
     let mut value = serde_json::to_value(error).unwrap_or_default();
     let mut length_max = DETAILS_BYTES_MAX;
@@ -48,7 +48,7 @@ fn details(error: &Error) -> Vec<u8> {
     serde_json::to_vec(&plain).unwrap_or_default()
 }
 
-/// Shortens every text to about `length_max` bytes, and every list in proportion.
+/// Shortens every string to about `length_max` bytes, and every list in proportion.
 fn abridge(value: &mut Value, length_max: usize) {
     match value {
         Value::String(text) => abridge_text(text, length_max),
@@ -61,14 +61,14 @@ fn abridge(value: &mut Value, length_max: usize) {
     }
 }
 
-/// Takes out the middle: a reason tends to begin with what failed and to end with why.
+/// Removes the middle of a string, because a reason usually begins with what failed and ends with the cause.
 fn abridge_text(text: &mut String, length_max: usize) {
     if text.len() > length_max {
         text.replace_range(text.floor_char_boundary(length_max / 2)..text.ceil_char_boundary(text.len() - length_max / 2), "...");
     }
 }
 
-/// The error that `status` carries; a status that is not ours becomes a transport error about `address`.
+/// Returns the error that `status` carries. A status from another source becomes a transport error about `address`.
 pub fn to_error(status: &Status, address: &str) -> Error {
     match serde_json::from_slice(status.details()) {
         Ok(error) => error,

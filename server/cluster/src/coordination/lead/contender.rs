@@ -1,4 +1,5 @@
-//! A cluster that has the data of a group. As the holder it renews its lease and revises the record; otherwise it waits for its turn.
+//! A contender is one of the two clusters that have the data of a group. While it holds the lead, it renews its lease and revises the
+//! record. Otherwise it waits to stand for election.
 
 use super::election::Election;
 use super::renewal::Renewals;
@@ -13,7 +14,7 @@ use tandem_common::env::clock::Instant;
 const STALL_LIMIT: Duration = Duration::from_secs(30);
 /// How long the winner of an election may take to promote its indices before it releases the lead.
 const PROMOTION_LIMIT: Duration = Duration::from_secs(60);
-/// How long a claim lasts beyond the time for an election. The node of its request may have died.
+/// How long a `_promote` claim lasts beyond the time for an election. It must expire, because the requesting node may have died.
 const CLAIM_LIMIT: Duration = Duration::from_secs(120);
 
 /// What a contender needs to know about its cluster, besides the stored lead.
@@ -21,19 +22,19 @@ const CLAIM_LIMIT: Duration = Duration::from_secs(120);
 pub struct Situation {
     /// Whether the group is followed here.
     pub follows: bool,
-    /// Whether the indices could take writes: those of a follower after a promotion, those of a leader on at least one shard.
+    /// Whether the indices could accept writes: on a follower, after a promotion; on a leader, on at least one shard.
     pub is_fit: bool,
     /// Whether the other contender has every acknowledged write, and all further ones wait for it.
     pub is_complete: bool,
-    /// For how long this follower may have been behind; `None` if that is not known.
+    /// An upper bound on this follower's lag; `None` if unknown.
     pub lag: Option<Duration>,
     /// Whether this cluster's own voter could vote for it.
     pub is_free: bool,
-    /// The last `Lead::fence` that no node can be ignorant of and still acknowledge writes.
+    /// The latest `Lead::fence` that is in effect: every node that can still acknowledge writes knows of it.
     pub fenced: u64,
 }
 
-/// Something to do. Except for `Send`, a step is returned again and again until the stored state shows it done.
+/// An action for the caller. Except for `Send`, a step is returned repeatedly until the stored state shows that it is done.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
     /// Send a request, and pass its outcome to [`Contender::hear`].
@@ -48,7 +49,7 @@ pub enum Step {
     Rejoin,
 }
 
-/// What a cluster manager remembers as the contender for one group.
+/// The cluster manager's in-memory state as the contender for one group.
 #[derive(Debug, Default)]
 pub struct Contender {
     renewals: Renewals,
@@ -57,14 +58,14 @@ pub struct Contender {
     highest_epoch: u64,
     /// The newest record that a voter has sent.
     newest: Option<Arc<Record>>,
-    /// The epoch and phase of the record, and since when.
+    /// The epoch and phase of the record, and when they were first seen.
     phase: Option<(u64, Phase, Instant)>,
     unfit_since: Option<Instant>,
     claimed_since: Option<Instant>,
 }
 
 impl Contender {
-    /// Returns what is to be done now.
+    /// Returns the steps to run now.
     pub fn poll(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Vec<Step> {
         let record = &seat.vote.record;
         self.note_times(seat, situation, now);
@@ -87,7 +88,7 @@ impl Contender {
         steps
     }
 
-    /// Notes the reply to a request that was sent at `sent`, or that there was none in time.
+    /// Records the reply to a request that was sent at `sent`. `None` means that no reply arrived in time.
     pub fn hear(&mut self, request: &Request, reply: Option<&Reply>, sent: Instant, now: Instant) {
         match request.ask {
             Ask::Renew(_) => self.renewals.hear(request, reply, sent, now),
@@ -124,14 +125,14 @@ impl Contender {
         lasts(self.phase.map(|(.., since)| since), duration, now)
     }
 
-    /// Returns the holder's next step. It changes the record only when a quorum has stored the present one.
+    /// Returns the holder's next step. The holder changes the record only after a quorum has stored the current version.
     fn hold(&self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Option<Step> {
         let (record, lead) = (seat.record(), seat.lead);
         let is_stored = self.renewals.have_stored(record);
         if is_stored && (!seat.is_settled() || lead.is_forced) {
             return Some(Step::Commit(Change::Settle(record.version())));
         }
-        // After a vote in a higher epoch every revision would be refused, and would keep the election's own commit from its turn.
+        // After a vote in a higher epoch, any revision would be rejected, and proposing one would starve the election's own commit.
         if seat.vote.epoch > record.epoch || !(is_stored || lead.is_forced) {
             return None;
         }
@@ -147,7 +148,7 @@ impl Contender {
         }
     }
 
-    /// Returns the next step of an open lead. Writes wait for a shorter list of heirs, so that comes first.
+    /// Returns the next step in the `Open` phase. Removing an heir has priority, because writes are blocked until that is stored.
     fn lead(&self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Option<Step> {
         let (record, lead) = (seat.record(), seat.lead);
         let is_heir = record.heirs.contains(seat.other());
@@ -177,15 +178,16 @@ impl Contender {
         }
     }
 
-    /// Runs the election. A follower also asks while the leader is well, once per lease, to learn of news and of voters that are away.
+    /// Runs the election. While the leader is healthy, a follower still sends a pre-vote once per lease, to learn of newer records and
+    /// unreachable voters.
     fn elect(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant, steps: &mut Vec<Step>) {
         let record = &seat.vote.record;
         self.election.review(record, self.highest_epoch, now);
         let is_needed = match record.phase {
             _ if !seat.is_holder() => situation.is_free,
-            // The other contender goes first.
+            // After a release, give the other contender time to win first.
             Phase::Released => seat.lead.is_claimed || self.phase_lasts(record.terms.lease * 2, now),
-            // A voter that has voted in a failed election grants nothing in this epoch any more.
+            // A voter that has voted in a failed election no longer grants leases in this epoch.
             _ => self.highest_epoch > record.epoch,
         };
         if seat.is_holder() && !is_needed {
@@ -211,7 +213,7 @@ fn propose(record: &Record, next: Record) -> Step {
     Step::Commit(Change::Propose(record.version(), Arc::new(next)))
 }
 
-/// Returns the revision that has `terms`. A new witness first votes beside the old one.
+/// Returns the next revision, with `terms`. If the witness changes, both the old and the new one vote at first.
 fn with_terms(record: &Record, terms: &Terms) -> Record {
     let old_witness = (terms.witness.uuid != record.terms.witness.uuid).then(|| record.terms.witness.clone());
     Record { terms: terms.clone(), old_witness, ..record.revised() }

@@ -1,7 +1,8 @@
-//! An election: a pre-vote that disturbs nobody, then the vote for a new epoch.
+//! An election: a pre-vote, which changes no state, followed by the vote for a new epoch.
 //!
-//! Both stages count only replies to the candidate's newest record. A voter that knows a newer one sends it, and the election begins
-//! again. So the winner has judged itself by the newest record of a quorum, which includes every list of heirs that was ever relied on.
+//! Both stages count only replies to the candidate's newest record. A voter that knows a newer record returns it, and the election
+//! restarts. The winner has therefore checked its eligibility against the newest record of a quorum. That record is at least as new as any
+//! list of heirs that a write has relied on.
 
 use super::{Ask, Reply, Request, Situation};
 use crate::state::lead::{Phase, Record, Seat, Version};
@@ -29,7 +30,7 @@ pub enum Standing {
 }
 
 impl Standing {
-    /// Judges a cluster by the newest record.
+    /// Determines a cluster's eligibility from the newest record.
     pub fn of(seat: Seat<'_>, situation: &Situation) -> Self {
         let record = seat.record();
         let max_loss = record.terms.max_loss;
@@ -67,9 +68,9 @@ impl Standing {
 /// The election that one candidate is running.
 #[derive(Debug, Default)]
 pub(super) struct Election {
-    /// The record that the replies are about.
+    /// The version of the record that the replies refer to.
     version: Version,
-    /// The epoch that is being voted on, and when the vote is given up; `None` during the pre-vote.
+    /// The epoch that is being voted on, and the deadline of the vote; `None` during the pre-vote.
     ballot: Option<(u64, Instant)>,
     links: BTreeMap<String, Link>,
 }
@@ -99,7 +100,7 @@ impl Election {
         requests
     }
 
-    /// Notes the outcome of a request that was sent at `sent`.
+    /// Records the outcome of a request that was sent at `sent`.
     pub(super) fn hear(&mut self, request: &Request, reply: Option<&Reply>, sent: Instant) {
         let is_current = request.ask == self.ask() && request.record.version() == self.version;
         let Some(link) = self.links.get_mut(&request.to) else { return };
@@ -117,7 +118,7 @@ impl Election {
         }
     }
 
-    /// Whether a quorum has granted the present stage. A pre-vote counts only while it is recent.
+    /// Whether a quorum has granted the current stage. A pre-vote counts only while it is recent.
     pub(super) fn has_quorum(&self, record: &Record, now: Instant) -> bool {
         let counts = |sent: Instant| self.ballot.is_some() || now < sent + record.terms.call_limit();
         record.is_quorum(&|voter| self.links.get(voter).and_then(|link| link.granted).is_some_and(counts))

@@ -4,7 +4,7 @@ use crate::state::lead::{Blocked, Seat, is_planted};
 use tandem_common::env::clock::Instant;
 use tandem_common::planted::Bug;
 
-/// A lease on the lead, on the clock of the node that has it. A later epoch or expiry compares greater.
+/// A lease on the lead, timed by the local node's clock. A later epoch or expiry compares greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Held {
     /// The epoch in which it is valid.
@@ -16,7 +16,7 @@ pub struct Held {
 /// Checks that a node holds the lead, and returns its epoch.
 ///
 /// # Errors
-/// Why it does not.
+/// The reason why the node does not hold the lead.
 pub fn may_serve(seat: Seat<'_>, held: Option<Held>, now: Instant) -> Result<u64, Blocked> {
     let epoch = seat.open_epoch()?;
     match held.filter(|held| held.epoch == epoch) {
@@ -26,7 +26,8 @@ pub fn may_serve(seat: Seat<'_>, held: Option<Held>, now: Instant) -> Result<u64
     }
 }
 
-/// Checks, after its last wait, that a write may be acknowledged. `is_complete` says that the other contender is known to have it.
+/// Checks that a write may be acknowledged. Call it after the write's last wait. `is_complete` means that the other contender is known to
+/// have the write.
 ///
 /// # Errors
 /// The lead is not held, or the other contender could take over without the write.

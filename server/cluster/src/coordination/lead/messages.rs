@@ -1,4 +1,4 @@
-//! What a contender asks a voter, and the reply. They travel as JSON, so the names must not change between releases.
+//! The requests from a contender to a voter, and the replies. They are sent as JSON, so the names must not change between releases.
 
 use crate::state::lead::{COUNT_MAX, Record};
 use serde::{Deserialize, Serialize};
@@ -8,23 +8,23 @@ use tandem_common::{Error, Result};
 /// A request to a voter.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
-    /// The UUID of the voter. A witness that has lost its data has another one, and so cannot vote again.
+    /// The UUID of the voter. A witness that has lost its data has a new UUID, and so cannot vote again.
     pub to: String,
     /// The newest record that the sender knows.
     pub record: Arc<Record>,
-    /// What is asked.
+    /// The kind of request.
     pub ask: Ask,
 }
 
-/// What a voter is asked.
+/// The kinds of request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ask {
-    /// To store the record and grant its holder a lease. The number is the ticket of the voter's last reply, which proves that replies
-    /// arrive: a holder that cannot hear a voter must not keep it bound.
+    /// Store the record and grant its holder a lease. The number is the ticket from the voter's last reply, which proves that replies
+    /// arrive. A holder that receives no replies must not keep the voter from voting for another cluster.
     Renew(u64),
-    /// Whether it would vote for the sender. As Raft's pre-vote, it binds nobody.
+    /// Say whether the sender would get the vote. Like Raft's pre-vote, this commits the voter to nothing.
     PreVote,
-    /// To vote for the sender in this epoch.
+    /// Vote for the sender in this epoch.
     Vote(u64),
 }
 

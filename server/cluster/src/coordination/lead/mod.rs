@@ -1,7 +1,7 @@
-//! The protocol by which two clusters and a witness agree on who takes the writes of a group; see `docs/internals/leads.md`.
+//! The protocol by which two clusters and a witness agree on which cluster accepts the writes of a group; see `docs/internals/leads.md`.
 //!
-//! [`Voter`] and [`Contender`] are pure state machines: stored state, messages and the time go in, decisions come out. Both live in the
-//! memory of the cluster manager, and begin anew with each manager.
+//! [`Voter`] and [`Contender`] are pure state machines: they turn stored state, messages and the time into decisions. Both live in the
+//! memory of the cluster manager, and are reset when it changes.
 
 mod contender;
 mod election;

@@ -1,4 +1,4 @@
-//! The holder's heartbeats: one request at a time to each voter, and the lease that their grants add up to.
+//! The holder's lease renewals. At most one request is in flight per voter, and the grants of a quorum form the lease.
 
 use super::{Ask, Held, Reply, Request};
 use crate::state::lead::{Record, Version, is_planted};
@@ -36,7 +36,7 @@ impl Renewals {
         requests
     }
 
-    /// Notes the outcome of a request that was sent at `sent`.
+    /// Records the outcome of a request that was sent at `sent`.
     pub(super) fn hear(&mut self, request: &Request, reply: Option<&Reply>, sent: Instant, now: Instant) {
         let Some(link) = self.0.get_mut(&request.to) else { return };
         link.is_waiting = false;
@@ -58,12 +58,12 @@ impl Renewals {
         record.is_quorum(&|voter| self.grant(voter).is_some_and(|(version, _)| version == record.version()))
     }
 
-    /// Whether a request is under way.
+    /// Whether a request is in flight.
     pub(super) fn are_waiting(&self) -> bool {
         self.0.values().any(|link| link.is_waiting)
     }
 
-    /// Returns the lease in the record's epoch: the latest time that the grants of a quorum reach.
+    /// Returns the lease in the record's epoch. It lasts as long as a quorum of grants is unexpired.
     pub(super) fn lease(&self, record: &Record) -> Option<Held> {
         let until = |voter: &str| self.grant(voter).filter(|(version, _)| version.0 == record.epoch).map(|(_, until)| until);
         let ends = record.voters().filter_map(|voter| until(&voter.uuid));

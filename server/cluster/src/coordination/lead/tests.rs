@@ -1,4 +1,4 @@
-//! Single schedules of the protocol, and the decisions that the simulation does not reach.
+//! Tests of specific message orders, and of decisions that the simulation does not reach.
 
 use super::{Ask, Contender, Decision, Reply, Request, Situation, Standing, Step, Voter};
 use crate::state::groups::Peer;
@@ -46,7 +46,7 @@ impl Witness {
 }
 
 #[test]
-fn a_holder_that_does_not_hear_the_replies_does_not_keep_the_voter_bound() {
+fn a_holder_that_receives_no_replies_does_not_block_the_voter() {
     let (mut witness, record) = (Witness::new(), record());
     assert!(witness.ask(0, "east", &record, Ask::Renew(7)).is_granted);
     assert!(!witness.ask(10, "east", &record, Ask::Renew(7)).is_granted);

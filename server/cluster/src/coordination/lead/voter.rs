@@ -1,6 +1,6 @@
 //! A voter: it grants leases to the holder, and votes for another cluster only after the last of them has expired.
 //!
-//! Every reply is decided in one step from stored state. If something has to be stored first, the caller commits it and asks again.
+//! Every reply is decided in one step from stored state. If a change must be stored first, the caller commits it and calls again.
 
 use super::{Ask, Reply, Request};
 use crate::state::lead::{COUNT_MAX, Change, Phase, Record, Vote, is_planted};
@@ -10,12 +10,12 @@ use tandem_common::env::clock::Instant;
 use tandem_common::planted::Bug;
 use tandem_common::{Error, Result};
 
-/// What a cluster manager remembers as the voter of one group.
+/// The cluster manager's in-memory state as the voter of one group.
 #[derive(Debug)]
 pub struct Voter {
-    /// The cluster whose lease or election may still be running, and until when.
+    /// The cluster that this voter is bound to, because its lease or election may still be running, and when the binding ends.
     bound: Option<(String, Instant)>,
-    /// The holder, the lease and whether the mode was automatic, when the record was last looked at.
+    /// The holder, the lease and whether the mode was automatic, when the record was last observed.
     seen: Option<(String, Duration, bool)>,
     ticket: u64,
 }
@@ -23,9 +23,9 @@ pub struct Voter {
 /// What a voter does with a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// Commit this, confirm the cluster manager, and decide again.
+    /// Commit this change, confirm the cluster manager with a quorum, and decide again.
     Store(Change),
-    /// Send this.
+    /// Send this reply.
     Reply(Reply),
 }
 
@@ -35,8 +35,9 @@ impl Voter {
         Self { bound: None, seen: None, ticket }
     }
 
-    /// Looks at the stored record. The holder may have a lease that this voter knows nothing of: from an earlier cluster manager, or from
-    /// the time when it needed no grants. So the first look, and every such change, binds the voter as a grant would.
+    /// Observes the stored record. The holder may have a lease that this voter does not know of: one granted by an earlier cluster manager,
+    /// or one from a time when no grants were needed. So the first call binds the voter as a grant would, and so does every change of the
+    /// holder, the lease or the mode.
     pub fn observe(&mut self, record: &Record, now: Instant) {
         let (lease, is_automatic) = (record.terms.lease, record.is_automatic());
         if self.seen.as_ref().is_none_or(|seen| seen.0 != record.holder || (seen.1, seen.2) != (lease, is_automatic)) {
@@ -82,7 +83,7 @@ impl Voter {
     /// Checks that the cluster `me` is a voter of the request's group, and that `caller` is one of its contenders.
     ///
     /// # Errors
-    /// `security_exception` for a stranger; `illegal_argument_exception` for an invalid request.
+    /// `security_exception` if the caller is not a contender; `illegal_argument_exception` for an invalid request.
     pub fn check(me: &str, vote: Option<&Vote>, caller: &str, request: &Request) -> Result<()> {
         let record = &request.record;
         record.check()?;

@@ -1,7 +1,7 @@
 //! The persistent state of replication groups: a follow rule whose indices act as one.
 //!
-//! Membership is derived, never stored. Where a group is followed, its members are the follower indices that its rule would have
-//! started. Where it is led, they are the regular indices that its pattern matches.
+//! Membership is derived, never stored. On the follower cluster, the members are the follower indices that the group's rule would have
+//! started. On the leader cluster, they are the regular indices that its pattern matches.
 
 mod moments;
 mod thinning;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{Error, IndexUuid, Result};
 
-/// The most groups that a cluster has.
+/// The maximum number of groups in a cluster.
 pub const GROUPS_MAX: usize = 64;
 
 /// The name prefix of a follower index that waits for its name until the deletion of its predecessor is released.
@@ -29,12 +29,12 @@ pub struct Group {
     pub name: String,
     /// Whether this cluster follows or leads the group.
     pub side: Side,
-    /// Which indices belong to it. `rule.paused` says whether the group is paused. Where the group is led, the patterns are in this
-    /// cluster's names, and `leader_alias` is the connection to the other cluster, or empty if none is known.
+    /// Selects the member indices. `rule.paused` says whether the group is paused. On the leader, the patterns use local index names, and
+    /// `leader_alias` is the connection to the other cluster, or empty if none is known.
     pub rule: Arc<FollowRule>,
     /// How the group is replicated.
     pub options: GroupOptions,
-    /// The other cluster: the leader where the group is followed, the follower or former leader where it is led.
+    /// The other cluster. On the follower it is the leader; on the leader it is the follower or the former leader.
     pub peer: Peer,
     /// Increases with each change of the definition, pause, resume and promotion. Work begun under an older epoch is abandoned.
     pub epoch: u64,
@@ -42,21 +42,21 @@ pub struct Group {
     pub promotions: u64,
     /// Why the group is paused; empty if it is not.
     pub reason: String,
-    /// The moments that were taken on the leader. Empty where the group is led.
+    /// The moments that were taken on the leader. Only the follower stores them.
     pub moments: Moments,
-    /// The leader indices that were deleted while their followers stay. Those are no longer members.
+    /// The deleted leader indices whose followers still exist. Those followers are no longer members.
     pub deleted: BTreeSet<IndexUuid>,
     /// The leader indices whose followers were promoted without the rest of the group. The common checkpoint does not wait for them.
     pub promoted: BTreeSet<IndexUuid>,
 }
 
-/// The part that a cluster has in a group.
+/// The role of a cluster in a group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Side {
     /// Its indices follow those of the peer.
     #[default]
     Follower,
-    /// Its indices take writes: it was promoted, or the follower has announced a group that the leader has to obey.
+    /// Its indices accept writes: it was promoted, or the follower has announced a group that the leader must enforce.
     Leader,
 }
 
@@ -92,9 +92,9 @@ pub struct Failover {
     pub witnesses: Vec<String>,
     /// How long a lead lasts without a renewal.
     pub lease: Duration,
-    /// How far behind a follower may be that takes over although it may lack acknowledged writes.
+    /// The maximum lag with which a follower may take over even though it may lack acknowledged writes.
     pub max_loss: Duration,
-    /// Whether a former leader follows the new one by itself.
+    /// Whether a former leader automatically follows the new one.
     pub rejoin: bool,
 }
 
@@ -152,13 +152,13 @@ impl Group {
             && self.rule.follower_of(&entry.leader_index).is_some_and(|wanted| wanted == name || name.starts_with(HELD_PREFIX))
     }
 
-    /// Whether the patterns take in an index of the leader cluster. Hidden indices are left out, except backing indices.
+    /// Whether the patterns match an index of the leader cluster. Hidden indices are excluded, except backing indices.
     pub fn covers(&self, index: &IndexMetadata) -> bool {
         let is_hidden = index.is_hidden() && split_backing_name(&index.name).is_none();
         !is_hidden && self.covers_name(&index.name)
     }
 
-    /// Whether the patterns take in an index of this name in the leader cluster, if it is not hidden.
+    /// Whether the patterns would match a non-hidden index of this name in the leader cluster.
     pub fn covers_name(&self, name: &str) -> bool {
         !is_system(name) && self.rule.follower_of(name).is_some()
     }
@@ -216,7 +216,7 @@ impl ClusterState {
         self.groups.values().find(|group| group.has_follower(name, entry))
     }
 
-    /// Returns the group that this cluster leads and that a regular index is a member of. Cheap if there are no groups.
+    /// Returns the group of a regular index, among the groups that this cluster leads. Cheap if there are no groups.
     pub fn group_of_leader(&self, index: &IndexMetadata) -> Option<&Arc<Group>> {
         let group = self.groups.values().find(|group| !group.is_followed() && group.covers(index))?;
         (!self.replications.get(&index.name).is_some_and(|entry| entry.follows(index))).then_some(group)

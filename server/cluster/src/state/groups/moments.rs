@@ -1,5 +1,5 @@
-//! Moments: one place in the log of every shard of a group, such that a write that was acknowledged before another began is in the
-//! moment if the other is.
+//! Moments. A moment is a consistent cut of a group, with one sequence number (a *place*) per shard. If write A was acknowledged before
+//! write B began, then every moment that includes B also includes A.
 //!
 //! Indices are identified by their UUID in the leader cluster, because a moment may name an index that is not followed yet.
 
@@ -10,9 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{IndexUuid, SeqNo};
 
-/// The most moments that a group keeps.
+/// The maximum number of moments that a group keeps.
 pub const MOMENTS_MAX: usize = 512;
-/// The most places that the groups of a cluster keep together.
+/// The maximum number of places in all groups of a cluster.
 pub const PLACES_MAX: usize = 200_000;
 
 /// The indices of a moment, by the UUID of the leader index. Moments share the entries that did not change.
@@ -23,9 +23,10 @@ pub type Places = BTreeMap<IndexUuid, Arc<IndexPlace>>;
 pub struct Moment {
     /// The number of the moment in this cluster, from 1.
     pub id: u64,
-    /// The wall clock of the cluster that took it, in epoch milliseconds. Only a label.
+    /// The wall clock of the cluster that took it, in epoch milliseconds. Only a label, never used to measure delays.
     pub at_millis: i64,
-    /// For how long the leader had been heard when the moment was noted, in milliseconds of monotonic time. Delays count by it.
+    /// The follower's total time in contact with the leader when the moment was stored, in monotonic milliseconds. Delays are measured on
+    /// this clock.
     pub heard_millis: u64,
     /// The indices that the group had on the leader. An index that an earlier moment has and this one lacks was deleted.
     pub indices: Places,
@@ -50,9 +51,9 @@ pub struct IndexPlace {
 /// The moments of a group.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Moments {
-    /// Oldest first, from the released moment on, or from the common one if the group has no delay.
+    /// Oldest first. The list starts at the released moment, or at the common checkpoint if the group has no delay.
     pub kept: Vec<Arc<Moment>>,
-    /// The id of the last moment that was noted; 0 if there was none.
+    /// The id of the last stored moment; 0 if there was none.
     pub last_id: u64,
     /// The id of the common checkpoint: the newest moment whose places are all confirmed.
     pub common: Option<u64>,
@@ -103,7 +104,8 @@ impl Moments {
         self.newest().map(|moment| &moment.indices) != self.released().map(|moment| &moment.indices)
     }
 
-    /// Returns the newest moment, up to the common one, that was noted at least `delay` before the newest, unless it is released.
+    /// Returns the moment to release next: the newest one that is at least `delay` older than the last stored moment and not after the
+    /// common checkpoint. `None` if it is already released.
     pub fn due(&self, delay: Duration) -> Option<&Arc<Moment>> {
         let until = self.newest()?.heard_millis.checked_sub(u64::try_from(delay.as_millis()).ok()?)?;
         let due = self.kept.iter().rev().find(|moment| Some(moment.id) <= self.common && moment.heard_millis <= until)?;

@@ -1,11 +1,13 @@
-//! Thins out the moments of a group: each second of the last minute, each 10 s of the last ten minutes, each minute before that.
+//! Thins out the moments of a group. It keeps one per second for the last minute, one per 10 s for the last ten minutes, and one per minute
+//! before that.
 //!
-//! Ages count in the time for which the leader was heard, so thinning is deterministic and no clock jump affects it.
+//! Ages are measured in `heard_millis`, the time in contact with the leader, so thinning is deterministic and unaffected by clock jumps.
 
 use super::Moments;
 
-/// The tiers, youngest first: up to which age, the distance between kept moments, and the weight of a gap. When there are still too many
-/// moments, the one goes whose removal leaves the smallest gap for its weight. So old moments go first, yet no tier is emptied.
+/// The tiers, youngest first. Each has a maximum age, a distance between kept moments, and a weight. If there are still too many moments,
+/// the next to be dropped is the one that leaves the smallest gap divided by its weight. So old moments are dropped first, but no tier is
+/// emptied.
 const TIERS: [Tier; 3] = [
     Tier { age_millis: 60_000, step_millis: None, weight: 1 },
     Tier { age_millis: 600_000, step_millis: Some(10_000), weight: 30 },
@@ -20,8 +22,8 @@ struct Tier {
 }
 
 impl Moments {
-    /// Thins out the moments, and then drops more until both bounds hold. The oldest, the newest, the common and the released moment
-    /// always stay. The last one before a deletion goes only if nothing else can.
+    /// Thins out the moments, and then drops more until both bounds hold. The oldest, the newest, the common and the released moment are
+    /// always kept. The last moment before an index deletion is dropped only as a last resort.
     pub fn thin(&mut self, moments_max: usize, places_max: usize) {
         let mut position = 1;
         while position + 1 < self.kept.len() {
@@ -72,7 +74,7 @@ mod tests {
     use std::time::Duration;
     use tandem_common::{IndexUuid, SeqNo};
 
-    /// Notes a moment each second. The index `b` is deleted after moment `deleted_after`.
+    /// Stores one moment per second. The index `b` is deleted after moment `deleted_after`.
     fn noted(seconds: u64, deleted_after: u64, moments_max: usize, places_max: usize) -> Moments {
         let mut moments = Moments::default();
         let place = Arc::new(IndexPlace { checkpoints: vec![SeqNo(0); 5], ..IndexPlace::default() });

@@ -1,4 +1,4 @@
-//! The transitions of the stored state. Each may be applied late or twice, so it is monotonic or names the version that it expects.
+//! The transitions of the stored failover state. Each may be applied late or twice, so it is either monotonic or conditional on a version.
 
 use super::{Lead, Leads, Mode, Phase, Record, Terms, Version, Vote};
 use serde::{Deserialize, Serialize};
@@ -6,36 +6,36 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// The most groups that a cluster votes on.
+/// The maximum number of groups that a cluster votes on.
 pub const VOTES_MAX: usize = 1024;
 
 /// How many epochs a forced lead skips, so that it outranks the elections that its cluster has missed.
 const FORCED_EPOCHS: u64 = 1000;
 
-/// A change of what is stored about one record.
+/// A change to the stored state of one record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
     /// Stores a record, unless a newer one is known.
     Learn(Arc<Record>),
-    /// Votes for a candidate in an epoch, unless a vote in it or a later one is stored.
+    /// Votes for a candidate in an epoch, unless a vote in that or a later epoch is stored.
     Promise(u64, String),
     /// Makes this cluster a contender.
     Join(Arc<Record>),
     /// Stores this cluster's own next record, in place of the given version.
     Propose(Version, Arc<Record>),
-    /// Notes that a quorum has stored this version.
+    /// Records that a quorum has stored this version.
     Settle(Version),
     /// Asks the holder for a configuration.
     Want(Terms),
     /// Makes the holder of this epoch stop taking writes, and then release the lead.
     Yield(u64),
-    /// Notes that a `_promote` request waits for the lead, or no longer does.
+    /// Records whether a `_promote` request is waiting for the lead.
     Claim(bool),
-    /// Takes the lead without a quorum, for a promotion by hand.
+    /// Takes the lead without a quorum, for a manual promotion.
     Force,
     /// Switches failover off without a quorum.
     ForceOff,
-    /// Ends this cluster's part as a contender. It stays a voter.
+    /// Makes this cluster stop being a contender. It remains a voter.
     Leave,
 }
 
@@ -136,7 +136,7 @@ impl Leads {
     fn join(&mut self, me: &str, record: &Arc<Record>) -> Result<()> {
         match self.groups.get(&record.group) {
             Some(lead) if lead.id == record.id => return self.learn(me, record),
-            // Of two requests that switch failover on at once, the first counts.
+            // If two requests switch failover on concurrently, the first one wins.
             Some(_) if record.holder == me => return Err(changed()),
             _ => self.learn(me, record)?,
         }

@@ -1,4 +1,4 @@
-//! The persistent state of automatic failover: this cluster's votes, and its part in the groups that it may lead.
+//! The persistent state of automatic failover: this cluster's votes, and its state as a contender for the groups that it may lead.
 
 mod change;
 mod record;
@@ -21,7 +21,7 @@ use tandem_common::{Error, Result};
 pub struct Leads {
     /// What this cluster has stored as a voter, by the id of the record.
     pub votes: BTreeMap<String, Vote>,
-    /// The groups with failover whose data this cluster has, by name.
+    /// The groups with failover for which this cluster has the data, by name.
     pub groups: BTreeMap<String, Arc<Lead>>,
 }
 
@@ -41,11 +41,11 @@ pub struct Vote {
 pub struct Lead {
     /// The id of the record.
     pub id: String,
-    /// The newest record of this cluster's own that a quorum has stored.
+    /// The newest record that this cluster has written and a quorum has stored.
     pub settled: Option<Arc<Record>>,
-    /// The configuration that the holder has been asked for.
+    /// The requested configuration, which the holder is to put into the record.
     pub wanted: Option<Terms>,
-    /// Whether writes need the lead. It is set before any voter may elect another cluster, and cleared after none can.
+    /// Whether writes need the lead. It is set before any voter may elect another cluster, and cleared only when no voter can any more.
     pub is_enforced: bool,
     /// Whether the holder has stopped taking writes in order to release the lead.
     pub is_yielding: bool,
@@ -58,7 +58,7 @@ pub struct Lead {
 }
 
 impl Leads {
-    /// Returns this cluster's part in a group with failover.
+    /// Returns this cluster's contender state for a group with failover.
     pub fn get(&self, group: &str) -> Option<&Arc<Lead>> {
         self.groups.get(group)
     }
@@ -74,7 +74,7 @@ impl Leads {
         Some(Seat { me, vote: self.votes.get(&lead.id)?, lead })
     }
 
-    /// Refuses something that a group cannot do while it has failover, such as `be deleted`.
+    /// Rejects an operation that is not allowed while a group has failover. The operation is described by a phrase such as `be deleted`.
     ///
     /// # Errors
     /// `illegal_argument_exception`.
@@ -114,7 +114,7 @@ impl ClusterState {
         groups.filter_map(|group| self.seat(&group.name)).find(|seat| self.enforces_lead(*seat))
     }
 
-    /// Whether every acknowledgement of a synchronous group waits for the cluster `follower`, and it has all earlier ones.
+    /// Whether the cluster `follower` has every acknowledged write of a synchronous group, and all further writes wait for it.
     pub fn is_group_complete(&self, name: &str, follower: &str) -> bool {
         self.groups.get(name).is_some_and(|group| {
             group.options.synchronous

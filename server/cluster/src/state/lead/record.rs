@@ -11,7 +11,7 @@ use tandem_common::{Error, Result};
 pub const LEASE_MIN: Duration = Duration::from_secs(1);
 /// The longest lease.
 pub const LEASE_MAX: Duration = Duration::from_secs(300);
-/// The highest epoch or revision that another cluster may name, so that counting on cannot overflow.
+/// The highest epoch or revision that another cluster may send, so that incrementing it cannot overflow.
 pub const COUNT_MAX: u64 = 1 << 53;
 
 /// Orders records: the epoch, then the revision.
@@ -32,7 +32,7 @@ pub struct Record {
     pub revision: u64,
     /// The UUID of the cluster that won the epoch.
     pub holder: String,
-    /// How far the holder has come.
+    /// The holder's phase in this epoch.
     pub phase: Phase,
     /// The UUIDs of the clusters that have every acknowledged write.
     pub heirs: BTreeSet<String>,
@@ -45,13 +45,13 @@ pub struct Record {
 /// The phase of an epoch. It only moves forward.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
-    /// The holder has won the election and promotes its indices. The heirs are still those of the epoch before.
+    /// The holder has won the election and is promoting its indices. The heirs are still those of the previous epoch.
     Taken,
     /// As `Taken`, but a `_promote` request does the promotion.
     TakenByHand,
     /// The holder takes writes while its lease is valid.
     Open,
-    /// The holder has stopped for good, so nobody has to wait for its lease.
+    /// The holder has stopped permanently, so an election need not wait for its lease to expire.
     Released,
 }
 
@@ -64,9 +64,9 @@ pub struct Terms {
     pub witness: Peer,
     /// How long a grant lasts. It never shrinks, because a restarted voter waits for the lease that it has stored.
     pub lease: Duration,
-    /// How far behind a follower that is no heir may be when it takes over; zero if it may not.
+    /// The maximum lag with which a follower that is not an heir may take over; zero if it may not.
     pub max_loss: Duration,
-    /// Whether a former leader follows the new one by itself.
+    /// Whether a former leader automatically follows the new one.
     pub rejoin: bool,
     /// The roles that a former leader follows under.
     pub roles: Option<UseRoles>,
@@ -117,7 +117,7 @@ impl Terms {
 }
 
 impl Record {
-    /// Returns the first record of a group. It only observes, because the leader's nodes do not enforce the lead yet.
+    /// Returns the first record of a group. Its mode is `Observe`, because the leader's nodes do not enforce the lead yet.
     pub fn first(id: String, group: String, leader: Peer, follower: Peer, terms: Terms) -> Self {
         Self {
             id,
@@ -148,7 +148,7 @@ impl Record {
         self.contenders[0].uuid == uuid || self.contenders[1].uuid == uuid
     }
 
-    /// Returns the contender that `uuid` is not.
+    /// Returns the contender other than `uuid`.
     pub fn other(&self, uuid: &str) -> &Peer {
         &self.contenders[usize::from(self.contenders[0].uuid == uuid)]
     }
@@ -158,7 +158,7 @@ impl Record {
         self.contenders.iter().chain([&self.terms.witness]).chain(&self.old_witness)
     }
 
-    /// Returns the name of a voter, or its UUID if it is none.
+    /// Returns the name of a voter, or the UUID itself if it is not a voter.
     pub fn name_of<'a>(&'a self, uuid: &'a str) -> &'a str {
         self.voters().find(|voter| voter.uuid == uuid).map_or(uuid, |voter| voter.name.as_str())
     }

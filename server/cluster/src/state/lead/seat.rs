@@ -40,7 +40,7 @@ pub enum Blocked {
 }
 
 impl Blocked {
-    /// Whether it normally ends within a round trip to the voters.
+    /// Whether the block normally ends within a round trip to the voters.
     pub fn is_brief(self) -> bool {
         matches!(self, Blocked::Opening | Blocked::Heirs)
     }
@@ -67,12 +67,12 @@ impl<'a> Seat<'a> {
         self.lead.settled.as_ref().is_some_and(|settled| settled.version() == self.record().version())
     }
 
-    /// Whether the holder needs no grants: an operator has forced it, or no voter would elect another cluster.
+    /// Whether the holder needs no grants: an operator has forced the lead, or no voter would elect another cluster.
     pub fn leads_unasked(self) -> bool {
         self.lead.is_forced || !(self.record().is_automatic() || self.lead.settled.as_ref().is_none_or(|settled| settled.is_automatic()))
     }
 
-    /// Whether an election could find the other contender among the heirs.
+    /// Whether the other contender could still be elected as an heir.
     pub fn other_may_be_heir(self) -> bool {
         let is_heir = |record: &Record| record.heirs.contains(self.other());
         is_heir(self.record()) || (self.lead.settled.as_deref().is_some_and(is_heir) && !is_planted(Bug::AloneBeforeHeirs))
@@ -81,7 +81,7 @@ impl<'a> Seat<'a> {
     /// Returns the epoch in which this cluster may serve the group, given a valid lease.
     ///
     /// # Errors
-    /// Why no lease would be enough.
+    /// The reason why it may not, even with a valid lease.
     pub fn open_epoch(self) -> Result<u64, Blocked> {
         let record = self.record();
         if !self.is_holder() {

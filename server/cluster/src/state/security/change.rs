@@ -79,7 +79,7 @@ impl Change {
     }
 }
 
-/// Leaves out the contents, so that no log shows a hash or a key.
+/// Omits the contents, to keep hashes and keys out of logs.
 impl fmt::Debug for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Change").field(&self.target()).finish()

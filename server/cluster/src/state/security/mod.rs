@@ -39,7 +39,7 @@ pub struct SecurityDocument {
     pub trust: super::trust::Trust,
 }
 
-/// Leaves out the contents, so that no log shows a hash or a key.
+/// Omits the contents, to keep hashes and keys out of logs.
 impl fmt::Debug for SecurityDocument {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("SecurityDocument").field("version", &self.version).finish_non_exhaustive()
@@ -68,7 +68,7 @@ pub struct InternalUser {
     pub roles: Vec<String>,
     /// The attributes, without the prefix `attr.internal.`.
     pub attributes: BTreeMap<String, String>,
-    /// A text for people.
+    /// A human-readable description.
     pub description: Option<String>,
     /// Who may see and change it.
     pub flags: Flags,
@@ -84,7 +84,7 @@ pub struct Role {
     pub index_permissions: Vec<IndexPermission>,
     /// Stored, without effect.
     pub tenant_permissions: Vec<Value>,
-    /// A text for people.
+    /// A human-readable description.
     pub description: Option<String>,
     /// Who may see and change it.
     pub flags: Flags,
@@ -106,7 +106,7 @@ pub struct IndexPermission {
     pub masked_fields: Vec<String>,
 }
 
-/// Who has a role.
+/// Maps users, backend roles and hosts to a role.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RoleMapping {
@@ -118,7 +118,7 @@ pub struct RoleMapping {
     pub and_backend_roles: Vec<String>,
     /// Patterns of client addresses.
     pub hosts: Vec<String>,
-    /// A text for people.
+    /// A human-readable description.
     pub description: Option<String>,
     /// Who may see and change it.
     pub flags: Flags,
@@ -132,7 +132,7 @@ pub struct ActionGroup {
     pub allowed_actions: Vec<String>,
     /// `cluster` or `index`; for display only.
     pub kind: Option<String>,
-    /// A text for people.
+    /// A human-readable description.
     pub description: Option<String>,
     /// Who may see and change it.
     pub flags: Flags,

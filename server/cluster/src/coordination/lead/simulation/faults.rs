@@ -1,10 +1,10 @@
-//! What goes wrong in the simulation, and what its operator does.
+//! The faults and operator actions that the simulation injects.
 
 use super::super::{Contender, Voter};
 use super::world::{Event, World, terms};
 use crate::state::lead::{Change, Mode};
 
-/// Something that happens to one cluster. The numbers are durations in milliseconds.
+/// A fault or operator action that affects one cluster. The numbers are durations in milliseconds.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Fault {
     /// It is cut off from all others.
@@ -15,11 +15,11 @@ pub(super) enum Fault {
     CutOneWay(u64),
     /// It is down, and comes back with a new cluster manager.
     Restart(u64),
-    /// Its cluster manager is suspended, while its data node goes on.
+    /// Its cluster manager is suspended, while its data node keeps running.
     Sleep(u64),
     /// The holder is asked to hand the lead over.
     Yield,
-    /// The holder is asked for another witness or mode.
+    /// The holder is asked to change the witness or the mode.
     Configure,
 }
 

@@ -14,11 +14,11 @@ use tandem_common::env::clock::{self, Instant};
 pub(super) const NAMES: [&str; 4] = ["east", "west", "north", "south"];
 /// The name of the group, and the id of its record.
 pub(super) const GROUP: &str = "shop";
-/// Times are milliseconds of true time.
+/// Times are in milliseconds of simulated time, without clock drift.
 const LEASE: u64 = 6_000;
 const TICK: u64 = 200;
 
-/// What a run has seen.
+/// The results of a run.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Outcome {
     pub(super) writes: u64,
@@ -26,14 +26,14 @@ pub(super) struct Outcome {
 }
 
 pub(super) struct Cluster {
-    /// Durable.
+    /// The durable state.
     pub(super) leads: Leads,
     pub(super) follows: bool,
     /// Whether every write waits for the other contender.
     pub(super) is_complete: bool,
     /// How many of the acknowledged writes it has.
     has: u64,
-    /// The memory of the cluster manager, and a number that changes when it is lost.
+    /// The in-memory state of the cluster manager, and a term that changes whenever that state is lost.
     pub(super) voter: Voter,
     pub(super) contender: Contender,
     pub(super) term: u64,
@@ -43,7 +43,7 @@ pub(super) struct Cluster {
     held: Option<Held>,
     pub(super) down_until: u64,
     pub(super) asleep_until: u64,
-    /// Microseconds on its clock for each true millisecond.
+    /// The rate of its clock, in microseconds per simulated millisecond.
     rate: u64,
 }
 
@@ -78,7 +78,7 @@ pub(super) struct World {
     events: BTreeMap<(u64, u64), (usize, Event)>,
     posted: u64,
     pub(super) clusters: Vec<Cluster>,
-    /// Until when messages from one cluster to another are lost, or take long.
+    /// The time until which messages from one cluster to another are dropped or delayed.
     pub(super) cut_until: [[u64; 4]; 4],
     pub(super) slow_until: [[u64; 4]; 4],
     pub(super) loss_percent: u64,
@@ -136,7 +136,7 @@ impl World {
         world
     }
 
-    /// Runs with random faults, heals everything, and requires that the group is led again.
+    /// Runs with random faults, heals everything, and asserts that the group has a leader again.
     pub(super) fn run_with_faults(mut self) -> Result<Outcome, String> {
         const FAULTS_END: u64 = 40_000;
         self.plan_faults(FAULTS_END);
@@ -149,7 +149,7 @@ impl World {
         Ok(self.outcome)
     }
 
-    /// Loses east for good, and returns how long it takes until west acknowledges a write.
+    /// Takes east down permanently, and returns how long it takes until west acknowledges a write.
     pub(super) fn run_with_lost_leader(mut self) -> Result<u64, String> {
         let lost_at = 12_000 + self.below(1_000);
         self.run_until(lost_at, |_| false)?;
@@ -274,7 +274,7 @@ impl World {
         self.poll(at);
     }
 
-    /// Applies a change as its command would. A refused change is no violation: it came too late.
+    /// Applies a change as its command would. A rejected change is only stale, not a safety violation.
     pub(super) fn commit(&mut self, at: usize, change: &Change) {
         let cluster = &mut self.clusters[at];
         let heirs = cluster.leads.record(GROUP).map_or(0, |record| record.heirs.len());
@@ -283,7 +283,7 @@ impl World {
         }
     }
 
-    /// The data: a follower catches up and becomes complete, or a leader goes on alone.
+    /// Simulates replication: a follower catches up and becomes complete, or a leader stops waiting for it.
     fn replicate(&mut self, at: usize) {
         let other = 1 - at;
         if self.is_followed(at) && self.below(4) == 0 {
