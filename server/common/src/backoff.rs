@@ -1,4 +1,4 @@
-//! The waits between attempts: each twice as long as the one before, up to a bound, and none exactly as long as another's.
+//! Exponential backoff with an upper bound and jitter.
 
 use crate::env::rng;
 use std::time::Duration;
@@ -8,25 +8,25 @@ use std::time::Duration;
 pub struct Backoff {
     first: Duration,
     longest: Duration,
-    /// Up to this much is added to each wait, in milliseconds, so that those that failed together do not come back together.
+    /// The maximum jitter added to each delay, in milliseconds, so that callers that failed together do not retry together.
     spread_millis: u64,
     next: Duration,
 }
 
 impl Backoff {
-    /// Waits from `first` to `longest`, each with up to `spread` added.
+    /// Creates a backoff that grows from `first` to `longest`, with up to `spread` of jitter.
     pub fn new(first: Duration, longest: Duration, spread: Duration) -> Self {
         Self { first, longest, spread_millis: u64::try_from(spread.as_millis()).unwrap_or(u64::MAX), next: first }
     }
 
-    /// The next wait; the one after it is twice as long.
+    /// Returns the next delay, and doubles the one after it.
     pub fn step(&mut self) -> Duration {
         let wait = self.next;
         self.next = (wait * 2).min(self.longest);
         wait + Duration::from_millis(rng::below(self.spread_millis))
     }
 
-    /// Something went well: the next wait is the first again.
+    /// Resets the delay to `first`, after a success.
     pub fn reset(&mut self) {
         self.next = self.first;
     }
@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_double_up_to_the_longest_and_begin_anew_after_a_reset() {
+    fn delays_double_up_to_the_maximum_and_restart_after_a_reset() {
         let millis = Duration::from_millis;
         let mut backoff = Backoff::new(millis(20), millis(100), Duration::ZERO);
         let waits: Vec<Duration> = (0..5).map(|_| backoff.step()).collect();

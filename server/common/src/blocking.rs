@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::{JoinError, JoinHandle};
 
-/// Work in a box, so that tokio's code around it is compiled once and not for each caller.
+/// A boxed task, so that tokio's generic code is compiled once rather than for each caller.
 type Work = Box<dyn FnOnce() + Send>;
 
 /// Runs `work` on the blocking pool. A panic becomes an error of this call.
@@ -65,7 +65,7 @@ fn simulated(wait: Duration, work: Work) -> JoinHandle<()> {
     })
 }
 
-/// Starts a named thread that lives as long as its owner lets it.
+/// Spawns a named thread. The caller controls its lifetime.
 #[allow(clippy::disallowed_methods, reason = "this is the one place that may")]
 pub fn thread(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Result<std::thread::JoinHandle<()>> {
     std::thread::Builder::new().name(name.to_owned()).spawn(work)

@@ -1,6 +1,6 @@
 //! Small files that are replaced as a whole: JSON, then a line with its checksum.
 //!
-//! A bit that flips in such a file is found when it is read, and the error names the file.
+//! A flipped bit is detected when the file is read, and the error names the file.
 
 use crate::env::fs;
 use crate::error::{Error, Result};
@@ -8,10 +8,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::path::Path;
 
-/// Opens the line with the checksum; no line of JSON starts with it.
+/// The prefix of the checksum line. No line of JSON starts with it.
 const MARK: &str = "#crc32=";
 
-/// `body` with its checksum line.
+/// Returns `body` with its checksum line appended.
 pub fn seal(body: &[u8]) -> Vec<u8> {
     let mut bytes = body.to_vec();
     if bytes.last() != Some(&b'\n') {
@@ -22,7 +22,7 @@ pub fn seal(body: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// The body of a sealed file, checked.
+/// Verifies the checksum of a sealed file and returns its body.
 ///
 /// # Errors
 /// [`Error::Corrupt`] when it is damaged.
@@ -42,7 +42,7 @@ pub fn unseal(path: &Path, bytes: &[u8]) -> Result<Vec<u8>> {
 /// Replaces the file durably.
 ///
 /// # Errors
-/// A disk that fails.
+/// An I/O error.
 pub fn write<T: Serialize>(path: &Path, value: &T) -> Result<()> {
     let body = serde_json::to_vec(value).map_err(|error| Error::internal(format!("cannot write [{}]: {error}", path.display())))?;
     Ok(fs::write_durably(path, &seal(&body))?)

@@ -47,7 +47,7 @@ pub struct Context {
     pub opaque_id: Option<String>,
     /// Warnings to return with the response.
     pub warnings: Warnings,
-    /// What the request waits for in follower clusters, beyond what its indices demand.
+    /// The follower clusters that the request waits for, in addition to those that its indices require.
     pub followers: FollowerWaits,
 }
 
@@ -56,7 +56,7 @@ pub struct Context {
 pub struct FollowerWaits {
     /// The clusters, by name or UUID, that must confirm a write before it is acknowledged.
     pub writes: Vec<String>,
-    /// Whether a read responds only when what it shows is confirmed.
+    /// Whether a read waits until the operations that it returns are confirmed.
     pub reads: bool,
 }
 

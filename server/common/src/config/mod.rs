@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn a_variable_finds_the_key_that_it_means() {
+    fn an_environment_variable_maps_to_its_setting_key() {
         for (name, key) in [
             ("CLUSTER_NAME", Some("cluster.name")),
             ("CLUSTER_REMOTE_LEADER_SEEDS", Some("cluster.remote.leader.seeds")),
@@ -427,14 +427,14 @@ mod tests {
     }
 
     #[test]
-    fn values_that_do_not_fit_are_refused_at_start() {
+    fn invalid_values_are_rejected_at_startup() {
         for text in ["http.port=x", "http.port=9-1", "http.port=70000", "discovery.type=many", "http.max_content_length=5", "nonsense"] {
             assert!(Config::load(&sources(&[], &[text])).is_err(), "{text}");
         }
     }
 
     #[test]
-    fn secrets_in_the_environment_become_no_settings() {
+    fn secrets_in_the_environment_do_not_become_settings() {
         let token = format!("{}.hush", "0".repeat(64));
         let config = Config::load(&sources(&[("OPENSEARCH_INITIAL_ADMIN_PASSWORD", "hush"), ("TANDEM_JOIN_TOKEN", &token)], &[])).unwrap();
         assert_eq!(config.security_variables, ["OPENSEARCH_INITIAL_ADMIN_PASSWORD"]);
@@ -452,7 +452,7 @@ mod tests {
     }
 
     #[test]
-    fn a_setting_that_is_not_obeyed_starts_the_node_with_a_warning() {
+    fn a_setting_without_effect_only_causes_a_warning() {
         for (key, value) in [("path.logs", "logs"), ("search.nosuch", "1"), ("bootstrap.memory_lock", "true")] {
             let warnings = Config::of([(key, value)]).unwrap().warnings;
             assert!(matches!(&warnings[..], [warning] if warning.contains(key)), "{warnings:?}");

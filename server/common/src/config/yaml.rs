@@ -1,9 +1,9 @@
-//! The few shapes of YAML that a configuration file of a node uses: nested or dotted keys, scalars, lists, comments.
+//! Parses the subset of YAML that a node's configuration file uses: nested or dotted keys, scalars, lists and comments.
 
 use crate::error::{Error, Result};
 use crate::settings::SettingValue;
 
-/// How deep keys may nest; a configuration file is flat.
+/// The maximum nesting depth of keys. Real configuration files are nearly flat.
 const DEPTH_MAX: usize = 20;
 
 /// Reads `text` into flat keys with their values and line numbers, in the order of the file.
@@ -23,14 +23,14 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, SettingValue, usize)>> {
         let content = line.trim_start();
         let indent = line.len() - content.len();
         if line[..indent].contains('\t') {
-            return Err(broken(number, "indented with a tab; use blanks"));
+            return Err(syntax_error(number, "indented with a tab; use blanks"));
         }
         if let Some(item) = content.strip_prefix('-').filter(|rest| rest.is_empty() || rest.starts_with(' ')) {
             // A list may have the indentation of its key, so only deeper blocks are closed.
             while open.last().is_some_and(|(at, _)| *at > indent) {
                 open.pop();
             }
-            let Some((_, key)) = open.last() else { return Err(broken(number, "a list item without a key")) };
+            let Some((_, key)) = open.last() else { return Err(syntax_error(number, "a list item without a key")) };
             let item = scalar(item.trim(), number)?;
             match found.last_mut() {
                 Some((last, SettingValue::List(items), _)) if last == key => items.push(item),
@@ -41,14 +41,14 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, SettingValue, usize)>> {
         while open.last().is_some_and(|(at, _)| *at >= indent) {
             open.pop();
         }
-        let (key, value) = split_key(content).ok_or_else(|| broken(number, "expected `key: value`"))?;
+        let (key, value) = split_key(content).ok_or_else(|| syntax_error(number, "expected `key: value`"))?;
         let key = match open.last() {
             Some((_, parent)) => format!("{parent}.{}", unquote(key)),
             None => unquote(key).to_owned(),
         };
         if value.is_empty() {
             if open.len() >= DEPTH_MAX {
-                return Err(broken(number, "nested too deeply"));
+                return Err(syntax_error(number, "nested too deeply"));
             }
             open.push((indent, key));
         } else {
@@ -58,15 +58,15 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, SettingValue, usize)>> {
     Ok(found)
 }
 
-/// Reads what stands after a key: a scalar or `[a, b]`.
+/// Parses the value after a key: a scalar or `[a, b]`.
 pub(super) fn read_value(text: &str, line: usize) -> Result<SettingValue> {
     let Some(inner) = text.strip_prefix('[') else { return Ok(SettingValue::One(scalar(text, line)?)) };
-    let inner = inner.strip_suffix(']').ok_or_else(|| broken(line, "a list that is not closed with ]"))?;
+    let inner = inner.strip_suffix(']').ok_or_else(|| syntax_error(line, "a list that is not closed with ]"))?;
     let mut items = Vec::new();
     let mut rest = inner.trim();
     while !rest.is_empty() {
         let end = match rest.chars().next().filter(|first| matches!(first, '"' | '\'')) {
-            Some(quote) => rest[1..].find(quote).map(|at| at + 2).ok_or_else(|| broken(line, "a text that is not closed"))?,
+            Some(quote) => rest[1..].find(quote).map(|at| at + 2).ok_or_else(|| syntax_error(line, "a text that is not closed"))?,
             None => rest.find(',').unwrap_or(rest.len()),
         };
         items.push(scalar(rest[..end].trim(), line)?);
@@ -74,7 +74,7 @@ pub(super) fn read_value(text: &str, line: usize) -> Result<SettingValue> {
         rest = match rest.strip_prefix(',') {
             Some(after) => after.trim_start(),
             None if rest.is_empty() => rest,
-            None => return Err(broken(line, "expected a comma between the items of a list")),
+            None => return Err(syntax_error(line, "expected a comma between the items of a list")),
         };
     }
     Ok(SettingValue::List(items))
@@ -86,7 +86,7 @@ fn scalar(text: &str, line: usize) -> Result<String> {
         return Ok(unquote(text).to_owned());
     }
     if text.starts_with(['"', '\'', '{', '&', '*', '|', '>']) {
-        return Err(broken(line, "a value that is neither a text, a number, a boolean nor a list"));
+        return Err(syntax_error(line, "a value that is neither a text, a number, a boolean nor a list"));
     }
     Ok(text.to_owned())
 }
@@ -100,7 +100,7 @@ fn unquote(text: &str) -> &str {
     text
 }
 
-/// A colon ends the key when a blank or the end follows: `seeds: a:9300`.
+/// A colon ends the key only before a space or the end of the line, as in `seeds: a:9300`.
 fn split_key(content: &str) -> Option<(&str, &str)> {
     match content.find(": ") {
         Some(at) => Some((content[..at].trim_end(), content[at + 2..].trim())),
@@ -124,7 +124,7 @@ fn without_comment(line: &str) -> &str {
     line
 }
 
-fn broken(line: usize, what: &str) -> Error {
+fn syntax_error(line: usize, what: &str) -> Error {
     Error::Settings { reason: format!("line {line} of the configuration file: {what}") }
 }
 

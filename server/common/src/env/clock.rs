@@ -1,4 +1,4 @@
-//! Time. Leases and deadlines use [`now`], which is monotonic; only answers and date math use the wall clock.
+//! Time. Leases and deadlines use [`now`], which is monotonic; only responses and date math use the wall clock.
 
 pub use tokio::time::Instant;
 
@@ -9,8 +9,8 @@ pub fn now() -> Instant {
     Instant::now()
 }
 
-/// The monotonic time, including the time for which the machine was suspended. Leases between clusters use it, because the other
-/// clusters go on counting. Compare it only with its own kind.
+/// The monotonic time, including the time for which the machine was suspended. Leases between clusters use it, because the clocks of the
+/// other clusters keep running. Compare it only with other values from this function.
 pub fn lease_now() -> Instant {
     #[cfg(target_os = "linux")]
     if !super::simulation::is_active() {
@@ -23,7 +23,7 @@ pub fn lease_now() -> Instant {
     now()
 }
 
-/// Epoch milliseconds by the wall clock; never used to decide what is safe.
+/// The wall clock in epoch milliseconds. Safety must never depend on it.
 pub fn wall_millis() -> i64 {
     if let Some(world) = super::simulation::world() {
         return world.wall_millis();

@@ -13,11 +13,11 @@ pub struct File {
     path: PathBuf,
     /// Set by a failed sync. The contents of the disk are then unknown, so later writes and syncs must fail.
     poisoned: AtomicBool,
-    /// Its name on a disk under test.
+    /// Its id on a test disk.
     id: FileId,
 }
 
-fn named(path: &Path, what: &str) -> impl FnOnce(io::Error) -> io::Error {
+fn with_path(path: &Path, what: &str) -> impl FnOnce(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("cannot {what} [{}]: {error}", path.display()))
 }
 
@@ -53,7 +53,7 @@ impl File {
             Some(disk) => disk.create(path, || options.open(path)),
             None => options.open(path).map(|inner| (inner, 0)),
         };
-        let (inner, id) = made.map_err(named(path, "create"))?;
+        let (inner, id) = made.map_err(with_path(path, "create"))?;
         Ok(File::new(inner, path, id))
     }
 
@@ -68,22 +68,22 @@ impl File {
     }
 
     fn existing(path: &Path, options: &std::fs::OpenOptions) -> io::Result<File> {
-        let inner = options.open(path).map_err(named(path, "open"))?;
+        let inner = options.open(path).map_err(with_path(path, "open"))?;
         let id = disk::of(path).map_or(0, |disk| disk.opened(path));
         Ok(File::new(inner, path, id))
     }
 
-    /// Where the file is.
+    /// The path of the file.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
     /// Its length in bytes.
     pub fn len(&self) -> io::Result<u64> {
-        Ok(self.inner.metadata().map_err(named(&self.path, "stat"))?.len())
+        Ok(self.inner.metadata().map_err(with_path(&self.path, "stat"))?.len())
     }
 
-    /// Whether it holds nothing.
+    /// Whether the file is empty.
     pub fn is_empty(&self) -> io::Result<bool> {
         Ok(self.len()? == 0)
     }
@@ -98,7 +98,7 @@ impl File {
             }
             None => self.inner.write_all(bytes),
         };
-        written.map_err(named(&self.path, "write"))
+        written.map_err(with_path(&self.path, "write"))
     }
 
     /// Writes all of `bytes` at `offset`.
@@ -109,27 +109,27 @@ impl File {
             Some(disk) => disk.write(self.id, offset, bytes, write),
             None => write(bytes),
         };
-        written.map_err(named(&self.path, "write"))
+        written.map_err(with_path(&self.path, "write"))
     }
 
     /// Reads exactly `buffer.len()` bytes at `offset`.
     pub fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-        disk::check_read(&self.path, offset, buffer.len()).map_err(named(&self.path, "read"))?;
-        std::os::unix::fs::FileExt::read_exact_at(&self.inner, buffer, offset).map_err(named(&self.path, "read"))
+        disk::check_read(&self.path, offset, buffer.len()).map_err(with_path(&self.path, "read"))?;
+        std::os::unix::fs::FileExt::read_exact_at(&self.inner, buffer, offset).map_err(with_path(&self.path, "read"))
     }
 
     /// Reads at most `buffer.len()` bytes at `offset`.
     pub fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        disk::check_read(&self.path, offset, buffer.len()).map_err(named(&self.path, "read"))?;
-        std::os::unix::fs::FileExt::read_at(&self.inner, buffer, offset).map_err(named(&self.path, "read"))
+        disk::check_read(&self.path, offset, buffer.len()).map_err(with_path(&self.path, "read"))?;
+        std::os::unix::fs::FileExt::read_at(&self.inner, buffer, offset).map_err(with_path(&self.path, "read"))
     }
 
-    /// Cuts or extends the file.
+    /// Truncates or extends the file.
     pub fn set_len(&self, length: u64) -> io::Result<()> {
         self.resize(length, "truncate", || self.inner.set_len(length))
     }
 
-    /// Reserves room up to `length`: the file reads as zeros from its end on, and writing there changes nothing but content.
+    /// Preallocates space up to `length`. The new range reads as zeros, and writing to it changes no metadata.
     pub fn allocate(&self, length: u64) -> io::Result<()> {
         let flags = rustix::fs::FallocateFlags::empty();
         self.resize(length, "allocate", || Ok(rustix::fs::fallocate(&self.inner, flags, 0, length)?))
@@ -141,11 +141,11 @@ impl File {
             Some(disk) => disk.set_length(self.id, length, resize),
             None => resize(),
         };
-        done.map_err(named(&self.path, what))
+        done.map_err(with_path(&self.path, what))
     }
 
-    /// Makes the content durable (`fdatasync`). A failure is final, the kernel may have dropped the pages: from then on
-    /// neither writes nor syncs succeed.
+    /// Makes the content durable (`fdatasync`). After a failure, all writes and syncs fail, because the kernel may have dropped the dirty
+    /// pages.
     pub fn sync_data(&self) -> io::Result<()> {
         self.synced(std::fs::File::sync_data)
     }
@@ -172,7 +172,7 @@ impl File {
         match self.inner.try_lock() {
             Ok(()) => Ok(true),
             Err(std::fs::TryLockError::WouldBlock) => Ok(false),
-            Err(std::fs::TryLockError::Error(error)) => Err(named(&self.path, "lock")(error)),
+            Err(std::fs::TryLockError::Error(error)) => Err(with_path(&self.path, "lock")(error)),
         }
     }
 }
@@ -180,13 +180,13 @@ impl File {
 /// A file of up to this many bytes is read rather than mapped: a mapping costs more than copying so little.
 const READ_BYTES_MAX: u64 = 16 << 10;
 
-/// The bytes of a file that is never changed in place. Cheap to clone; they stay as long as any clone, even after the file was
+/// The bytes of a file that is never changed in place. Cheap to clone. The bytes stay valid while any clone exists, even after the file is
 /// removed.
 #[derive(Clone)]
 pub enum Contents {
-    /// Of a small file.
+    /// A small file, read into memory.
     Read(Arc<[u8]>),
-    /// Of a large one.
+    /// A large file, memory-mapped.
     Mapped(Arc<memmap2::Mmap>),
 }
 
@@ -201,7 +201,7 @@ impl std::ops::Deref for Contents {
     }
 }
 
-/// Contents that may be gone: it does not keep them.
+/// A weak reference to [`Contents`].
 #[derive(Clone)]
 pub enum WeakContents {
     /// See [`Contents::Read`].
@@ -236,13 +236,13 @@ unsafe impl stable_deref_trait::StableDeref for Contents {}
 
 /// Returns the bytes of a file that is no longer written.
 pub fn contents(path: &Path) -> io::Result<Contents> {
-    let mut file = std::fs::File::open(path).map_err(named(path, "open"))?;
-    let length = file.metadata().map_err(named(path, "stat"))?.len();
+    let mut file = std::fs::File::open(path).map_err(with_path(path, "open"))?;
+    let length = file.metadata().map_err(with_path(path, "stat"))?.len();
     if length > READ_BYTES_MAX {
-        return Ok(Contents::Mapped(Arc::new(map_file(&file).map_err(named(path, "map"))?)));
+        return Ok(Contents::Mapped(Arc::new(map_file(&file).map_err(with_path(path, "map"))?)));
     }
     let mut bytes = Vec::with_capacity(usize::try_from(length).unwrap_or(0) + 1);
-    file.read_to_end(&mut bytes).map_err(named(path, "read"))?;
+    file.read_to_end(&mut bytes).map_err(with_path(path, "read"))?;
     Ok(Contents::Read(bytes.into()))
 }
 
@@ -255,7 +255,7 @@ fn map_file(file: &std::fs::File) -> io::Result<memmap2::Mmap> {
 /// Reads a whole file.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    std::fs::File::open(path).map_err(named(path, "open"))?.read_to_end(&mut bytes).map_err(named(path, "read"))?;
+    std::fs::File::open(path).map_err(with_path(path, "open"))?.read_to_end(&mut bytes).map_err(with_path(path, "read"))?;
     Ok(bytes)
 }
 
@@ -297,17 +297,17 @@ pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
         Some(disk) => disk.rename(from, to, rename),
         None => rename(),
     };
-    done.map_err(named(from, "rename"))
+    done.map_err(with_path(from, "rename"))
 }
 
-/// Gives a file a second name on the same disk. Not durable until the folder is synced.
+/// Creates a hard link. Not durable until the folder is synced.
 pub fn hard_link(from: &Path, to: &Path) -> io::Result<()> {
     let link = || std::fs::hard_link(from, to);
     let linked = match disk::of(to) {
         Some(disk) => disk.hard_link(from, to, link),
         None => link(),
     };
-    linked.map_err(named(from, "link"))
+    linked.map_err(with_path(from, "link"))
 }
 
 /// Makes the entries of a folder durable.
@@ -338,7 +338,7 @@ pub fn create_folders(folder: &Path) -> io::Result<()> {
         Some(disk) => disk.create_folder(folder, create),
         None => create(),
     };
-    done.map_err(named(folder, "create"))?;
+    done.map_err(with_path(folder, "create"))?;
     sync_folder(above)
 }
 
@@ -351,13 +351,13 @@ fn remove(path: &Path, remove: impl FnOnce() -> io::Result<()>) -> io::Result<()
 
 /// Removes a file.
 pub fn remove_file(path: &Path) -> io::Result<()> {
-    remove(path, || std::fs::remove_file(path)).map_err(named(path, "remove"))
+    remove(path, || std::fs::remove_file(path)).map_err(with_path(path, "remove"))
 }
 
 /// Removes a file; no error when there is none.
 pub fn remove_file_if_exists(path: &Path) -> io::Result<()> {
     match remove(path, || std::fs::remove_file(path)) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(named(path, "remove")(error)),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(with_path(path, "remove")(error)),
         _ => Ok(()),
     }
 }
@@ -365,7 +365,7 @@ pub fn remove_file_if_exists(path: &Path) -> io::Result<()> {
 /// Removes a folder with all it holds; no error when there is none.
 pub fn remove_folder(path: &Path) -> io::Result<()> {
     match remove(path, || std::fs::remove_dir_all(path)) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(named(path, "remove")(error)),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(with_path(path, "remove")(error)),
         _ => Ok(()),
     }
 }
@@ -375,11 +375,11 @@ pub fn list(folder: &Path) -> io::Result<Vec<String>> {
     let entries = match std::fs::read_dir(folder) {
         Ok(entries) => entries,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        Err(error) => return Err(named(folder, "list")(error)),
+        Err(error) => return Err(with_path(folder, "list")(error)),
     };
     let mut names = Vec::new();
     for entry in entries {
-        names.push(entry.map_err(named(folder, "list"))?.file_name().to_string_lossy().into_owned());
+        names.push(entry.map_err(with_path(folder, "list"))?.file_name().to_string_lossy().into_owned());
     }
     names.sort();
     Ok(names)
@@ -387,40 +387,40 @@ pub fn list(folder: &Path) -> io::Result<Vec<String>> {
 
 /// Returns the absolute path of an existing file or folder, with all links resolved.
 pub fn canonicalize(path: &Path) -> io::Result<PathBuf> {
-    std::fs::canonicalize(path).map_err(named(path, "resolve"))
+    std::fs::canonicalize(path).map_err(with_path(path, "resolve"))
 }
 
-/// Whether something is there.
+/// Whether the path exists.
 pub fn exists(path: &Path) -> bool {
     path.exists()
 }
 
-/// How much room a disk has.
+/// The size and free space of a disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DiskSpace {
-    /// All of it, in bytes.
+    /// The total size in bytes.
     pub total: u64,
-    /// What is left for this process, in bytes.
+    /// The bytes available to this process.
     pub available: u64,
 }
 
-/// The room on the disk that a file or folder lies on.
+/// Returns the space of the disk that holds a file or folder.
 pub fn disk_space(path: &Path) -> io::Result<DiskSpace> {
     if let Some(world) = super::simulation::world() {
         return Ok(world.disk_space());
     }
-    let found = rustix::fs::statvfs(path).map_err(|error| named(path, "stat the disk of")(error.into()))?;
+    let found = rustix::fs::statvfs(path).map_err(|error| with_path(path, "stat the disk of")(error.into()))?;
     Ok(DiskSpace { total: found.f_blocks * found.f_frsize, available: found.f_bavail * found.f_frsize })
 }
 
-/// The number of the device that a file or folder lies on.
+/// Returns the number of the device that holds a file or folder.
 pub fn device(path: &Path) -> io::Result<u64> {
-    Ok(std::os::unix::fs::MetadataExt::dev(&std::fs::metadata(path).map_err(named(path, "stat"))?))
+    Ok(std::os::unix::fs::MetadataExt::dev(&std::fs::metadata(path).map_err(with_path(path, "stat"))?))
 }
 
 /// The length of a file in bytes.
 pub fn file_len(path: &Path) -> io::Result<u64> {
-    Ok(std::fs::metadata(path).map_err(named(path, "stat"))?.len())
+    Ok(std::fs::metadata(path).map_err(with_path(path, "stat"))?.len())
 }
 
 #[cfg(test)]
@@ -458,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn allocated_room_reads_as_zeros_and_keeps_what_was_there() {
+    fn preallocated_space_reads_as_zeros_and_existing_bytes_are_kept() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("file");
         let mut file = File::create(&path).unwrap();
@@ -468,7 +468,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_has_no_more_left_than_it_has() {
+    fn available_space_does_not_exceed_total_space() {
         let folder = tempfile::tempdir().unwrap();
         let space = disk_space(folder.path()).unwrap();
         assert!(space.total > 0 && space.available <= space.total, "{space:?}");
@@ -476,7 +476,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_is_held_once() {
+    fn a_file_lock_is_exclusive() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("lock");
         let first = File::create(&path).unwrap();

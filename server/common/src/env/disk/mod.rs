@@ -1,12 +1,13 @@
 //! A test disk: it records every change to the files below a folder, and can inject failures.
 //!
-//! *What it is*: a hook in [`super::fs`]. Nothing is installed in production, and then it costs one relaxed load of a number
-//! that never changes. A test installs a [`TestDisk`] over a temporary folder; from then on every call that changes
-//! something below it is recorded, one after the other, and may be made to fail. From the record, [`Replay`] builds the
-//! folders that a crash at any moment may leave behind. · *Types to know*: [`TestDisk`], [`Fault`], [`Event`], [`Replay`]. ·
-//! **Invariants**: what is not recorded was not done; a sync covers what was recorded before it *began*, and something else
-//! may be recorded before it ends; a refused sync loses what it should have written, for ever, as kernels do. · *How it
-//! fails*: it does not, beside the faults it is asked for. · *How it is tested*: beside the code; by every test that uses it.
+//! - *What it is*: a hook in [`super::fs`]. In production no disk is installed, and the hook costs one relaxed atomic load. A test
+//!   installs a [`TestDisk`] over a temporary folder. Every call that changes something below it is then recorded in order, and can be
+//!   made to fail. From this event log, [`Replay`] builds the states that a crash at any point may leave behind.
+//! - *Types to know*: [`TestDisk`], [`Fault`], [`Event`], [`Replay`].
+//! - **Invariants**: every change is recorded. A sync covers only the events recorded before it *began*, and other events may be recorded
+//!   before it ends. A failed sync permanently loses the data that it should have written, as in real kernels.
+//! - *How it fails*: only with the faults that a test injects.
+//! - *How it is tested*: by unit tests, and by every test that uses it.
 
 mod replay;
 
@@ -24,93 +25,93 @@ static INSTALLED: AtomicUsize = AtomicUsize::new(0);
 
 static DISKS: Mutex<Vec<Arc<Inner>>> = Mutex::new(Vec::new());
 
-/// The error number of a device that fails.
+/// The `errno` of a device failure.
 const EIO: i32 = 5;
 
-/// The error number of a disk that is full.
+/// The `errno` of a full disk.
 const ENOSPC: i32 = 28;
 
-/// A file, whatever it is called at the moment; 0 for one that no test disk knows.
+/// Identifies a file across renames; 0 for a file that is not on a test disk.
 pub type FileId = u64;
 
-/// What kind of call it is.
+/// The kind of a file system call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Kind {
-    /// Bytes into a file.
+    /// Writes bytes to a file.
     Write,
-    /// A file cut or extended, or room reserved for it.
+    /// Truncates, extends or preallocates a file.
     SetLength,
-    /// A new file.
+    /// Creates a file.
     Create,
-    /// A new folder.
+    /// Creates a folder.
     CreateFolder,
-    /// A file under another name.
+    /// Renames a file.
     Rename,
-    /// A file or folder removed.
+    /// Removes a file or folder.
     Remove,
-    /// A file made durable.
+    /// Syncs a file.
     Sync,
-    /// The entries of a folder made durable.
+    /// Syncs the entries of a folder.
     SyncFolder,
 }
 
-/// Something that was done to the disk.
+/// A recorded file system operation.
 #[derive(Clone, Debug)]
 pub enum Event {
-    /// Bytes into a file.
+    /// Bytes were written to a file.
     Write {
-        /// Which file.
+        /// The file.
         file: FileId,
         /// The offset of the write.
         offset: u64,
         /// The written bytes.
         bytes: Arc<[u8]>,
     },
-    /// A file cut or extended.
+    /// A file was truncated or extended.
     SetLength {
-        /// Which file.
+        /// The file.
         file: FileId,
-        /// To how many bytes.
+        /// The new length in bytes.
         length: u64,
     },
-    /// A new, empty file, or a second name of one that is there.
+    /// An empty file or a hard link was created.
     Create {
-        /// Which file.
+        /// The file.
         file: FileId,
         /// Its name.
         path: PathBuf,
     },
-    /// A new folder.
+    /// A folder was created.
     CreateFolder {
         /// Its name.
         path: PathBuf,
     },
-    /// A file under another name; what had that name is gone.
+    /// A file was renamed, replacing any file with the new name.
     Rename {
         /// The name before.
         from: PathBuf,
         /// The name after.
         to: PathBuf,
     },
-    /// A file, or a folder with all in it, removed.
+    /// A file, or a folder with its contents, was removed.
     Remove {
         /// Its name.
         path: PathBuf,
     },
-    /// A file made durable, or not.
+    /// A sync of a file ended.
     Sync {
-        /// Which file.
+        /// The file.
         file: FileId,
-        /// What was recorded before this is covered.
+        /// The log position at which the sync began. It covers only earlier events.
         began: usize,
         /// Whether it worked.
         worked: bool,
     },
-    /// The entries of a folder made durable, or not.
+    /// A sync of a folder's entries ended.
     SyncFolder {
         /// Its name.
         path: PathBuf,
-        /// What was recorded before this is covered.
+        /// The log position at which the sync began. It covers only earlier events.
         began: usize,
         /// Whether it worked.
         worked: bool,
@@ -131,11 +132,11 @@ pub enum Failure {
 pub struct Fault {
     /// The kind of failure.
     pub failure: Failure,
-    /// From which call on, counted from 0 since the disk was installed.
+    /// The number of the first call that fails, counted from 0 since the disk was installed.
     pub at: usize,
-    /// Whether all that follow fail too.
+    /// Whether all later calls fail too.
     pub lasting: bool,
-    /// Only calls of this kind, if given; they are counted alone then.
+    /// If set, only calls of this kind are counted and can fail.
     pub kind: Option<Kind>,
 }
 
@@ -155,7 +156,7 @@ impl Failure {
     }
 }
 
-/// Watches a folder until it is dropped.
+/// Records the changes below a folder until it is dropped.
 pub struct TestDisk {
     inner: Arc<Inner>,
 }
@@ -183,7 +184,7 @@ struct State {
 }
 
 impl TestDisk {
-    /// Watches everything below `root`. What is there already counts as durable.
+    /// Starts recording the changes below `root`. Existing files count as durable.
     ///
     /// # Errors
     /// A folder that cannot be read.
@@ -196,32 +197,32 @@ impl TestDisk {
         Ok(TestDisk { inner })
     }
 
-    /// How much was recorded so far: a moment to crash at.
+    /// Returns the number of events so far, which can serve as a crash point.
     pub fn position(&self) -> usize {
         self.inner.state.lock().events.len()
     }
 
-    /// How many calls there were that a fault could have hit.
+    /// Returns the number of calls so far that a fault could have hit.
     pub fn calls(&self) -> usize {
         self.inner.state.lock().calls
     }
 
-    /// How many calls of a kind there were.
+    /// Returns the number of calls of one kind so far.
     pub fn calls_of(&self, kind: Kind) -> usize {
         self.inner.state.lock().calls_of.get(&kind).copied().unwrap_or(0)
     }
 
-    /// What fails from now on.
+    /// Sets the fault to inject from now on.
     pub fn set_fault(&self, fault: Option<Fault>) {
         self.inner.state.lock().fault = fault;
     }
 
-    /// From now on a read fails that includes the byte at `offset` of a file.
+    /// Makes reads of a file fail from now on if they include the byte at `offset`.
     pub fn set_bad_sector(&self, path: &Path, offset: u64) {
         self.inner.state.lock().bad_sector = Some((path.to_owned(), offset));
     }
 
-    /// The calls that were refused.
+    /// Returns the calls that were made to fail.
     pub fn refused(&self) -> Vec<Kind> {
         self.inner.state.lock().refused.clone()
     }
@@ -231,7 +232,7 @@ impl TestDisk {
         self.inner.state.lock().synced_after_failure.clone()
     }
 
-    /// The record, to build what crashes leave.
+    /// Returns the event log, from which crash states are built.
     pub fn replay(&self) -> Replay {
         let state = self.inner.state.lock();
         Replay::new(self.inner.root.clone(), &state.base, &state.base_folders, state.events.clone())
@@ -245,7 +246,7 @@ impl Drop for TestDisk {
     }
 }
 
-/// The disk that watches this path, if any.
+/// Returns the test disk that covers this path, if any.
 #[inline]
 pub(super) fn of(path: &Path) -> Option<Arc<Inner>> {
     if INSTALLED.load(Ordering::Relaxed) == 0 {
@@ -254,7 +255,7 @@ pub(super) fn of(path: &Path) -> Option<Arc<Inner>> {
     DISKS.lock().iter().find(|disk| path.starts_with(&disk.root)).cloned()
 }
 
-/// Refuses a read that meets the bad sector of a disk under test.
+/// Fails a read that touches the bad sector of a test disk.
 pub(super) fn check_read(path: &Path, offset: u64, length: usize) -> io::Result<()> {
     match of(path).and_then(|disk| disk.state.lock().bad_sector.clone()) {
         Some((file, at)) if file == path && (offset..offset + length as u64).contains(&at) => Err(Failure::Device.error()),
@@ -286,7 +287,7 @@ impl State {
         self.last_file
     }
 
-    /// Counts a call; how it fails, if it must.
+    /// Counts a call, and returns the failure to inject, if any.
     fn admit(&mut self, kind: Kind) -> Result<(), Failure> {
         let number = self.calls;
         self.calls += 1;
@@ -318,7 +319,7 @@ impl Inner {
         Ok(())
     }
 
-    /// The identity of a file that is opened.
+    /// Returns the id of a file that is being opened.
     pub(super) fn opened(&self, path: &Path) -> FileId {
         self.state.lock().name(path)
     }
@@ -357,7 +358,7 @@ impl Inner {
         self.apply(Kind::SetLength, real, |_| Event::SetLength { file, length })
     }
 
-    /// Nothing is really synced: the record says what would be durable, and tests are faster for it.
+    /// Only records the sync. The event log determines what is durable, and skipping the real sync makes tests faster.
     pub(super) fn sync(&self, path: &Path, file: FileId) -> io::Result<()> {
         let began = {
             let mut state = self.state.lock();
@@ -372,7 +373,7 @@ impl Inner {
             }
             began
         };
-        // What happens beside a sync is part of what is tested.
+        // Let other threads run, so that tests cover operations that are concurrent with a sync.
         std::thread::yield_now();
         self.state.lock().events.push(Event::Sync { file, began, worked: true });
         Ok(())
@@ -438,7 +439,7 @@ mod tests {
     }
 
     #[test]
-    fn the_call_that_must_fail_fails_and_no_other() {
+    fn only_the_selected_call_fails() {
         let folder = tempfile::tempdir().unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
         disk.set_fault(Some(Fault { failure: Failure::Device, at: 2, lasting: false, kind: None }));

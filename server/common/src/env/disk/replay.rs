@@ -1,7 +1,7 @@
-//! What a crash may leave on a disk, from the record of what was done to it.
+//! Builds the states that a crash may leave on disk from the recorded file system operations.
 //!
-//! It follows the guarantees that programs may rely on: a completed sync of a file keeps its bytes and its length, a completed sync of a
-//! folder keeps its entries, and any part of anything else may be lost.
+//! It models only the guarantees that programs may rely on. A completed file sync persists the file's bytes and length, and a completed
+//! folder sync persists the folder's entries (*names*). Any part of any other change may be lost.
 
 use super::{Event, FileId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,12 +10,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// A choice among the states that a crash may leave.
+/// Selects which changes survive a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Variant {
-    /// Nothing that was not synced.
+    /// Only synced changes.
     Synced,
-    /// Everything, as after the end of a process.
+    /// Everything, as after a process crash.
     Everything,
     /// Every name, but only synced bytes.
     NamesOnly,
@@ -23,22 +23,22 @@ pub enum Variant {
     BytesOnly,
     /// Every name and length, but only synced bytes: where a file has grown it holds zeroes.
     Zeroes,
-    /// Everything but the end of the last write, torn at a multiple of so many bytes.
+    /// Everything except the end of the last write, which is torn at a multiple of this many bytes.
     Torn(u64),
-    /// Everything, but of the last write only its end, from a multiple of so many bytes on.
+    /// Everything except the start of the last write, which is torn at a multiple of this many bytes.
     Headless(u64),
     /// A prefix of the changes to names, and every byte.
     NamePrefix(u64),
-    /// Everything but the oldest name that is not durable: nothing orders one entry of a folder after another.
+    /// Everything except the oldest unsynced name, because folder entries may be persisted in any order.
     OldestNameLost,
-    /// Of every file all writes up to some moment.
+    /// A prefix of the writes to each file.
     BytePrefix(u64),
-    /// Any of the writes and any of the names, decided by this number.
+    /// A random subset of the writes and names, with this seed.
     Any(u64),
 }
 
 impl Variant {
-    /// Every kind, `round` deciding where there is a choice.
+    /// Returns one variant of each kind. `round` selects their parameters.
     pub fn all(round: u64) -> [Variant; 13] {
         [
             Variant::Synced,
@@ -72,7 +72,7 @@ struct Pending {
 
 #[derive(Clone, Debug, Default)]
 struct Content {
-    /// What reading it gives, as long as the machine runs.
+    /// The bytes that a read returns before a crash.
     live: Vec<u8>,
     durable: Vec<u8>,
     pending: Vec<Pending>,
@@ -123,7 +123,7 @@ impl Names {
     }
 }
 
-/// Goes through the record, event by event.
+/// Replays the recorded events one by one.
 #[derive(Clone, Debug)]
 pub struct Replay {
     root: PathBuf,
@@ -186,7 +186,7 @@ impl Replay {
         self.events.is_empty()
     }
 
-    /// The event at a place, shortly, for a message.
+    /// Describes the event at a position briefly, for a message.
     pub fn describe(&self, at: usize) -> String {
         match at.checked_sub(1).and_then(|at| self.events.get(at)) {
             None => "the start".to_owned(),
@@ -195,7 +195,7 @@ impl Replay {
         }
     }
 
-    /// Goes on until `position` events have happened.
+    /// Replays events until `position` of them are applied.
     pub fn advance(&mut self, position: usize) {
         let events = self.events.clone();
         while self.next < position {
@@ -229,7 +229,7 @@ impl Replay {
                     } else if *worked {
                         changed(&mut content.durable, &pending.change);
                     }
-                    // What a failed sync should have written is lost, though reading still gives it.
+                    // The changes that a failed sync covered never become durable, although reads still return them.
                 }
             }
             Event::SyncFolder { path, began, worked: true } => {
@@ -245,7 +245,7 @@ impl Replay {
         }
     }
 
-    /// What a crash now may leave, chosen by `variant`.
+    /// Returns the state that a crash at the current position leaves under `variant`.
     pub fn state(&self, variant: Variant) -> CrashState {
         let mut names = self.names.clone();
         let count = self.naming.len() as u64;
@@ -313,7 +313,7 @@ impl Content {
     }
 }
 
-/// A write whose data never reached the disk leaves what was there before: a sector holds its old bytes or its new ones.
+/// Applies only the length of a change. If the data of a write never reached the disk, its sectors keep their old bytes.
 fn change_length_only(bytes: &mut Vec<u8>, change: &Change) {
     let length = match change {
         Change::Write(offset, data) => (offset + data.len() as u64).max(bytes.len() as u64),
@@ -322,7 +322,7 @@ fn change_length_only(bytes: &mut Vec<u8>, change: &Change) {
     changed(bytes, &Change::SetLength(length));
 }
 
-/// The first part of a write, or with `head` false the second, cut in its middle at a multiple of `unit` in the file.
+/// Splits a write near its middle, at a file offset that is a multiple of `unit`. Returns the first part if `head`, else the second.
 fn torn(change: &Change, unit: u64, head: bool) -> Change {
     let Change::Write(offset, data) = change else { return change.clone() };
     let middle = (offset + data.len() as u64 / 2).next_multiple_of(unit).saturating_sub(*offset);
@@ -344,7 +344,7 @@ impl CrashState {
     /// Recreates the folder below `root`.
     ///
     /// # Errors
-    /// A disk that fails.
+    /// An I/O error.
     pub fn write_to(&self, root: &Path) -> io::Result<()> {
         for folder in &self.folders {
             std::fs::create_dir_all(root.join(folder))?;
@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rename_before_the_sync_can_leave_an_empty_file_and_without_the_folder_the_old_one() {
+    fn a_rename_without_syncs_can_leave_an_empty_file_or_the_old_one() {
         let folder = tempfile::tempdir().unwrap();
         let (path, temporary) = (folder.path().join("a"), folder.path().join("b"));
         fs::write_durably(&path, b"old").unwrap();
@@ -424,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_failed_sync_should_have_written_is_not_written_by_the_next() {
+    fn data_lost_by_a_failed_sync_is_not_persisted_by_the_next_sync() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("a");
         let disk = TestDisk::install(folder.path()).unwrap();
@@ -433,7 +433,7 @@ mod tests {
         file.write_all(b"lost").unwrap();
         disk.set_fault(Some(Fault { failure: Failure::Device, at: disk.calls(), lasting: false, kind: None }));
         file.sync_data().unwrap_err();
-        // The handle refuses everything from then on; somebody who opens the file again is not stopped by it.
+        // The handle rejects all further calls, but a newly opened handle still works.
         assert!(file.write_all(b"kept").is_err() && file.sync_data().is_err());
         let again = fs::File::open(&path).unwrap();
         again.write_all_at(b"kept", 4).unwrap();
@@ -459,7 +459,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_that_was_not_synced_takes_its_files_with_it() {
+    fn the_files_of_an_unsynced_folder_can_be_lost_with_it() {
         let folder = tempfile::tempdir().unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
         fs::create_folders(&folder.path().join("x/y")).unwrap();
