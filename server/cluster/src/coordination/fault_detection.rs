@@ -149,7 +149,9 @@ async fn watch_member(service: ClusterService, node: DiscoveryNode, ends: tandem
     let reason = tokio::select! {
         biased;
         () = ends.cancelled() => return,
-        reason = await_failure(&service, &node.transport_address, Check::Follower, |found| found.id == node.id && found.session == session) => reason,
+        reason = await_failure(&service, &node.transport_address, Check::Follower, |found| {
+            found.id == node.id && found.session == session
+        }) => reason,
     };
     tracing::warn!(node = node.name, reason, "a node is gone");
     let left = NodeLeft { node: node.id, session, reason: reason.to_owned() };

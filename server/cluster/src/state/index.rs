@@ -65,7 +65,7 @@ pub enum IndexOrigin {
     },
     /// The primaries are restored from a snapshot. Becomes [`Self::Empty`] once all have started.
     Snapshot(Box<SnapshotSource>),
-    /// The primaries are filled from another index of this cluster: a shrink, split or clone. Becomes [`Self::Empty`] once all have started.
+    /// The primaries recover from a local index, for a shrink, split or clone. Becomes [`Self::Empty`] once all have started.
     Resize {
         /// The source index.
         index: String,
