@@ -46,7 +46,7 @@ pub fn list(services: &Services) -> Result<Vec<Value>, Refusal> {
     Ok(document(services)?.api_tokens.iter().map(shown).collect())
 }
 
-/// Creates a token. Returns its id and its secret, which cannot be had again.
+/// Creates a token. Returns its id and its secret, which cannot be retrieved later.
 ///
 /// # Errors
 /// The body is invalid, a limit is reached, or the token could do something that the caller cannot.
@@ -86,7 +86,7 @@ pub async fn create(services: &Services, context: &Context, body: Value) -> Resu
 /// Revokes a token.
 ///
 /// # Errors
-/// There is none with this id.
+/// No token has this id.
 #[tandem_common::boxed]
 pub async fn revoke(services: &Services, context: &Context, id: &str) -> Result<Reply, Refusal> {
     let own = id.to_owned();
@@ -118,14 +118,14 @@ fn add(document: &mut SecurityDocument, id: &str, mut token: ApiToken, seconds: 
     Ok(())
 }
 
-/// Refuses permissions that the caller lacks, or has only under document-level or field-level security, which a token would shed.
+/// Rejects permissions that the caller lacks, or has only under document-level or field-level security, which does not apply to tokens.
 fn refuse_excess(services: &Services, caller: &Caller, permissions: &Role) -> Result<(), Refusal> {
     if caller.user.kind == UserKind::Admin {
         return Ok(());
     }
     let (document, grants) = (document(services)?, services.authorizer.grants(&services.cluster.state(), &services.settings, &caller.user));
     let excess = |what: String| Refusal::Status(403, format!("A token cannot have a permission that its creator lacks: {what}"));
-    // Wildcards do not grant the permissions that must be spelled out.
+    // Wildcards do not grant permissions that must be named explicitly.
     let is_special = |action: &str| (action.starts_with("restapi:") || action.starts_with("system:")) && !grants.spells(action);
     for action in expand(&document, &permissions.cluster_permissions) {
         if is_special(&action) || !grants.allows_cluster(&action) {
@@ -134,7 +134,7 @@ fn refuse_excess(services: &Services, caller: &Caller, permissions: &Role) -> Re
     }
     for entry in &permissions.index_permissions {
         for pattern in &entry.index_patterns {
-            // What the other forms of pattern match cannot be compared, so they count as everything.
+            // Other kinds of pattern cannot be compared with the caller's, so they are treated as `*`.
             let wildcard = if pattern.contains(['/', '?', '<', '$']) { "*" } else { pattern.as_str() };
             for action in expand(&document, &entry.allowed_actions) {
                 if is_special(&action) || !grants.covers(&action, wildcard) || grants.may_restrict(wildcard) {

@@ -1,4 +1,4 @@
-//! Import and export of the security document, as the contents of OpenSearch's YAML files by their types.
+//! Import and export of the security document, in the format of OpenSearch's YAML files, keyed by configuration type.
 
 use super::caller::{CONFIG_UPDATE, Caller};
 use super::configs::Config;
@@ -23,20 +23,20 @@ pub type Contents = Map<String, Value>;
 pub struct Imported {
     /// The operation (`CREATE` or `UPDATE`), type and name of each entry that changes.
     pub changes: Vec<(&'static str, &'static str, String)>,
-    /// What is left out or works differently.
+    /// Notes on what was skipped or behaves differently than in OpenSearch.
     pub notes: Vec<String>,
 }
 
-/// Whether an import is carried out.
+/// Whether an import is applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Run {
-    /// It is.
+    /// The changes are applied.
     Real,
-    /// Only its changes are reported.
+    /// The changes are only reported.
     Dry,
 }
 
-/// Replaces the entries that `contents` names, all or none, and leaves the others.
+/// Atomically replaces the entries that `contents` names. Other entries are unchanged.
 ///
 /// # Errors
 /// An entry is invalid, or the caller lacks the admin level.
@@ -83,7 +83,7 @@ fn contents_of(document: &SecurityDocument) -> Contents {
     contents
 }
 
-/// Merges `contents` into `document` and returns the notes. It hashes, so it blocks.
+/// Merges `contents` into `document` and returns the notes. Blocks while it hashes passwords.
 pub(super) fn merge(document: &mut SecurityDocument, settings: &Settings, contents: &Contents) -> Result<Vec<String>, Refusal> {
     let mut notes = Vec::new();
     for (kind, entries) in contents {

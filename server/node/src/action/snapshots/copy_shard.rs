@@ -1,7 +1,7 @@
-//! The job of a primary: pins one commit, copies its new files into the repository, and reports the outcome.
+//! The snapshot job on a primary: pins one commit, copies its new files into the repository, and reports the outcome.
 //!
-//! The job starts from a cluster state that holds the snapshot, in which this copy is the primary. So the copy has every write that was
-//! acknowledged before the snapshot was requested, even if it is deposed meanwhile.
+//! The job starts from a cluster state that contains the snapshot and names this copy as the primary. So the copy has every write that was
+//! acknowledged before the snapshot was requested, even if it is demoted meanwhile.
 
 use super::jobs::{SnapshotShard, commit, context};
 use crate::action::Services;
@@ -13,16 +13,16 @@ use tandem_cluster::state::snapshots::{ShardOutcome, ShardSnapshotStats};
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 
-/// How long a primary that is not ready is tried again.
+/// How long to retry while the primary is not ready.
 const NOT_READY_LIMIT: Duration = Duration::from_secs(300);
 /// The pause between attempts to copy, and between attempts to report.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
-/// How often an outcome is reported before the shard is copied again.
+/// The maximum attempts to report an outcome before the shard is copied again.
 const REPORTS_MAX: usize = 10;
 /// The longest reason that is put into the cluster state, in characters.
 const REASON_MAX: usize = 1_000;
 
-/// Shows a copy in the status API until it is dropped.
+/// A guard that lists a running shard snapshot in the status API until it is dropped.
 struct Listed<'a> {
     repositories: &'a Repositories,
     key: (String, String, u32),
@@ -95,7 +95,7 @@ async fn copy(services: &Services, job: &SnapshotShard, progress: &Progress) -> 
         Ok(pinned) => repository.store_shard(&job.snapshot, &Arc::new(pinned), base.as_ref(), progress).await,
         Err(error) => Err(error),
     };
-    // The files of a copy that has moved or failed may be gone. That is no failure of the snapshot: the next primary takes over.
+    // The files of a copy that has relocated or failed may be gone. That does not fail the snapshot: the next primary takes over.
     copied.map_err(|error| match shard.is_closed() || shard.failure().is_some() {
         true => Error::ShardNotReady { reason: error.to_string() },
         false => error,

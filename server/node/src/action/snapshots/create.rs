@@ -1,6 +1,6 @@
 //! `cluster:admin/snapshot/create` and `cluster:admin/snapshot/clone`: starts a snapshot.
 //!
-//! The marker is written before the command is committed, so every running snapshot of the cluster state has one.
+//! A marker file is written to the repository before the command is committed, so every running snapshot in the cluster state has one.
 
 use super::get::SnapshotInfo;
 use super::repositories::name_fault;
@@ -40,9 +40,9 @@ pub struct CreateSnapshotRequest {
     pub include_global_state: bool,
     /// Whether it may succeed without some shards.
     pub partial: bool,
-    /// An object of the user's.
+    /// User-defined metadata.
     pub metadata: Option<Value>,
-    /// Whether to respond only when it has ended.
+    /// Whether to respond only after the snapshot has finished.
     pub wait_for_completion: bool,
 }
 
@@ -95,7 +95,7 @@ pub async fn start_for_index(services: &Services, context: &Context, repository:
     execute(services, context, request).await.map(drop)
 }
 
-/// Makes the snapshot `target` of some indices of `source`, and waits for it. No file of a shard is copied.
+/// Clones some indices of the snapshot `source` into the snapshot `target`, and waits for completion. No shard files are copied.
 ///
 /// # Errors
 /// A bad or used name; no such repository, snapshot or index.
@@ -145,7 +145,7 @@ async fn prepare(services: &Services, state: &ClusterState, name: &str, snapshot
     let repository = services.repositories.get(state, name).await?;
     repository.require_writable("cannot create snapshot in a readonly repository")?;
     let mut earlier = repository.snapshots().await?;
-    // One that has its manifest but is still in the cluster state may yet be aborted.
+    // A snapshot that has a manifest but is still running in the cluster state may yet be aborted.
     earlier.retain(|manifest| !state.snapshots.running.contains_key(&manifest.header.uuid));
     if earlier.iter().any(|manifest| manifest.header.name == snapshot) {
         return Err(invalid_name(name, snapshot, "snapshot with the same name already exists"));
@@ -153,7 +153,8 @@ async fn prepare(services: &Services, state: &ClusterState, name: &str, snapshot
     Ok((repository, earlier))
 }
 
-/// Returns the record of the latest snapshot of this index. Failing that, of its name: a restored index has the files of its snapshot.
+/// Returns the index record from the latest snapshot of this index. Falls back to an index of the same name, because a restored index
+/// shares files with the snapshot that it came from.
 fn base_of(earlier: &[Arc<Manifest>], index: &IndexMetadata) -> Option<String> {
     let namesakes = || earlier.iter().rev().filter_map(|manifest| manifest.indices.get(&index.name));
     namesakes().find(|listed| listed.uuid == index.uuid).or_else(|| namesakes().next()).map(|listed| listed.record.clone())
@@ -168,7 +169,7 @@ fn first_outcomes(state: &ClusterState, index: &IndexMetadata) -> Vec<Option<Sha
     (0..index.number_of_shards()).map(outcome).collect()
 }
 
-/// Writes the marker, keeps the bases that have survived until then, and commits the snapshot.
+/// Writes the marker, drops references to base snapshots that were deleted meanwhile, and commits the start of the snapshot.
 async fn begin(services: &Services, context: &Context, repository: &Repository, running: RunningSnapshot) -> Result<()> {
     let uuid = running.header.uuid.clone();
     let bases = running.indices.values().filter_map(|index| layout::owner_of(index.base.as_deref()?)).map(str::to_owned).collect();

@@ -9,7 +9,7 @@ use tandem_cluster::state::snapshots::Deletion;
 use tandem_common::ids::random_text_id;
 use tandem_common::{Context, Error, Result, pattern};
 
-/// Deletes the snapshots that match the names, and waits until the files that only they needed are gone.
+/// Deletes the snapshots that match the names, and waits until the files that no other snapshot needs are removed.
 ///
 /// # Errors
 /// No such repository; `snapshot_missing_exception` for a name without a wildcard; one of them is being restored or cloned.

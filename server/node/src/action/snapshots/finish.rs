@@ -1,7 +1,7 @@
 //! The jobs of the cluster manager: completing a snapshot, discarding one, and deleting snapshots.
 //!
-//! A deposed cluster manager may still be running them. That is harmless: it writes what its successor writes, and it removes a snapshot
-//! only after the cluster state has decided so.
+//! A deposed cluster manager may still be running these jobs. That is harmless: it writes the same data as its successor, and it removes a
+//! snapshot only after the removal is committed to the cluster state.
 
 use super::jobs::{commit, context};
 use super::with_time;
@@ -20,13 +20,13 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::mapping::Mapping;
 use tandem_common::{Error, Result, Settings};
 
-/// How long a shard may be without a primary before it fails. A node that restarts is back sooner.
+/// How long a shard may be without a primary before it fails. Long enough for a node to restart.
 const PRIMARY_WAIT: Duration = Duration::from_secs(60);
 /// How often the marker is renewed.
 const RENEW_INTERVAL: Duration = Duration::from_secs(60);
-/// How often the shards are looked at without a new state.
+/// How often the shards are checked if the cluster state does not change.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
-/// How long the nodes get to stop their copies before the files of a discarded snapshot are removed.
+/// How long the nodes get to stop copying before the files of a discarded snapshot are removed.
 const STOP_WAIT: Duration = Duration::from_secs(2);
 /// How many indices are recorded at once.
 const INDICES_IN_FLIGHT: usize = 8;
@@ -80,7 +80,7 @@ async fn watch_shards(services: &Services, uuid: &str) -> Result<()> {
     }
 }
 
-/// Returns the pending shards whose primary is neither started nor on its way.
+/// Returns the pending shards whose primary is neither started nor about to start.
 fn lost_shards(state: &ClusterState, snapshot: &RunningSnapshot) -> Vec<(String, u32)> {
     let is_coming = |index: &str, shard: u32| {
         let primary = snapshot.indices.get(index).and_then(|running| state.primary(&running.uuid, shard));
@@ -113,7 +113,7 @@ async fn write(services: &Services, state: &ClusterState, snapshot: &RunningSnap
     repository.publish().await
 }
 
-/// Writes all that the manifest refers to, and returns the manifest.
+/// Writes the records that the manifest refers to, and returns the manifest.
 async fn write_records(repository: &Repository, state: &ClusterState, snapshot: &RunningSnapshot) -> Result<Manifest> {
     let uuid = &snapshot.header.uuid;
     let mut writes = Vec::new();
@@ -155,7 +155,7 @@ async fn write_records(repository: &Repository, state: &ClusterState, snapshot: 
 struct WrittenIndex {
     listed: ListedIndex,
     shards: Vec<ShardOutcome>,
-    /// All that it needs.
+    /// The keys of all files that the index needs.
     keys: Vec<String>,
 }
 
@@ -195,7 +195,7 @@ fn record_of(metadata: &IndexMetadata, index: &RunningIndex) -> IndexRecord {
     }
 }
 
-/// Returns the record of an index in a clone, which has copied nothing.
+/// Returns the record of an index for a clone, which copies no files.
 fn cloned(mut record: IndexRecord) -> IndexRecord {
     for outcome in &mut record.shards {
         if let ShardOutcome::Done { stats, .. } = outcome {
@@ -205,7 +205,7 @@ fn cloned(mut record: IndexRecord) -> IndexRecord {
     record
 }
 
-/// Removes a stopped snapshot from the repository, as far as the repository allows, and from the cluster state.
+/// Removes a stopped snapshot from the repository (best effort) and from the cluster state.
 pub(super) async fn discard(services: &Services, uuid: &str) -> Result<()> {
     let state = services.cluster.state();
     let Some(snapshot) = state.snapshots.running.get(uuid) else { return Ok(()) };
@@ -235,7 +235,7 @@ async fn remove(services: &Services, state: &ClusterState, name: &str, snapshots
         repository.bury(uuid).await?;
     }
     repository.publish().await?;
-    // The snapshots are gone whether or not their files are.
+    // The snapshots count as deleted even if their files cannot be removed.
     if let Err(error) = repository.sweep().await {
         tracing::warn!(repository = name, %error, "the files of deleted snapshots stay until a later cleanup");
     }

@@ -13,7 +13,7 @@ use tandem_common::{Context, Result, pattern};
 /// The name that stands for the snapshots in progress.
 const CURRENT: &str = "_current";
 
-/// How a snapshot stands.
+/// The state of a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SnapshotState {
     /// It is being written.
@@ -41,9 +41,9 @@ impl SnapshotState {
 /// The description of a snapshot.
 #[derive(Clone, Debug)]
 pub struct SnapshotInfo {
-    /// What was asked of it.
+    /// The parameters that it was requested with.
     pub header: SnapshotHeader,
-    /// How it stands.
+    /// Its state.
     pub state: SnapshotState,
     /// Why it failed as a whole.
     pub reason: Option<String>,
@@ -102,12 +102,12 @@ impl SnapshotInfo {
         }
     }
 
-    /// Returns the data streams of which it has a backing index.
+    /// Returns the data streams that have a backing index in the snapshot.
     pub fn data_streams(&self) -> BTreeSet<&str> {
         self.indices.iter().filter_map(|index| split_backing_name(index)).map(|(stream, _)| stream).collect()
     }
 
-    /// Returns the number of shards that it will never have.
+    /// Returns the number of failed shards.
     pub fn failed_shards(&self) -> u32 {
         if self.state == SnapshotState::InProgress { 0 } else { self.shards.saturating_sub(self.successful_shards) }
     }
@@ -151,7 +151,7 @@ pub async fn execute(
     }
 }
 
-/// Returns how the snapshot of this name stands.
+/// Returns the state of the snapshot with this name.
 ///
 /// # Errors
 /// No such repository; `snapshot_missing_exception`.
@@ -165,7 +165,8 @@ pub async fn state_of(services: &Services, context: &Context, repository: &str, 
     found.iter().rfind(|info| info.header.name == snapshot).map(|info| info.state).ok_or_else(|| missing(repository, snapshot))
 }
 
-/// Returns all snapshots of a repository, oldest first. `state` was read before the repository is, so one that ends meanwhile is not missed.
+/// Returns all snapshots of a repository, oldest first. `state` is read before the repository, so a snapshot that finishes in between is
+/// not missed.
 pub(super) async fn all(services: &Services, state: &ClusterState, repository: &str) -> Result<Vec<SnapshotInfo>> {
     let manifests = services.repositories.get(state, repository).await?.snapshots().await?;
     let mut found = merged(state, repository, &manifests);
@@ -176,7 +177,7 @@ pub(super) async fn all(services: &Services, state: &ClusterState, repository: &
     Ok(found)
 }
 
-/// Returns the finished and the running snapshots. One counts as running until the cluster state says otherwise, even if it has a manifest.
+/// Returns the finished and the running snapshots. A snapshot that the cluster state lists counts as running, even if it has a manifest.
 fn merged(state: &ClusterState, repository: &str, manifests: &[Arc<Manifest>]) -> Vec<SnapshotInfo> {
     let finished = manifests.iter().filter(|manifest| !state.snapshots.running.contains_key(&manifest.header.uuid));
     let running = state.snapshots.running_in(repository).map(|snapshot| SnapshotInfo::running(snapshot));

@@ -1,6 +1,6 @@
-//! The loop that keeps one task running for each piece of snapshot work that the cluster state gives this node.
+//! The reconcile loop that runs one task for each snapshot job that the cluster state assigns to this node.
 //!
-//! A job is idempotent and ends by committing a command that makes it unwanted. One that fails is started again.
+//! A job is idempotent, and ends by committing a command that removes it from the cluster state. A job that fails is restarted.
 
 use super::{copy_shard, finish, submit};
 use crate::action::Services;
@@ -12,7 +12,7 @@ use tandem_common::env::clock;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, AllocationId, Context, Result};
 
-/// How often the loop looks without being woken: a node can become cluster manager without a new state.
+/// The polling interval of the loop. A node can become cluster manager without a cluster state change.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause before a job that failed is started again.
 const RESTART_PAUSE: Duration = Duration::from_millis(500);
@@ -27,12 +27,12 @@ pub(super) struct SnapshotShard {
     pub(super) shard: u32,
 }
 
-/// A piece of work. All but the first are the cluster manager's.
+/// A snapshot job. All except `CopyShard` run on the cluster manager.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Job {
     /// Copies a shard from this primary.
     CopyShard(SnapshotShard, Option<AllocationId>),
-    /// Watches over the snapshot with this UUID, and writes its manifest.
+    /// Monitors the snapshot with this UUID, and writes its manifest.
     Complete(String),
     /// Removes the stopped snapshot with this UUID.
     Discard(String),

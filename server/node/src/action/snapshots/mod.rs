@@ -1,7 +1,7 @@
 //! Snapshots: the actions behind `_snapshot`, and the background work that carries them out.
 //!
-//! An action validates its request, commits a command and waits for the outcome. The work is derived from the cluster state by `jobs`, so it
-//! goes on when the node that took the request dies, or the cluster manager.
+//! An action validates its request, commits a command and waits for the outcome. `jobs` derives the work from the cluster state, so the
+//! work continues if the coordinating node or the cluster manager dies.
 
 mod copy_shard;
 pub mod create;
@@ -42,18 +42,18 @@ const COMPLETION_LIMIT: Duration = Duration::from_secs(7 * 24 * 3_600);
 pub enum SnapshotQuestion {
     /// Opens a repository and, if it is writable, reads the probe at this key.
     Verify(String, RepositoryMetadata, Option<String>),
-    /// The figures of the shards that the node is copying.
+    /// The statistics of the shards that the node is copying.
     Progress,
-    /// The snapshot or index from which the node's copy of a shard was filled.
+    /// The snapshot or index from which the node's copy of a shard was recovered.
     Origin(ShardKey),
 }
 
-/// The response to it.
+/// The response to a `SnapshotQuestion`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum SnapshotAnswer {
     /// Success, with no payload.
     Done,
-    /// Figures, by snapshot UUID, index name and shard.
+    /// Statistics, by snapshot UUID, index name and shard.
     Progress(Vec<((String, String, u32), ShardSnapshotStats)>),
     /// The origin of a copy.
     Origin(Option<IndexOrigin>),
@@ -76,7 +76,7 @@ pub(super) async fn answer(services: &Services, _context: &Context, question: Sn
     })
 }
 
-/// Asks a node from which snapshot or index its copy of a shard was filled.
+/// Asks a node from which snapshot or index its copy of a shard was recovered.
 #[tandem_common::boxed]
 pub async fn origin_of(services: &Services, context: &Context, node: &NodeId, key: ShardKey) -> Option<IndexOrigin> {
     match ask_node(services, context, node, SnapshotQuestion::Origin(key), FIGURES_LIMIT).await {
@@ -98,7 +98,7 @@ async fn ask_node(
     }
 }
 
-/// Commits a command. It gets the request's whole timeout, because reading the repository may have used that up.
+/// Commits a command with a fresh timeout, because reading the repository may have used up the request's.
 async fn submit(services: &Services, context: &Context, command: SnapshotCommand) -> Result<Arc<ClusterState>> {
     services.cluster.submit(&with_time(context, context.timeout), Command::Snapshot(Box::new(command))).await
 }

@@ -18,10 +18,10 @@ const VERIFY_LIMIT: Duration = Duration::from_secs(30);
 /// The longest name of a repository or snapshot, in bytes.
 const NAME_BYTES_MAX: usize = 255;
 
-/// Whether a repository is tried on every node before it is registered.
+/// Whether a repository is verified on every node before it is registered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verification {
-    /// It is.
+    /// It is verified on every node.
     AllNodes,
     /// Only its settings are checked, on this node.
     None,
@@ -53,7 +53,7 @@ pub async fn put(
     publish(services, &with_time(context, context.timeout), Command::Snapshot(Box::new(command))).await
 }
 
-/// Says what is wrong with the name of a repository or snapshot.
+/// Returns why the name of a repository or snapshot is invalid, if it is.
 pub(super) fn name_fault(name: &str) -> Option<&'static str> {
     if name.contains('#') {
         Some("must not contain '#'")
@@ -66,7 +66,7 @@ pub(super) fn name_fault(name: &str) -> Option<&'static str> {
     }
 }
 
-/// Returns the repositories that match the names, in their order; all for none or `_all`.
+/// Returns the repositories that match the names, in the order of the names. An empty list or `_all` matches all.
 ///
 /// # Errors
 /// `repository_missing_exception` for a name without a wildcard.
@@ -114,12 +114,12 @@ pub async fn verify(services: &Services, context: &Context, name: &str) -> Resul
     verify_on_nodes(services, context, name, state.snapshots.repository(name)?).await
 }
 
-/// Writes a probe, which each node that holds data or may become cluster manager must read and answer with a write of its own.
+/// Writes a probe file. Each data node and cluster-manager-eligible node must read it and write a file of its own.
 async fn verify_on_nodes(services: &Services, context: &Context, name: &str, metadata: &RepositoryMetadata) -> Result<Vec<DiscoveryNode>> {
     let failed = |detail: String| Error::named("repository_verification_exception", 500, format!("[{name}] {detail}"));
     let repository = services.repositories.open(name, metadata).await?;
     let probe = match repository.is_readonly() {
-        // A web server is first contacted when a snapshot is asked for.
+        // A `url` repository is not contacted until a snapshot is requested.
         true if metadata.kind == "url" => Ok(None),
         true => repository.catalog().await.map(|_| None),
         false => repository.write_probe().await.map(Some),

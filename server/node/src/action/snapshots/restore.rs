@@ -17,7 +17,7 @@ use tandem_common::settings::catalogue::{INDEX_UUID, RESTORE_CHECKS_TARGETS, USE
 use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
 use tandem_engine::analysis::AnalyzerRegistry;
 
-/// What a user must be allowed to do with each restored index.
+/// The permissions that the user needs on each restored index.
 const TARGET_ACTIONS: [&str; 2] = ["indices:admin/create", "indices:data/write/index"];
 
 /// A request to restore a snapshot.
@@ -110,7 +110,7 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
     Ok(Some(RestoreInfo { indices: targets.into_keys().collect(), shards, failed_shards }))
 }
 
-/// The global state holds settings and pipelines that act for everybody, so only a user who may do everything may restore it.
+/// The global state holds settings and pipelines that affect all users, so restoring it requires unlimited permissions.
 fn check_user(services: &Services, context: &Context, request: &RestoreRequest) -> Result<()> {
     let detail = if access::is_unlimited(services, context) {
         return Ok(());
@@ -136,7 +136,7 @@ fn find(state: &ClusterState, manifests: &[Arc<Manifest>], request: &RestoreRequ
     Ok(Arc::clone(manifest))
 }
 
-/// Turns the indices of a snapshot into those of the cluster.
+/// Converts the indices of a snapshot into the indices to create.
 struct Plan<'a> {
     id: String,
     request: &'a RestoreRequest,
@@ -176,7 +176,7 @@ impl<'a> Plan<'a> {
         let mut settings = settings_of(record.settings, self.request, &|detail| self.refusal(detail))?;
         settings.set(INDEX_UUID.key, uuid.as_str());
         if !self.request.index_settings.is_empty() || !self.request.ignore_index_settings.is_empty() {
-            // With an analyzer that is broken or gone, the shards could not be opened.
+            // Validate the analyzers now: with an invalid or missing one, the shards would fail to open.
             AnalyzerRegistry::new(&settings)?;
             Mapping::parse(&record.mapping.to_json(), &MappingRules::from_settings(&settings))?;
         }
@@ -215,7 +215,7 @@ impl<'a> Plan<'a> {
     }
 }
 
-/// Returns the metadata of a restored shard. The command gives it its history, and a term above this one.
+/// Returns the metadata of a restored shard. The restore command assigns its history and a higher primary term.
 fn shard_of(outcome: &ShardOutcome) -> ShardMetadata {
     let primary_term = match outcome {
         ShardOutcome::Done { op_term, .. } => *op_term,

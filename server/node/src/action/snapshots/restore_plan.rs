@@ -21,14 +21,14 @@ const REPLACEMENT_BYTES_MAX: usize = 1_024;
 pub(super) struct Selected {
     pub(super) name: String,
     pub(super) listed: ListedIndex,
-    /// Whether it was named through its data stream, which is then what a renaming applies to.
+    /// Whether it was selected through its data stream. If so, renaming applies to the name of the data stream.
     by_stream: bool,
 }
 
 /// Returns the indices of a snapshot that match names, patterns and exclusions, sorted by name. A data stream stands for its backing indices.
 pub(super) fn select(manifest: &Manifest, wanted: &IndexNames) -> Result<Vec<Selected>> {
     let mut parts: Vec<&str> = wanted.names.iter().map(|name| if name == "_all" { "*" } else { name.as_str() }).collect();
-    // Exclusions count last, wherever they stand.
+    // Exclusions apply last, regardless of their position.
     parts.sort_by_key(|part| part.starts_with('-'));
     if parts.first().is_none_or(|first| first.starts_with('-')) {
         parts.insert(0, "*");
@@ -57,7 +57,7 @@ pub(super) fn select(manifest: &Manifest, wanted: &IndexNames) -> Result<Vec<Sel
     Ok(chosen.into_values().collect())
 }
 
-/// A regular expression and its replacement, as in Java's `replaceAll`; or nothing.
+/// An optional regular expression and its replacement, as in Java's `replaceAll`.
 pub(super) struct Renaming(Option<(Regex, String)>);
 
 impl Renaming {
@@ -82,7 +82,7 @@ impl Renaming {
     }
 }
 
-/// Translates a replacement from Java's syntax, where `$1a` is a group and a letter and a backslash escapes.
+/// Translates a replacement from Java's syntax, in which `$1a` means group 1 followed by `a`, and a backslash is the escape character.
 fn translated(replacement: &str, regex: &Regex) -> Result<String> {
     let illegal = |detail: &str| Error::illegal_argument(format!("{detail} in the replacement [{replacement}]"));
     if replacement.len() > REPLACEMENT_BYTES_MAX {
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_renamed_stream_takes_its_backing_indices_along() {
+    fn renaming_a_stream_renames_its_backing_indices() {
         let renamed = |wanted| renaming("(.+)", "old-$1").unwrap().of_index(&selected(wanted).unwrap()[0]).unwrap();
         assert_eq!(renamed("logs"), ".ds-old-logs-000007");
         assert_eq!(renamed(".ds-logs-000007"), "old-.ds-logs-000007");

@@ -1,4 +1,4 @@
-//! `cluster:admin/snapshot/status`: how far each shard of a snapshot has come, in files and bytes.
+//! `cluster:admin/snapshot/status`: the progress of each shard of a snapshot, in files and bytes.
 
 use super::get::{SnapshotInfo, SnapshotState, all};
 use super::{SnapshotAnswer, SnapshotQuestion, ask_node, missing};
@@ -19,7 +19,7 @@ pub struct StatusRequest {
     pub repository: Option<String>,
     /// The snapshots; empty for those that are running.
     pub snapshots: Vec<String>,
-    /// The indices of the one snapshot; empty for all.
+    /// The indices to report, if a single snapshot is requested; empty for all.
     pub indices: Vec<String>,
     /// Whether missing snapshots and indices are left out.
     pub ignore_unavailable: bool,
@@ -41,9 +41,9 @@ pub struct SnapshotStatus {
 /// The status of one shard.
 #[derive(Clone, Debug)]
 pub struct ShardStatus {
-    /// How far it has come.
+    /// Its stage.
     pub stage: Stage,
-    /// Its figures.
+    /// Its statistics.
     pub stats: ShardSnapshotStats,
     /// The node that copies it, or that failed to.
     pub node: Option<NodeId>,
@@ -51,10 +51,10 @@ pub struct ShardStatus {
     pub reason: Option<String>,
 }
 
-/// How far a shard has come.
+/// The stage of a shard snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
-    /// It waits for its primary or its turn.
+    /// It is waiting for its primary, or is queued.
     Init,
     /// It is being copied.
     Started,
@@ -64,7 +64,7 @@ pub enum Stage {
     Failure,
 }
 
-/// The running copies of the cluster, by snapshot UUID, index name and shard.
+/// The shard snapshots running in the cluster, by snapshot UUID, index name and shard.
 type Copies = BTreeMap<(String, String, u32), (NodeId, ShardSnapshotStats)>;
 
 impl ShardStatus {
@@ -158,7 +158,7 @@ fn keep_indices(repository: &str, info: &mut SnapshotInfo, request: &StatusReque
     Ok(())
 }
 
-/// Asks the data nodes for their running copies. Omits nodes that do not respond.
+/// Asks the data nodes for their running shard snapshots. Omits nodes that do not respond.
 async fn copies(services: &Services, context: &Context, state: &ClusterState) -> Copies {
     let nodes: Vec<&NodeId> = state.nodes.values().filter(|node| node.is_data()).map(|node| &node.id).collect();
     let asked: Vec<_> = nodes.iter().map(|node| ask_node(services, context, node, SnapshotQuestion::Progress, FIGURES_LIMIT)).collect();

@@ -1,7 +1,7 @@
-//! `indices:admin/block/add`: blocks indices, and answers once no earlier write can still change them.
+//! `indices:admin/block/add`: blocks indices, and responds once no earlier write can still change them.
 //!
-//! The node that takes a write checks the blocks, perhaps long before the primary gets it. So the primary checks again under a permit,
-//! and a new block waits for the permits.
+//! The coordinating node checks the blocks, possibly long before the write reaches the primary. So the primary checks again while it holds
+//! a permit, and adding a block waits until all permits are released.
 
 use super::{StreamQuestion, tell};
 use crate::action::admin::delete_index;
@@ -37,7 +37,7 @@ pub async fn add(services: &Services, context: &Context, indices: IndexNames, bl
     state.require_feature_level(4, "the block API")?;
     resolve::refuse_read_only(&state)?;
     let mut found = resolve::indices(&state, &indices, Purpose::WithoutStreams)?;
-    // As with settings, the blocks on metadata changes do not stand in each other's way.
+    // As with settings updates, a block on metadata changes does not prevent adding another such block.
     if matches!(block, "write" | "read") {
         found.iter().try_for_each(|index| resolve::refuse_blocked(&index.name, state.metadata_blocks(index)))?;
     }
@@ -57,8 +57,8 @@ pub async fn add(services: &Services, context: &Context, indices: IndexNames, bl
     Ok(outcomes)
 }
 
-/// Waits until every primary of the index knows `state` and has finished the writes that it admitted before. A primary that starts later
-/// knows the state already.
+/// Waits until every primary of the index has applied `state` and finished the writes that it admitted earlier. A primary that starts later
+/// has already applied that state.
 pub(super) async fn drain(services: &Services, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Result<()> {
     let mut asked = Vec::new();
     for shard in 0..index.number_of_shards() {
@@ -81,7 +81,7 @@ pub(super) async fn drain_here(services: &Services, context: &Context, key: &Sha
 /// Admits a write request on its primary, which holds the permit until it has the outcome.
 ///
 /// # Errors
-/// The index has got a write block since the request was routed.
+/// A write block was added to the index after the request was routed.
 pub(crate) async fn admit_write(services: &Services, shard: &IndexShard) -> Result<OwnedRwLockReadGuard<()>> {
     let permit = shard.write_permit().await;
     let state = services.cluster.state();

@@ -64,7 +64,7 @@ pub(super) fn backing_index(state: &ClusterState, stream: &str, generation: u64,
     NewIndex { name: &name, provided_name: &name, body: &Value::Null }.on_layers(layers)
 }
 
-/// Returns the data streams that the names and patterns mean; without any, all.
+/// Returns the data streams that match the names and patterns, or all if none are given.
 ///
 /// # Errors
 /// `index_not_found_exception` for a name that no stream has.
@@ -72,7 +72,7 @@ pub fn get(services: &Services, context: &Context, state: &ClusterState, names: 
     readable(services, context, state, names, GET)
 }
 
-/// Patterns mean only the streams on which the user may perform `action`.
+/// Patterns match only the streams on which the user may perform `action`.
 pub(super) fn readable(services: &Services, context: &Context, state: &ClusterState, names: &[String], action: &str) -> Result<Streams> {
     for name in names.iter().filter(|name| !is_pattern(name) && !name.starts_with('-')) {
         access::require_index(services, context, &[action], name)?;
@@ -89,7 +89,7 @@ fn is_pattern(name: &str) -> bool {
     name.contains('*') || name == "_all"
 }
 
-/// Returns the streams that an expression means, exclusions included.
+/// Returns the streams that match an expression, which may contain exclusions.
 pub(crate) fn matching(state: &ClusterState, names: &[String]) -> Streams {
     let is_meant = |stream: &str| {
         names.iter().fold(names.is_empty(), |meant, name| match name.strip_prefix('-') {
@@ -100,7 +100,7 @@ pub(crate) fn matching(state: &ClusterState, names: &[String]) -> Streams {
     state.data_streams.iter().filter(|(name, _)| is_meant(name)).map(|(name, stream)| (name.clone(), Arc::clone(stream))).collect()
 }
 
-/// Deletes data streams with their backing indices. As in OpenSearch, a name that no stream has is no error.
+/// Deletes data streams with their backing indices. As in OpenSearch, an unknown name is not an error.
 ///
 /// # Errors
 /// A block on a backing index; a wildcard where `action.destructive_requires_name` forbids it.

@@ -1,4 +1,4 @@
-//! Indices over time: data streams, rollover, resizing and blocks; also cache clearing and workload groups.
+//! Data streams, rollover, resizing, index blocks, cache clearing and workload groups.
 
 pub mod block;
 pub mod clear_cache;
@@ -42,7 +42,7 @@ pub enum StreamQuestion {
     },
 }
 
-/// The response to it.
+/// The response to a `StreamQuestion`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum StreamAnswer {
     /// Success, with no payload.

@@ -22,12 +22,12 @@ const RESIZE: &str = "indices:admin/resize";
 /// How the number of shards changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ResizeKind {
-    /// To a factor of it.
+    /// The target's shard count is a factor of the source's.
     #[default]
     Shrink,
-    /// To a multiple of it.
+    /// The target's shard count is a multiple of the source's.
     Split,
-    /// Not at all.
+    /// The shard count is unchanged.
     Clone,
 }
 
@@ -102,7 +102,7 @@ impl ResizeRequest {
         )
     }
 
-    /// Returns the target's settings: those of the source, below the request's `own`.
+    /// Returns the target's settings: those of the source, overridden by the request's `own`.
     fn settings(&self, source: &IndexMetadata, own: &Settings, shards: u32) -> Result<Settings> {
         let of_target = [NUMBER_OF_SHARDS.key, NUMBER_OF_REPLICAS.key, NUMBER_OF_ROUTING_SHARDS.key];
         let is_copied = |key: &str| !of_target.contains(&key) && scope_of(key) != Some(SettingScope::IndexPrivate);
@@ -112,7 +112,7 @@ impl ResizeRequest {
         if let Some(key) = metadata_block(&settings) {
             return Err(Error::illegal_argument(self.blocked(key, &format!(" which is copied from the source index [{}]", source.name))));
         }
-        // With one shard no document depends on the slots yet. Otherwise the target divides the same slots.
+        // A source with one shard can be split into any number of routing shards. Otherwise the target keeps those of the source.
         if source.number_of_shards() > 1 || self.kind != ResizeKind::Split {
             if NUMBER_OF_ROUTING_SHARDS.explicit(own).is_some() {
                 return Err(Error::illegal_argument("cannot provide index.number_of_routing_shards on resize"));
@@ -133,16 +133,16 @@ impl ResizeRequest {
     }
 }
 
-/// Creates the target and waits until enough of its copies are active. They go on filling after a timeout.
+/// Creates the target and waits until enough of its copies are active. Their recovery continues after a timeout.
 ///
 /// # Errors
-/// The source is missing or takes writes, the numbers of shards do not go together, or the target cannot be created.
+/// The source is missing or accepts writes, the shard counts are incompatible, or the target cannot be created.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: ResizeRequest) -> Result<CreateIndexResponse> {
     let (own, max_shard_bytes) = request.validate()?;
     let state = services.cluster.state();
     let new = NewIndex { name: &request.target, provided_name: &request.target, body: &request.body };
-    // Whoever may read the target reads every document of the source.
+    // Read access to the target exposes every document of the source.
     access::require_index(services, context, &[RESIZE, "indices:data/read/search"], &request.source)?;
     access::require_index(services, context, &[RESIZE], &request.target)?;
     new.require_aliases(services, context)?;

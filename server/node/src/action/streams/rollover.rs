@@ -24,11 +24,11 @@ const ROLLOVER: &str = "indices:admin/rollover";
 pub struct RolloverRequest {
     /// The alias or data stream.
     pub target: String,
-    /// The name of an alias's new index, which may have date math. Without it, the number at the end of the old name rises by one.
+    /// The name of an alias's new index, which may have date math. Without it, the numeric suffix of the old name is incremented.
     pub new_index: Option<String>,
     /// `{"conditions": …, "settings": …, "mappings": …, "aliases": …}`, or null. Without conditions the rollover always happens.
     pub body: Value,
-    /// Whether only to tell what would happen.
+    /// Whether only to report what would happen.
     pub dry_run: bool,
     /// `all`, or a number of copies to wait for (default 1).
     pub wait_for_active_shards: Option<String>,
@@ -56,7 +56,7 @@ pub struct RolloverResponse {
 /// Rolls the target over if any condition is met.
 ///
 /// # Errors
-/// The target is no alias or data stream or has no write index; a block; the new index cannot be created.
+/// The target is not an alias or data stream, or has no write index; a block; the new index cannot be created.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: RolloverRequest) -> Result<RolloverResponse> {
     let RolloverRequest { target, new_index, body, dry_run, wait_for_active_shards, only_from } = request;
@@ -136,12 +136,12 @@ fn successor(
     new.require_aliases(services, context)?;
     let mut index = new.on_templates(state)?;
     refuse_alias_in_templates(&state.templates, &index, alias)?;
-    // The command gives it the alias as the old index has it.
+    // The rollover command copies the alias from the old index.
     index.aliases.remove(alias);
     Ok(index)
 }
 
-/// A template with the alias would put it on every index, which leaves it without a write index.
+/// A template that contains the alias would add it to every index, which leaves the alias without a write index.
 fn refuse_alias_in_templates(templates: &Templates, index: &CreateIndex, alias: &str) -> Result<()> {
     let Some(name) = templates.giving_alias(&index.name, INDEX_HIDDEN.get(&index.settings), alias) else { return Ok(()) };
     Err(Error::illegal_argument(format!(
@@ -149,13 +149,13 @@ fn refuse_alias_in_templates(templates: &Templates, index: &CreateIndex, alias: 
     )))
 }
 
-/// Returns the name that follows the old one. Date math that the old index was created with stays in it.
+/// Returns the name of the next index. Date math in the provided name of the old index is preserved.
 fn next_name(old: &IndexMetadata) -> Result<String> {
     let dated = PROVIDED_NAME.explicit_text(&old.settings).filter(|name| name.starts_with('<') && name.ends_with('>'));
-    counted_on(dated.unwrap_or(&old.name))
+    increment_suffix(dated.unwrap_or(&old.name))
 }
 
-fn counted_on(name: &str) -> Result<String> {
+fn increment_suffix(name: &str) -> Result<String> {
     let (inner, end) = name.strip_suffix('>').map_or((name, ""), |inner| (inner, ">"));
     let numbered = inner.rsplit_once('-').filter(|(_, digits)| digits.bytes().all(|digit| digit.is_ascii_digit()));
     match numbered.and_then(|(stem, digits)| Some((stem, digits.parse::<u64>().ok()?.checked_add(1)?))) {
@@ -169,12 +169,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_number_at_the_end_of_a_name_rises() {
+    fn the_numeric_suffix_of_a_name_is_incremented() {
         for (name, next) in [("a-1", "a-000002"), ("a-b-999999", "a-b-1000000"), ("<a-{now/d}-9>", "<a-{now/d}-000010>")] {
-            assert_eq!(counted_on(name).unwrap(), next);
+            assert_eq!(increment_suffix(name).unwrap(), next);
         }
         for name in ["a", "a-", "a-+1", "a-1b", "<a-{now/d}>", "a-18446744073709551615"] {
-            assert!(counted_on(name).is_err(), "{name}");
+            assert!(increment_suffix(name).is_err(), "{name}");
         }
     }
 }

@@ -18,7 +18,7 @@ pub(super) enum Condition {
 }
 
 impl Condition {
-    /// Returns `None` for a name that is no condition.
+    /// Returns `None` for an unknown condition name.
     fn parse(name: &str, value: &Value) -> Option<Result<Condition>> {
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         Some(match name {

@@ -25,7 +25,7 @@ pub struct StreamStats {
     pub maximum_timestamp: i64,
 }
 
-/// Returns the statistics of the streams that the names and patterns mean. The header counts shard copies.
+/// Returns the statistics of the streams that match the names and patterns. The header counts shard copies.
 ///
 /// # Errors
 /// `index_not_found_exception` for a name that no stream has.
@@ -33,7 +33,7 @@ pub struct StreamStats {
 pub async fn execute(services: &Services, context: &Context, names: &[String]) -> Result<(ShardsHeader, Vec<StreamStats>)> {
     let state = services.cluster.state();
     let streams = data_streams::readable(services, context, &state, names, STATS)?;
-    // The permission for these figures is checked. It does not include the calls that gather them.
+    // The user's permission for these statistics has been checked. It does not cover the internal requests, so they run as the node.
     let context = &Context { subject: Subject::Node, ..context.clone() };
     let (mut header, mut all) = (ShardsHeader::default(), Vec::new());
     for (name, stream) in streams {
@@ -67,7 +67,7 @@ pub(super) struct Contents {
     pub(super) bytes: u64,
 }
 
-/// Sums up the primaries of an index that answer.
+/// Sums over the primaries of an index. Skips those that do not respond.
 pub(super) async fn contents(services: &Services, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Contents {
     let mut sum = Contents::default();
     for ((node, (uuid, shard)), copy) in figures(services, context, vec![index.uuid.clone()]).await {

@@ -1,4 +1,4 @@
-//! `cluster:admin/opensearch/wlm/workload_group/*`: stores workload groups for the tools that manage them. They limit nothing.
+//! `cluster:admin/opensearch/wlm/workload_group/*`: stores workload groups for the tools that manage them. Their limits are not enforced.
 
 use crate::action::{Services, resolve};
 use serde_json::Value;
@@ -9,20 +9,20 @@ use tandem_cluster::command::workload::WorkloadCommand;
 use tandem_cluster::state::workload::WorkloadGroup;
 use tandem_common::{Context, Error, Result, ids};
 
-/// The limit on the characters of a name.
+/// The maximum length of a name, in characters.
 const NAME_MAX: usize = 50;
 
-/// What a body says of a group.
+/// The fields of a group in a request body.
 #[derive(Debug, Default, PartialEq)]
-struct Given {
+struct GroupBody {
     name: Option<String>,
     resiliency_mode: Option<String>,
     resource_limits: BTreeMap<String, f64>,
 }
 
-impl Given {
+impl GroupBody {
     fn read(body: &Value) -> Result<Self> {
-        let mut given = Given::default();
+        let mut given = GroupBody::default();
         for (key, value) in body.as_object().into_iter().flatten() {
             match (key.as_str(), value) {
                 ("name", Value::String(name)) => given.name = Some(name.clone()),
@@ -53,10 +53,10 @@ fn limit((resource, share): (&String, &Value)) -> Result<(String, f64)> {
 /// Creates a group, and returns it with its name.
 ///
 /// # Errors
-/// A part is missing or invalid, the name is in use, or the groups would have more than the whole of a resource.
+/// A field is missing or invalid, the name is in use, or the limits of all groups would exceed 100% of a resource.
 #[tandem_common::boxed]
 pub async fn create(services: &Services, context: &Context, body: &Value) -> Result<(String, Arc<WorkloadGroup>)> {
-    let Given { name, resiliency_mode, resource_limits } = Given::read(body)?;
+    let GroupBody { name, resiliency_mode, resource_limits } = GroupBody::read(body)?;
     let Some(name) = name.filter(|name| (1..=NAME_MAX).contains(&name.chars().count())) else {
         return Err(Error::illegal_argument(format!("WorkloadGroup.name shouldn't be null, empty or more than {NAME_MAX} chars long")));
     };
@@ -75,7 +75,7 @@ pub async fn create(services: &Services, context: &Context, body: &Value) -> Res
 /// No such group; otherwise as [`create`].
 #[tandem_common::boxed]
 pub async fn update(services: &Services, context: &Context, name: &str, body: &Value) -> Result<Arc<WorkloadGroup>> {
-    let Given { name: renamed, resiliency_mode, resource_limits } = Given::read(body)?;
+    let GroupBody { name: renamed, resiliency_mode, resource_limits } = GroupBody::read(body)?;
     if renamed.is_some_and(|renamed| renamed != name) {
         return Err(Error::illegal_argument("a WorkloadGroup cannot be renamed"));
     }
@@ -89,7 +89,7 @@ async fn store(services: &Services, context: &Context, name: &str, command: Work
     state.workload_groups.get(name).cloned().ok_or_else(|| missing(name))
 }
 
-/// Returns the group with this name, or all for an empty one.
+/// Returns the group with this name, or all groups if the name is empty.
 ///
 /// # Errors
 /// No such group.

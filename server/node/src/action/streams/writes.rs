@@ -1,4 +1,4 @@
-//! What the write path needs to know of data streams.
+//! Data stream support for the write path.
 
 use super::data_streams;
 use crate::action::Services;
@@ -7,10 +7,10 @@ use crate::action::write::{DocumentAction, DocumentWrite};
 use tandem_cluster::ClusterState;
 use tandem_common::{Context, Error, Result, Settings};
 
-/// Creates the data stream or the index that a write names, as its template says. Another request may have done so already.
+/// Auto-creates the target of a write as a data stream or an index, depending on its template. Tolerates a concurrent creation.
 ///
 /// # Errors
-/// As creating either.
+/// The errors of creating an index or a data stream.
 #[tandem_common::boxed]
 pub async fn auto_create(services: &Services, context: &Context, name: &str) -> Result<()> {
     let created = if services.cluster.state().templates.for_stream(name).is_ok() {
@@ -24,7 +24,7 @@ pub async fn auto_create(services: &Services, context: &Context, name: &str) -> 
         Err(Error::AlreadyExists { .. }) => {}
         other => return other,
     }
-    // The refusal may arrive before this node has applied the other request's change.
+    // The error may arrive before this node has applied the other request's change.
     let is_known = |state: &ClusterState| state.indices.contains_key(name) || state.data_streams.contains_key(name);
     services.cluster.wait_for(context, |state| is_known(state).then_some(())).await;
     Ok(())

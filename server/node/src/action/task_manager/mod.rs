@@ -22,7 +22,7 @@ use tandem_common::{Context, Result, Subject, Tasks, pattern};
 /// OpenSearch's reason for a cancellation by a client.
 pub const BY_USER: &str = "by user request";
 
-/// No request has an id as high as this.
+/// The lowest id of a background task. Request ids never get this high.
 const BACKGROUND_IDS_FROM: u64 = 1 << 40;
 
 /// The node id of a task that belongs to no node.
@@ -53,7 +53,7 @@ pub struct Usage {
     pub running: u64,
 }
 
-/// A long task that reports how far it is, and whose pace can be changed.
+/// A long-running task that reports its progress and can be rethrottled.
 pub trait Progress: std::fmt::Debug + Send + Sync {
     /// Returns the `status` of the task, given the reason for its cancellation.
     fn status(&self, cancelled: Option<&str>) -> Value;
@@ -105,13 +105,13 @@ pub struct TaskInfo {
     pub cancelled_millis: Option<i64>,
     /// The `X-Opaque-Id` that it came with.
     pub opaque_id: Option<String>,
-    /// The id of the persistent task that it carries out, which moves elsewhere if this node is lost.
+    /// The id of its parent, a persistent task that is reassigned if this node is lost.
     #[serde(default)]
     pub parent: Option<u64>,
     /// The name of the user who began it.
     #[serde(default)]
     pub user: Option<String>,
-    /// How far it is, if it reports that.
+    /// Its progress, if it reports any.
     #[serde(default)]
     pub status: Option<Value>,
 }
@@ -131,9 +131,9 @@ impl TaskInfo {
 /// The result of a background request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Finished {
-    /// The request at its end.
+    /// The task info at completion.
     pub info: TaskInfo,
-    /// Its answer.
+    /// Its response or error.
     pub outcome: Result<Value>,
 }
 
@@ -205,8 +205,8 @@ impl TaskManager {
         self.add(context, true, None, Some(progress))
     }
 
-    /// Returns an id for a task whose result is stored. Requests are numbered from 1 in each process; these ids follow the clock, so they
-    /// name no other task, before or after a restart.
+    /// Returns an id for a task whose result is stored. Request ids restart at 1 in each process. These ids are derived from the clock, so
+    /// they stay unique across restarts.
     pub fn background_id(&self) -> u64 {
         let mut state = self.state.lock();
         state.last_background = (state.last_background + 1).max(clock::wall_millis().unsigned_abs()).max(BACKGROUND_IDS_FROM);
@@ -245,8 +245,8 @@ impl TaskManager {
         }
     }
 
-    /// Returns the running tasks that match the filter, by id. The tasks of follower indices come last, after those of their shards,
-    /// whichever began first.
+    /// Returns the running tasks that match the filter, ordered by id. The tasks of follower indices always come last, after the tasks of
+    /// their shards.
     pub fn list(&self, filter: &TaskFilter) -> Vec<TaskInfo> {
         let mut tasks: Vec<TaskInfo> = self.chosen(filter).iter().map(|task| task.info()).collect();
         tasks.sort_by_key(|task| task.action.starts_with(PersistentTask::Index("").action()));
@@ -257,7 +257,7 @@ impl TaskManager {
         self.state.lock().running.values().filter(|task| filter.takes(task)).cloned().collect()
     }
 
-    /// A request by its number, running or ended.
+    /// Looks up a running or finished task by its id.
     ///
     /// # Errors
     /// Its stored result cannot be read.
@@ -286,7 +286,7 @@ impl TaskManager {
         self.state.lock().running.values().filter(|task| task.progress.is_some()).count()
     }
 
-    /// Changes the pace of a task and returns it; `None` if no such task has a pace.
+    /// Rethrottles a task and returns it; `None` if there is no such task or it cannot be throttled.
     pub fn rethrottle(&self, id: u64, rate: Option<f64>) -> Option<TaskInfo> {
         let task = self.state.lock().running.get(&id).cloned()?;
         task.progress.as_ref()?.rethrottle(rate);
@@ -332,7 +332,7 @@ impl TaskManager {
     }
 }
 
-/// A listed request; dropping it takes the request off the list.
+/// A guard that unregisters a task when it is dropped.
 #[derive(Debug)]
 pub struct TaskGuard {
     manager: Arc<TaskManager>,
@@ -360,7 +360,7 @@ impl TaskGuard {
         self.task.cancel.clone()
     }
 
-    /// Stores the result, and only then takes the task off the list.
+    /// Stores the result, and only then unregisters the task.
     #[tandem_common::boxed]
     pub async fn finish(self, outcome: Result<Value>) {
         let finished = Finished { info: self.task.info(), outcome };
@@ -411,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn what_runs_for_the_cluster_is_found_by_its_parent() {
+    fn children_of_a_persistent_task_are_found_by_their_parent() {
         let manager = Arc::new(TaskManager::default());
         let shards = [0, 1].map(|shard| PersistentTask::Shard("f", shard));
         let _listed = shards.map(|task| manager.begin_for_cluster(&context("follow"), task));
@@ -423,7 +423,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_what_can_be_cancelled_is_told_to_end() {
+    async fn only_cancellable_tasks_are_cancelled() {
         let manager = Arc::new(TaskManager::default());
         let search = manager.begin(&context("search"), true);
         let merge = manager.begin(&context("merge"), false);
@@ -435,7 +435,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_answer_of_a_request_that_nobody_waited_for_is_kept() {
+    async fn the_result_of_a_background_task_is_stored() {
         let manager = Arc::new(TaskManager::default());
         let tasks = Tasks::new();
         let context = context("indices:admin/forcemerge");

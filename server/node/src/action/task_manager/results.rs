@@ -45,7 +45,7 @@ impl Results {
     }
 }
 
-/// Writes a result, and keeps the newest `kept` besides it: a long task may end after many later ones.
+/// Writes a result, and retains the newest `kept` other results. The new one is never evicted, because a long task may have an old id.
 fn write(folder: &Path, finished: &Finished, kept: usize) -> Result<()> {
     fs::create_folders(folder)?;
     let mut ids: Vec<u64> = fs::list(folder)?.iter().filter_map(|name| name.parse().ok()).collect();

@@ -64,7 +64,7 @@ pub async fn execute(services: &Services, context: &Context, request: BulkReques
     run(services, context, request, Origin::Bulk).await
 }
 
-/// How the items have arrived. It decides what the pipelines of an update see, as in OpenSearch.
+/// The API that the items came through. As in OpenSearch, it determines what the pipelines of an update see.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {
     /// Pipelines see the `upsert` of an update.
@@ -73,12 +73,12 @@ pub(super) enum Origin {
     Single,
 }
 
-/// The items of a request on their way to the shards.
+/// The items of a request before they are routed to shards.
 pub(super) struct Batch {
     pub(super) writes: Vec<DocumentWrite>,
     /// One for each write.
     pub(super) conditions: Vec<Condition>,
-    /// The outcomes of the items that go to no shard, by position.
+    /// The outcomes of the items that are not sent to any shard, by position.
     pub(super) settled: BTreeMap<usize, Result<WriteResponse>>,
 }
 
@@ -100,7 +100,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
         permissions.check(&mut batch);
     }
     let missing = create_missing(services, context, &batch).await;
-    // As in OpenSearch, the timeout is for the wait for shards. Shippers choose short ones.
+    // As in OpenSearch, the timeout covers only the wait for shards. Log shippers set short timeouts.
     let context = &Context { deadline: context.deadline + clock::now().saturating_duration_since(began), ..context.clone() };
     let state = services.cluster.state();
     let mut items: Vec<BulkItemResponse> = Vec::with_capacity(batch.writes.len());
@@ -115,7 +115,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
         let routed = route_item(&state, &missing, write, condition);
         match routed.and_then(|routed| permissions.check_restrictions(&routed.0, &routed.2.action).map(|()| routed)) {
             Ok((index, shard, item)) => {
-                items.push(BulkItemResponse { action, index: index.name.clone(), id: Some(item.id.clone()), outcome: Err(unanswered()) });
+                items.push(BulkItemResponse { action, index: index.name.clone(), id: Some(item.id.clone()), outcome: Err(missing_outcome()) });
                 let group = groups.entry((index.name.clone(), shard)).or_insert_with(|| ShardBulk {
                     pipes_updates: origin == Origin::Single,
                     first_operation_id: ids::operation_id(),
@@ -152,7 +152,7 @@ async fn write_shard(
     }
 }
 
-fn unanswered() -> Error {
+fn missing_outcome() -> Error {
     Error::internal("the document was not answered for")
 }
 
@@ -203,7 +203,7 @@ pub(super) async fn create_here(services: &Services, context: &Context, name: &s
     streams::auto_create(services, &context, name).await
 }
 
-/// Whether `action.auto_create_index` lets a write make this index: a boolean, or patterns with `+` and `-`.
+/// Whether `action.auto_create_index` allows creating this index. The setting is a boolean, or patterns with `+` and `-`.
 fn auto_create_allowed(rule: &str, name: &str) -> bool {
     match rule {
         "true" => true,
@@ -269,7 +269,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn patterns_say_which_indices_a_write_may_make() {
+    fn patterns_decide_which_indices_are_auto_created() {
         for (rule, name, allowed) in [
             ("true", "a", true),
             ("false", "a", false),

@@ -1,4 +1,5 @@
-//! Makes the response to a write wait for follower clusters. The translog never waits: a write is sequenced, committed and visible first.
+//! Delays the response to a write until follower clusters confirm it. Only the response waits: the write is sequenced, committed and
+//! visible first.
 
 use crate::action::Services;
 use crate::indices::history::confirmations::{Awaited, Link, ShardFollowers};
@@ -10,18 +11,18 @@ use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::{Context, Error, Result, SeqNo, units};
 use tandem_engine::shard::IndexShard;
 
-/// How long requests wait for a disconnected follower before they are refused at once. It covers a failover on either side.
+/// How long requests wait for a disconnected follower. After that they are rejected at once. It covers a failover on either side.
 const RECONNECT_WAIT: Duration = Duration::from_secs(5);
 /// The same for a follower that has yet to create a new index.
 const CREATION_WAIT: Duration = Duration::from_secs(30);
-/// How often a waiting request looks at what does not wake it: clocks, the lead, and the role of the copy.
+/// How often a waiting request polls for changes that do not wake it: timeouts, the lead, and the role of the copy.
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
-/// A wait ends this much before the deadline, so that its error reaches the coordinating node in time.
+/// A wait ends this long before the deadline, so that its error reaches the coordinating node in time.
 const RESPONSE_TIME: Duration = Duration::from_millis(100);
-/// The end of the reason for a refusal before sequencing.
+/// The suffix of the error message for a write that is rejected before sequencing.
 const NOTHING_WRITTEN: &str = "; nothing was written";
 
-/// Corrects the refusal of a retry: an earlier attempt may have been written.
+/// Removes that suffix from the error of a retry, because an earlier attempt may have been written.
 pub(super) fn after_retry(error: Error) -> Error {
     match error {
         Error::UnavailableShards { reason } => Error::UnavailableShards { reason: reason.trim_end_matches(NOTHING_WRITTEN).to_owned() },
@@ -38,7 +39,7 @@ pub(in crate::action) struct FollowerWait<'a> {
     began: Instant,
 }
 
-/// What a waiting request sees.
+/// The current state, as a waiting request sees it.
 struct View<'a> {
     state: &'a ClusterState,
     index: &'a IndexMetadata,
@@ -57,7 +58,7 @@ impl<'a> FollowerWait<'a> {
         Self { services, context, shard: Arc::clone(shard), followers: services.confirmations.of(shard), began: clock::now() }
     }
 
-    /// Returns `None` if followers have no part in the write.
+    /// Returns `None` if the write involves no followers.
     pub(super) fn of_write(services: &'a Services, context: &'a Context, shard: &Arc<IndexShard>) -> Option<Self> {
         let (state, uuid) = (services.cluster.state(), &shard.shard_id().index_uuid);
         let applies = !context.followers.writes.is_empty()
@@ -66,8 +67,7 @@ impl<'a> FollowerWait<'a> {
         applies.then(|| Self::new(services, context, shard))
     }
 
-    /// Before sequencing: waits briefly for the followers that the write cannot be acknowledged without, so that a write that could only
-    /// time out is not made at all.
+    /// Before sequencing, waits briefly for the required followers to connect. This avoids applying a write that could only time out.
     ///
     /// # Errors
     /// `unavailable_shards_exception` if one stays disconnected.
@@ -76,7 +76,7 @@ impl<'a> FollowerWait<'a> {
         let look = |view: &View<'_>| -> Result<Step> {
             self.services.cluster.lost_lead(&view.index.name)?;
             let is_strict = ALONE_AFTER.get(&view.index.settings).is_none();
-            let needed = self.of_writes(view).filter(|awaited| is_strict || !matches!(awaited, Awaited::Part(..)));
+            let needed = self.awaited_followers(view).filter(|awaited| is_strict || !matches!(awaited, Awaited::Part(..)));
             for awaited in needed {
                 if self.is_missing(awaited, view, NOTHING_WRITTEN)? {
                     return Ok(Step::Waits(awaited.name().to_owned()));
@@ -87,7 +87,7 @@ impl<'a> FollowerWait<'a> {
         self.until(&look).await?.map_or(Ok(()), |name| Err(self.disconnected(&name, NOTHING_WRITTEN)))
     }
 
-    /// Waits until every follower that counts has confirmed `seq_no`, and warns the client of those that do not count yet or any more.
+    /// Waits until every required follower has confirmed `seq_no`. Warns the client about synchronous followers that were not waited for.
     ///
     /// # Errors
     /// `timeout_exception`; the index was deleted, or this copy or cluster no longer takes its writes.
@@ -98,7 +98,7 @@ impl<'a> FollowerWait<'a> {
         let look = |view: &View<'_>| -> Result<Step> {
             self.services.cluster.lost_lead(&view.index.name)?;
             let mut late = None;
-            for awaited in self.of_writes(view) {
+            for awaited in self.awaited_followers(view) {
                 let confirmed = awaited.confirmed(view.links);
                 if confirmed < seq_no {
                     if let Awaited::Part(key, _) = awaited {
@@ -145,7 +145,7 @@ impl<'a> FollowerWait<'a> {
         Err(Error::UnavailableShards { reason: format!("{shard} follower cluster [{name}] did not confirm in time{UNSAFE}") })
     }
 
-    /// Only committed operations leave the cluster, and under `async` durability nobody else asks for the sync.
+    /// Requests a translog sync. Only committed operations are sent to followers, and under `async` durability nothing else requests one.
     fn commit(&self, seq_no: SeqNo) {
         if self.shard.confirmed_checkpoint() < seq_no {
             self.shard.request_sync();
@@ -153,7 +153,7 @@ impl<'a> FollowerWait<'a> {
     }
 
     /// Returns the followers that a write waits for.
-    fn of_writes<'v>(&'v self, view: &View<'v>) -> std::vec::IntoIter<Awaited<'v>> {
+    fn awaited_followers<'v>(&'v self, view: &View<'v>) -> std::vec::IntoIter<Awaited<'v>> {
         let parts = view.state.synchronous.parts_of(&view.index.uuid).filter(|(_, part)| part.state.holds_writes());
         let mut all: Vec<Awaited<'v>> = parts.map(|(key, part)| Awaited::Part(key, part)).collect();
         all.extend(self.context.followers.writes.iter().map(|cluster| Awaited::Cluster(cluster)));
@@ -178,7 +178,7 @@ impl<'a> FollowerWait<'a> {
     /// Whether a follower is disconnected.
     ///
     /// # Errors
-    /// It has been so for too long. The reason ends with `consequence`.
+    /// It has been disconnected for too long. The error message ends with `consequence`.
     fn is_missing(&self, awaited: Awaited<'_>, view: &View<'_>, consequence: &str) -> Result<bool> {
         let is_new = matches!(awaited, Awaited::Part(_, part) if part.state.holds_writes() && part.follower.index_uuid.is_empty());
         let limit = if is_new { CREATION_WAIT } else { RECONNECT_WAIT };
@@ -192,14 +192,15 @@ impl<'a> FollowerWait<'a> {
         Error::UnavailableShards { reason: format!("{} follower cluster [{name}] is not following{consequence}", self.shard.shard_id()) }
     }
 
-    /// Calls `look` whenever something has changed, until it is done. At the deadline, returns whom it still waits for.
+    /// Calls `look` after every change until it reports completion. At the deadline, returns the name of the follower that is still
+    /// awaited.
     async fn until(&self, look: &(dyn Fn(&View<'_>) -> Result<Step> + Sync)) -> Result<Option<String>> {
         let (mut states, mut links) = (self.services.cluster.watch(), self.followers.watch());
         let id = self.shard.shard_id();
         loop {
             let state = states.borrow_and_update().clone();
             let index = state.index_by_uuid(&id.index_uuid).ok_or_else(|| Error::IndexNotFound { index: id.index.clone() })?;
-            // An index that has become a follower has no parts any more, which must not pass for a confirmation.
+            // An index that has become a follower has no synchronous followers any more. That must not count as a confirmation.
             if !state.is_leader_index(index) {
                 return Err(Error::UnavailableShards { reason: format!("{id} has become a follower") });
             }

@@ -107,7 +107,7 @@ pub struct WriteResponse {
     pub history: Option<HistoryId>,
 }
 
-/// The versions that OpenSearch gives a write without one: any version, and that of a deleted document for a `create`.
+/// OpenSearch's sentinel versions for a write without one: "match any", and "match deleted" for a `create`.
 const ANY_VERSION: i64 = -3;
 const CREATE_VERSION: i64 = -4;
 

@@ -25,11 +25,11 @@ pub(super) fn merge<'a>(document: &mut Fields<'a>, changes: Fields<'a>) -> bool 
     changed
 }
 
-/// Equality of values, whatever the order of their keys and the notation of their fractions.
+/// Compares two values, ignoring the order of keys and the notation of decimal numbers.
 fn is_same(a: &NodeValue<'_>, b: &NodeValue<'_>) -> bool {
     match (a, b) {
         (NodeValue::Number(a), NodeValue::Number(b)) if a != b && !is_whole(a) && !is_whole(b) => {
-            // Two fractions may round to one double and still differ in their last digits.
+            // Two decimal numbers may round to the same double and still differ in their last digits.
             a.parse::<f64>() == b.parse() && significant_digits(a) == significant_digits(b)
         }
         (NodeValue::Array(a), NodeValue::Array(b)) => a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_same(&a.value, &b.value)),

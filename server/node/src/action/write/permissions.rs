@@ -1,4 +1,4 @@
-//! The permissions of the items of a write request. Each question is asked once per request.
+//! Checks the permissions for the items of a write request. Each distinct check runs once per request.
 
 use super::DocumentAction;
 use super::bulk::Batch;
@@ -9,7 +9,7 @@ use tandem_common::{Context, Error, Result, Subject};
 
 const PUT_MAPPING: &str = "indices:admin/mapping/put";
 
-/// Checks items, and remembers the answers.
+/// Checks items, and caches the results.
 pub(super) struct Permissions<'a> {
     services: &'a Services,
     context: &'a Context,
@@ -24,7 +24,7 @@ impl<'a> Permissions<'a> {
         Self { services, context, required: BTreeMap::new(), may_add_fields: BTreeMap::new(), may_update: BTreeMap::new() }
     }
 
-    /// Fails the items that the client may not write. A refusal replaces any other outcome, which could tell something about the index.
+    /// Fails the items that the client may not write. The error replaces any other outcome, which could leak information about the index.
     pub(super) fn check(&mut self, batch: &mut Batch) {
         if self.is_unchecked() {
             return;
@@ -46,7 +46,7 @@ impl<'a> Permissions<'a> {
         self.require(action, name)
     }
 
-    /// Refuses an update by a user who sees only a part of the index: its outcome would show the rest.
+    /// Rejects an update by a user under document-level or field-level security, because its outcome would reveal hidden data.
     pub(super) fn check_restrictions(&mut self, index: &IndexMetadata, action: &DocumentAction) -> Result<()> {
         if self.is_unchecked() || !matches!(action, DocumentAction::Update(_)) {
             return Ok(());
@@ -64,7 +64,7 @@ impl<'a> Permissions<'a> {
         self.is_unchecked() || remembered(&mut self.may_add_fields, name, || access::allows_index(services, context, &[PUT_MAPPING], name))
     }
 
-    /// Replaces a primary's [`mapping_refusal`] by the refusal that names the user and is audited.
+    /// Replaces a primary's [`mapping_refusal`] with an error that names the user and is audited.
     pub(super) fn explain(&mut self, index: &str, error: Error) -> Error {
         if error.status() == 403 && error == mapping_refusal() { self.require(PUT_MAPPING, index).err().unwrap_or(error) } else { error }
     }
@@ -79,7 +79,7 @@ impl<'a> Permissions<'a> {
     }
 }
 
-/// What a primary, which does not know the user, answers for a document with new fields that the user may not add.
+/// The error that a primary returns for a document with new fields that the user may not add. The primary does not know the user's name.
 pub(super) fn mapping_refusal() -> Error {
     Error::named("security_exception", 403, format!("no permissions for [{PUT_MAPPING}]"))
 }

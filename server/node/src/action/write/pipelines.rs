@@ -1,7 +1,7 @@
 //! Runs the ingest pipelines of writes, on the node that received them and before they are routed.
 //!
-//! The requested pipeline, or else the default of the index, runs first. The final pipeline is that of the index which the document has
-//! after that. An update cannot be sent elsewhere, so only its source is taken from the pipelines.
+//! The requested pipeline, or else the default pipeline of the index, runs first. Then the final pipeline of the resulting target index
+//! runs. An update cannot be redirected, so pipelines change only its source.
 
 use super::bulk::{Batch, Origin};
 use super::validation::validate_again;
@@ -25,12 +25,12 @@ use tandem_common::{Action, Context, Error, Result, Settings};
 
 /// The id that means no pipeline.
 const NONE: &str = "_none";
-/// The documents of one piece of work on the blocking pool.
+/// The number of documents per task on the blocking pool.
 const CHUNK_DOCUMENTS: usize = 128;
-/// The chunks of one request that run at a time.
+/// How many chunks of one request run concurrently.
 const CHUNKS_RUNNING_MAX: usize = 4;
 
-/// What running the pipelines of a request has cost.
+/// The cost of running the pipelines of a request.
 pub(super) struct Ingested {
     pub(super) took: Duration,
     /// The memory of the new sources.
@@ -72,7 +72,7 @@ fn named(id: &str) -> Option<Arc<str>> {
     (id != NONE && !id.is_empty()).then(|| id.into())
 }
 
-/// Finds the plan of each name once.
+/// Caches the plan of each index name.
 #[derive(Default)]
 struct Plans(BTreeMap<String, Plan>);
 
@@ -92,7 +92,7 @@ struct Job {
     plan: Plan,
 }
 
-/// Changes the writes that have pipelines, and settles those that fail or are dropped. Returns `None` if no write has one.
+/// Applies the pipelines to the writes, and records the outcomes of those that fail or are dropped. Returns `None` if no write has one.
 pub(super) async fn run(services: &Services, context: &Context, batch: &mut Batch, origin: Origin) -> Option<Ingested> {
     let (state, began) = (services.cluster.state(), clock::now());
     let chunks = chunks(&state, batch, origin);
@@ -152,7 +152,7 @@ fn upsert_key(write: &DocumentWrite) -> Option<&'static str> {
 
 type Done = (Vec<(Job, Result<Verdict>)>, Permit);
 
-/// Returns the positions of the jobs too, for the case that they fail together.
+/// Also returns the positions of the jobs, in case the whole chunk fails.
 async fn run_chunk(
     service: Arc<IngestService>,
     state: Arc<ClusterState>,

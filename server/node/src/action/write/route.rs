@@ -1,4 +1,4 @@
-//! Routes the documents of one shard to its primary, and retries while that may help.
+//! Routes the documents of one shard to its primary, and retries after transient errors.
 //!
 //! Every document keeps its operation id over all retries, so a write is not repeated even if its response was lost. A conflict is
 //! therefore always with another write.
@@ -16,7 +16,7 @@ use tandem_proto::shard as message;
 /// The pause before a retry. A newer cluster state ends it early.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Where the primary of a shard is, as a state knows it.
+/// The location of a shard's primary in a cluster state.
 enum Primary {
     Here,
     At(String),
@@ -34,13 +34,13 @@ fn primary_of(services: &Services, state: &ClusterState, uuid: &IndexUuid, shard
 }
 
 /// Whether a retry may succeed.
-fn may_pass(error: &Error) -> bool {
+fn should_retry(error: &Error) -> bool {
     matches!(error, Error::ShardNotReady { .. } | Error::NoShardAvailable { .. } | Error::ConnectTransport { .. } | Error::Timeout { .. })
 }
 
 /// Writes the items under the operation ids of `bulk`. Returns one outcome for each, in any order.
 pub(super) async fn execute(services: &Services, context: &Context, mut bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
-    // A single node sends nothing to others, so nothing needs to be kept for that.
+    // A single node never retries on another node, so it need not keep the items.
     if services.cluster.state().nodes.len() <= 1 {
         return shard_bulk::execute(services, context, bulk, wait_for).await;
     }
@@ -59,7 +59,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         let outcomes = match primary_of(services, &state, &bulk.index.uuid, bulk.shard) {
             Primary::Here => shard_bulk::execute(services, context, attempt, wait_for).await,
             Primary::At(address) => {
-                match while_there(services, &bulk, &address, send(services, context, &attempt, &address, wait_for)).await {
+                match unless_primary_moves(services, &bulk, &address, send(services, context, &attempt, &address, wait_for)).await {
                     Ok(outcomes) => outcomes,
                     Err(error) => attempt.items.into_iter().map(|(position, _)| (position, Err(error.clone()))).collect(),
                 }
@@ -72,12 +72,12 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         };
         let left = context.remaining();
         for (position, outcome) in outcomes {
-            if outcome.as_ref().is_err_and(|error| may_pass(error) && !left.is_zero()) {
+            if outcome.as_ref().is_err_and(|error| should_retry(error) && !left.is_zero()) {
                 continue;
             }
             waiting.remove(&position);
             let outcome = if is_retry { outcome.map_err(followers::after_retry) } else { outcome };
-            done.push((position, outcome.map_err(|error| in_the_end(services, &bulk, context, error))));
+            done.push((position, outcome.map_err(|error| final_error(services, &bulk, context, error))));
         }
         if waiting.is_empty() {
             return done;
@@ -97,11 +97,11 @@ pub(super) async fn newer_than(mut states: tokio::sync::watch::Receiver<std::syn
 }
 
 /// The error for the client once retries are exhausted.
-fn in_the_end(services: &Services, bulk: &ShardBulk, context: &Context, error: Error) -> Error {
+fn final_error(services: &Services, bulk: &ShardBulk, context: &Context, error: Error) -> Error {
     if !matches!(error, Error::NoShardAvailable { .. } | Error::ConnectTransport { .. }) {
         return error;
     }
-    // Without a cluster manager there is no other primary.
+    // Without a cluster manager no replica can be promoted, so report that block instead.
     let blocked = services.cluster.check_lease().err();
     blocked.unwrap_or_else(|| Error::UnavailableShards {
         reason: format!(
@@ -113,8 +113,8 @@ fn in_the_end(services: &Services, bulk: &ShardBulk, context: &Context, error: E
     })
 }
 
-/// Calls the node of a primary, and gives up when the primary is no longer there.
-async fn while_there<T>(services: &Services, bulk: &ShardBulk, address: &str, call: impl Future<Output = Result<T>>) -> Result<T> {
+/// Calls the node of a primary, and aborts the call if the primary moves.
+async fn unless_primary_moves<T>(services: &Services, bulk: &ShardBulk, address: &str, call: impl Future<Output = Result<T>>) -> Result<T> {
     let there = |state: &ClusterState| {
         let primary = primary_of(services, state, &bulk.index.uuid, bulk.shard);
         matches!(primary, Primary::At(now) if now == address)

@@ -185,7 +185,8 @@ struct Writer<'a> {
     pipes_updates: bool,
     scripts: UpdateScripts,
     highest: SeqNo,
-    /// The highest operation that an outcome rests on: its own, an earlier one under the same id, or the one behind a conflict or a noop.
+    /// The highest operation that an outcome depends on: the write itself, an earlier one with the same operation id, or the one that
+    /// caused a conflict or a noop.
     rests_on: SeqNo,
     done: Vec<Outcome>,
 }
@@ -332,7 +333,7 @@ impl Writer<'_> {
             match (outcome, retry) {
                 (Err(Error::VersionConflict { .. }), Some((item, tried))) => again.push((position, item, tried)),
                 (Err(error), _) => {
-                    if tells_of_documents(&error) && !planted::is(Bug::ConflictNotConfirmed) {
+                    if reveals_documents(&error) && !planted::is(Bug::ConflictNotConfirmed) {
                         self.rests_on = self.rests_on.max(self.shard.max_seq_no());
                     }
                     self.done.push((position, Err(error)));
@@ -387,20 +388,20 @@ impl Writer<'_> {
         enough_in_sync(&self.shard, &self.index, self.number)
     }
 
-    /// Waits for the refresh and the followers, and only then decides whether the outcomes may be told.
+    /// Waits for the refresh and the followers, and only then decides whether the outcomes may be acknowledged.
     async fn finish(mut self, policy: RefreshPolicy, followers: Option<FollowerWait<'_>>) -> Vec<Outcome> {
         self.refresh(policy).await;
-        let is_vouched = |outcome: &Result<WriteResponse>| outcome.as_ref().err().is_none_or(tells_of_documents);
+        let is_vouched = |outcome: &Result<WriteResponse>| outcome.as_ref().err().is_none_or(reveals_documents);
         if !self.done.iter().any(|(_, outcome)| is_vouched(outcome)) {
             return self.done;
         }
-        if let Err(error) = self.vouch(followers).await {
+        if let Err(error) = self.await_acknowledgeable(followers).await {
             self.done.iter_mut().filter(|(_, outcome)| is_vouched(outcome)).for_each(|(_, outcome)| *outcome = Err(error.clone()));
         }
         self.done
     }
 
-    async fn vouch(&self, followers: Option<FollowerWait<'_>>) -> Result<()> {
+    async fn await_acknowledgeable(&self, followers: Option<FollowerWait<'_>>) -> Result<()> {
         // The index may have become synchronous since the write was admitted.
         let followers = followers.or_else(|| FollowerWait::of_write(self.services, self.context, &self.shard));
         if let Some(followers) = &followers {
@@ -430,14 +431,14 @@ impl Writer<'_> {
                 }
             }
             Ok(()) => {}
-            // The writes are safe; only their visibility is late.
+            // The writes are durable; only their visibility is delayed.
             Err(error) => tracing::warn!(index = self.index.name, shard = self.number, %error, "refresh after a write failed"),
         }
     }
 }
 
-/// Whether an error tells the client something about the stored documents, which must then be as safe as an acknowledged write.
-fn tells_of_documents(error: &Error) -> bool {
+/// Whether an error reveals the state of stored documents. That state must then be as durable as an acknowledged write.
+fn reveals_documents(error: &Error) -> bool {
     matches!(error, Error::VersionConflict { .. } | Error::DocumentMissing { .. })
 }
 

@@ -16,17 +16,17 @@ pub struct SingleWriteRequest {
     pub wait_for_active_shards: Option<String>,
 }
 
-/// Writes it. A delete of something missing is an answer (`not_found`), not an error.
+/// Writes the document. Deleting a missing document returns `not_found`, not an error.
 ///
 /// # Errors
-/// Everything that a bulk answers for one document.
+/// Any error that a bulk request reports for one item.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: SingleWriteRequest) -> Result<WriteResponse> {
     let bulk = BulkRequest { items: vec![request.write], refresh: request.refresh, wait_for_active_shards: request.wait_for_active_shards };
     let mut answer = bulk::run(services, context, bulk, Origin::Single).await?;
     match answer.items.pop() {
         Some(item) => item.outcome.map(|mut response| {
-            // On its own, unlike in a bulk, a noop counts no copies.
+            // Unlike in a bulk request, a single noop reports zero shards.
             if response.result == WriteResult::Noop {
                 response.shards = ShardsHeader::default();
             }

@@ -22,7 +22,7 @@ pub(super) struct Update<'a> {
     pub(super) condition: Option<Condition>,
 }
 
-fn shape(reason: String) -> Error {
+fn shape_error(reason: String) -> Error {
     Error::XContentParse { reason, cause: None }
 }
 
@@ -34,7 +34,7 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
     if !body.iter().all(u8::is_ascii_whitespace) {
         let root = json::parse_tree(body)?;
         let NodeValue::Object(fields) = root.value else {
-            return Err(shape(format!("[1:1] [UpdateRequest] Expected START_OBJECT but was: {}", root.kind_name())));
+            return Err(shape_error(format!("[1:1] [UpdateRequest] Expected START_OBJECT but was: {}", root.kind_name())));
         };
         for (key, node) in fields {
             let value = match (&*key, node.value) {
@@ -51,7 +51,7 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
             let place = position_of(body, &key);
             match (&*key, value) {
                 ("script", value @ (Value::Object(_) | Value::String(_))) => {
-                    update.script = Some(Script::from_json(&value).map_err(|cause| misread(&key, place.1, Some(cause)))?);
+                    update.script = Some(Script::from_json(&value).map_err(|cause| parse_error(&key, place.1, Some(cause)))?);
                 }
                 ("doc_as_upsert", value) => update.doc_as_upsert = flag(&key, &value, place.1)?,
                 ("scripted_upsert", value) => update.scripted_upsert = flag(&key, &value, place.1)?,
@@ -59,17 +59,17 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
                 ("if_seq_no", value) => if_seq_no = Some(number(&key, &value, place.1)?),
                 ("if_primary_term", value) => if_primary_term = Some(number(&key, &value, place.1)?),
                 ("_source", value) if !value.is_null() && !value.is_number() => {
-                    let filter = SourceFilter::parse(&value).map_err(|cause| misread(&key, place.1, Some(cause)))?;
+                    let filter = SourceFilter::parse(&value).map_err(|cause| parse_error(&key, place.1, Some(cause)))?;
                     update.source_filter = Some(filter);
                 }
                 (known @ ("doc" | "upsert" | "script" | "_source"), value) => {
-                    return Err(shape(format!(
+                    return Err(shape_error(format!(
                         "[1:{}] [UpdateRequest] {known} doesn't support values of type: {}",
                         place.1,
                         token_name(&value)
                     )));
                 }
-                (unknown, _) => return Err(shape(format!("[1:{}] [UpdateRequest] unknown field [{unknown}]", place.0))),
+                (unknown, _) => return Err(shape_error(format!("[1:{}] [UpdateRequest] unknown field [{unknown}]", place.0))),
             }
         }
     }
@@ -101,20 +101,20 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
     Ok(update)
 }
 
-fn misread(key: &str, column: usize, cause: Option<Error>) -> Error {
+fn parse_error(key: &str, column: usize, cause: Option<Error>) -> Error {
     Error::XContentParse { reason: format!("[1:{column}] [UpdateRequest] failed to parse field [{key}]"), cause: cause.map(Box::new) }
 }
 
 fn number(key: &str, value: &Value, column: usize) -> Result<i64> {
     let number = value.as_i64().or_else(|| value.as_str()?.parse().ok()).filter(|number| *number >= 0);
-    number.ok_or_else(|| misread(key, column, None))
+    number.ok_or_else(|| parse_error(key, column, None))
 }
 
 fn flag(key: &str, value: &Value, column: usize) -> Result<bool> {
     match value {
         Value::Bool(flag) => Ok(*flag),
-        Value::String(text) => tandem_common::settings::parse_bool(text).map_err(|cause| misread(key, column, Some(cause))),
-        other => Err(shape(format!("[1:{column}] [UpdateRequest] {key} doesn't support values of type: {}", token_name(other)))),
+        Value::String(text) => tandem_common::settings::parse_bool(text).map_err(|cause| parse_error(key, column, Some(cause))),
+        other => Err(shape_error(format!("[1:{column}] [UpdateRequest] {key} doesn't support values of type: {}", token_name(other)))),
     }
 }
 
@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_body_is_refused_in_the_words_that_clients_know() {
+    fn an_invalid_body_gets_the_error_messages_of_opensearch() {
         let reason = |body: &str| parse(body.as_bytes(), false).err().unwrap().to_string();
         assert_eq!(reason("{}"), "Validation Failed: 1: script or doc is missing;");
         assert_eq!(reason(r#"{"doc": 5}"#), "[1:9] [UpdateRequest] doc doesn't support values of type: VALUE_NUMBER");

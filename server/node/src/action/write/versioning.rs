@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn values_that_do_not_go_together_are_refused() {
+    fn incompatible_parameters_are_rejected() {
         use VersionType::{External, Internal};
         for (versioning, creates, reason) in [
             (expect(Some(1), None, None, Internal), false, "ifSeqNo is set, but primary term is [0]"),
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn values_that_go_together_are_a_condition() {
+    fn compatible_parameters_yield_a_condition() {
         let cas = expect(Some(3), Some(2), None, VersionType::Internal);
         assert_eq!(cas.condition(false), Ok(Condition::IfSeqNo { seq_no: SeqNo(3), primary_term: PrimaryTerm(2) }));
         assert_eq!(expect(None, None, Some(5), VersionType::External).condition(false), Ok(Condition::External(5)));

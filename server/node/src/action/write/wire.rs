@@ -12,13 +12,13 @@ use tandem_common::{Context, Error, HistoryId, PrimaryTerm, Result, SeqNo};
 use tandem_engine::shard::Condition;
 use tandem_proto::shard as wire;
 
-fn broken(what: &str) -> Error {
+fn malformed_message(what: &str) -> Error {
     Error::illegal_argument(format!("a message between nodes cannot be read: {what}"))
 }
 
 /// Parses a JSON value received from another node.
 pub(in crate::action) fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T> {
-    serde_json::from_slice(bytes).map_err(|error| broken(&error.to_string()))
+    serde_json::from_slice(bytes).map_err(|error| malformed_message(&error.to_string()))
 }
 
 pub(super) fn bulk_to_wire(context: &Context, bulk: &ShardBulk, wait_for: Option<&str>) -> Result<wire::WriteRequest> {
@@ -83,7 +83,7 @@ pub(super) fn refresh_from_wire(refresh: u32) -> Result<RefreshPolicy> {
         0 => Ok(RefreshPolicy::None),
         1 => Ok(RefreshPolicy::Immediate),
         2 => Ok(RefreshPolicy::WaitFor),
-        _ => Err(broken("refresh")),
+        _ => Err(malformed_message("refresh")),
     }
 }
 
@@ -118,10 +118,10 @@ pub(super) fn item_from_wire(item: wire::Item) -> Result<(usize, ShardItem)> {
             source_filter: if item.source_filter.is_empty() { None } else { Some(decode(&item.source_filter)?) },
         }),
         3 => DocumentAction::Delete,
-        _ => return Err(broken("kind")),
+        _ => return Err(malformed_message("kind")),
     };
     let condition = if item.condition.is_empty() { Condition::None } else { decode(&item.condition)? };
-    let position = usize::try_from(item.position).map_err(|_| broken("position"))?;
+    let position = usize::try_from(item.position).map_err(|_| malformed_message("position"))?;
     Ok((position, ShardItem { id: item.id, generated: item.generated, action, routing: item.routing, condition }))
 }
 
@@ -176,7 +176,7 @@ pub(super) fn outcome_to_wire((position, outcome): Outcome) -> Result<wire::Item
 }
 
 pub(super) fn outcome_from_wire(index: &str, outcome: wire::ItemOutcome) -> Result<Outcome> {
-    let position = usize::try_from(outcome.position).map_err(|_| broken("position"))?;
+    let position = usize::try_from(outcome.position).map_err(|_| malformed_message("position"))?;
     if !outcome.error.is_empty() {
         return Ok((position, Err(decode(&outcome.error)?)));
     }
@@ -186,7 +186,7 @@ pub(super) fn outcome_from_wire(index: &str, outcome: wire::ItemOutcome) -> Resu
         2 => WriteResult::Deleted,
         3 => WriteResult::Noop,
         4 => WriteResult::NotFound,
-        _ => return Err(broken("result")),
+        _ => return Err(malformed_message("result")),
     };
     let shards = ShardsHeader {
         total: outcome.copies_total,

@@ -25,7 +25,7 @@ impl Attempt {
     }
 }
 
-/// Writes the items at `destination`. `path` names the clusters that they have passed before this one.
+/// Writes the items at `destination`. `path` lists the clusters that have already forwarded them.
 pub(super) async fn make(
     services: &Services,
     context: &Context,
@@ -39,7 +39,7 @@ pub(super) async fn make(
         Destination::Refused(error) => return Attempt::failed(&bulk, error, false),
         Destination::Leader(target) => target,
     };
-    // A call to a leader that is lost may hang. It is given up as soon as the index is promoted.
+    // A call to a lost leader may hang, so it is aborted as soon as the index is promoted.
     let is_same = |state: &ClusterState| Destination::of(state, &bulk.index, bulk.shard) == *destination;
     let changed = || Error::UnavailableShards { reason: format!("the leader of [{}] is changing", bulk.index.name) };
     let ready = match request_of(services, context, target, &bulk, wait_for, path) {
@@ -55,7 +55,7 @@ pub(super) async fn make(
     let abandoned = || unanswered(&target.alias, &changed());
     match services.cluster.while_holds(send(context, &remote, &bulk, request), is_same, abandoned).await {
         Ok(outcomes) => {
-            show_here(services, context, target, &bulk, &outcomes).await;
+            refresh_local_copies(services, context, target, &bulk, &outcomes).await;
             Attempt { outcomes, was_sent: true }
         }
         Err(error) if error.type_name() == REGION_UNSUPPORTED => {
@@ -84,7 +84,8 @@ fn request_of(
     Ok(message::ForwardRequest { index: target.index.clone(), write: Some(write), path, promotions: target.promotions })
 }
 
-/// Returns the remote cluster once a connection to it is open. Connecting first tells a write that never left from one that may have.
+/// Returns the remote cluster once a connection to it is open. Connecting first distinguishes a write that was never sent from one that may
+/// have been.
 pub(super) async fn connect(services: &Services, context: &Context, alias: &str) -> Result<Arc<RemoteCluster>> {
     let remote = services.remotes.get(&services.cluster.state(), alias)?;
     let why = match clock::timeout(context.remaining(), remote.calls()).await {
@@ -116,8 +117,8 @@ fn unanswered(alias: &str, why: &Error) -> Error {
     Error::Timeout { reason: format!("the write was forwarded to [{alias}] and may have been applied, but no answer came: {why}") }
 }
 
-/// Obeys `refresh` on the copies of this cluster. The writes are safe whether or not that succeeds.
-async fn show_here(services: &Services, context: &Context, target: &Target, bulk: &ShardBulk, outcomes: &[Outcome]) {
+/// Applies the `refresh` policy to the copies in this cluster. The writes are durable even if that fails.
+async fn refresh_local_copies(services: &Services, context: &Context, target: &Target, bulk: &ShardBulk, outcomes: &[Outcome]) {
     let written = outcomes.iter().filter_map(|(_, outcome)| outcome.as_ref().ok());
     let Some(highest) = written.map(|response| response.seq_no).max().filter(|_| bulk.refresh != RefreshPolicy::None) else { return };
     let is_shown =

@@ -5,7 +5,7 @@ use tandem_cluster::state::{IndexState, REPLICATION_BLOCK, ReplicationState, Sha
 use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::{Error, IndexUuid, Result};
 
-/// The most clusters that a write passes, counting the first and the leader.
+/// The maximum number of clusters that a write passes through, including the first and the leader.
 const PATH_MAX: usize = 4;
 
 /// Where the writes for a shard go.
@@ -33,7 +33,7 @@ pub(super) struct Target {
     pub(super) is_delayed: bool,
     /// The follower receives operations.
     pub(super) is_running: bool,
-    /// The follower shard may be in a bootstrap or a delta resync, which bring no operation ids.
+    /// The follower shard may be in a bootstrap or a delta resync, neither of which transfers operation ids.
     pub(super) is_copying: bool,
 }
 
@@ -74,10 +74,11 @@ impl Target {
     }
 }
 
-/// Returns the path of a write that the cluster `own` sends on to `next`.
+/// Returns the path of a write that the cluster `own` forwards to `next`.
 ///
 /// # Errors
-/// A 503 if the write has been at `next`, which happens while two clusters each take the other for the leader. A 400 if the path is full.
+/// A 503 if the write has already passed `next`, which happens while two clusters each consider the other the leader. A 400 if the path is
+/// too long.
 pub(super) fn extended(path: &[String], own: &str, next: &str) -> Result<Vec<String>> {
     if path.iter().any(|passed| passed == next || passed == own) {
         return Err(Error::UnavailableShards {

@@ -2,12 +2,12 @@
 
 use tandem_common::Error;
 
-/// What the earlier attempts of one write have left open.
+/// The error of earlier attempts of one write that may have been applied.
 #[derive(Debug, Default)]
 pub(super) struct Doubt(Option<Error>);
 
 impl Doubt {
-    /// Records the error of an attempt that may have reached a primary. An error that only repeats stays as the leader gave it.
+    /// Records the error of an attempt that may have reached a primary. If every attempt fails with the same error, it is kept unchanged.
     pub(super) fn note(&mut self, error: Error) {
         self.0 = Some(match self.0.take() {
             Some(earlier) if earlier != error => unknown(error),
@@ -15,14 +15,15 @@ impl Doubt {
         });
     }
 
-    /// The error to answer with if no further attempt is made; `None` if nothing was sent.
+    /// The error to return if no further attempt is made; `None` if nothing was sent.
     pub(super) fn error(&self) -> Option<Error> {
         self.0.clone()
     }
 
     /// Returns the error for the client, given that of the last attempt.
     pub(super) fn settle(self, last: Error, was_sent: bool) -> Error {
-        // The primary looks for a replay before it finds a conflict, and an invalid document or a deleted index holds nothing.
+        // These errors prove that the write is not stored: the primary detects a replay before a conflict, an invalid document is never
+        // indexed, and a deleted index has no documents.
         let is_conclusive = matches!(last.status(), 400 | 404 | 409);
         match self.0 {
             Some(earlier) if !is_conclusive && !was_sent => earlier,

@@ -1,7 +1,7 @@
 //! Serves the writes that a follower cluster forwards.
 //!
-//! The follower has checked its user. Here the follower itself is checked: it must be among the allowed forwarders, and the roles of its
-//! connection must allow each write.
+//! The follower has authorized its user. This module authorizes the follower itself: it must be among the allowed forwarders, and the roles
+//! of its connection must allow each write.
 
 use super::attempt;
 use super::destination::Destination;
@@ -18,7 +18,7 @@ use tandem_common::settings::catalogue::ALLOWED_FORWARDERS;
 use tandem_common::{Context, Error, Result, Subject, pattern};
 use tandem_proto::region as message;
 
-/// The leader gives up this much before the caller does, at most, so that its own error arrives.
+/// The leader times out up to this long before the caller, so that the leader's error still reaches the caller.
 const ANSWER_MARGIN: Duration = Duration::from_millis(500);
 
 /// Handles a forwarded request on any node of the called cluster.
@@ -50,7 +50,7 @@ pub async fn answer(services: &Services, context: &Context, request: message::Fo
     let mut permissions = Permissions::new(services, context);
     let mut outcomes = refuse_items(&mut permissions, &mut bulk);
     if !bulk.items.is_empty() {
-        // The follower knows its user's permission to add fields, and this cluster that of the follower.
+        // Adding fields needs two permissions: the user's, which the follower has checked, and the follower's, which is checked here.
         bulk.fixed_mapping |= !permissions.may_add_fields(&index.name);
         let destination = Destination::of(&state, index, bulk.shard);
         outcomes.extend(attempt::make(services, context, &destination, bulk, wait_for.as_deref(), &request.path).await.outcomes);
@@ -71,7 +71,7 @@ fn require_forwarder(services: &Services, context: &Context) -> Result<()> {
     })
 }
 
-/// Takes the items that may not be written out of `bulk`, and returns their outcomes.
+/// Removes the unauthorized items from `bulk`, and returns their outcomes.
 fn refuse_items(permissions: &mut Permissions<'_>, bulk: &mut ShardBulk) -> Vec<Outcome> {
     let mut refused = Vec::new();
     for (position, mut item) in std::mem::take(&mut bulk.items) {
@@ -82,7 +82,8 @@ fn refuse_items(permissions: &mut Permissions<'_>, bulk: &mut ShardBulk) -> Vec<
         let allowed = permissions.require_write(&item.action, &bulk.index.name);
         match allowed.and_then(|()| permissions.check_restrictions(&bulk.index, &item.action)).and(routed) {
             Ok(()) => {
-                // That an id is new is taken on trust only from the nodes of this cluster, whose clocks tell a retry from a first attempt.
+                // Trust that an id is auto-generated only from nodes of this cluster, whose timestamps distinguish a retry from a first
+                // attempt.
                 item.generated = false;
                 bulk.items.push((position, item));
             }

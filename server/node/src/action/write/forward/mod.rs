@@ -1,8 +1,8 @@
-//! Forwarded writes: a follower cluster sends document writes on to the leader of their group, and answers as the leader did.
+//! Forwarded writes: a follower cluster forwards document writes to the leader of their group, and returns the leader's response.
 //!
-//! The cluster that a client calls checks permissions, runs ingest pipelines and assigns the operation ids. It alone retries, always
-//! under the same ids and wherever the index is led by then, which may be here. The ids are replicated with the operations, so a new
-//! leader recognizes a write that reached it by way of the old one.
+//! The cluster that the client calls checks permissions, runs ingest pipelines and assigns the operation ids. Only that cluster retries. A
+//! retry reuses the ids and goes to the current leader, which may by then be the local cluster. The ids are replicated with the operations,
+//! so a new leader recognizes a write that it already received from the old one.
 
 mod attempt;
 mod destination;
@@ -29,13 +29,13 @@ use tandem_common::ids::operation_id;
 use tandem_common::planted::{self, Bug};
 use tandem_common::{Backoff, Context, Error};
 
-/// The first and the longest pause before a retry, and the most that is added to each. A newer cluster state ends a pause early.
+/// The initial backoff, the maximum backoff and the maximum jitter of retries. A newer cluster state ends a backoff early.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 const PAUSE_SPREAD: Duration = Duration::from_millis(20);
 /// No retry begins later than this, whatever the request's timeout: a shard remembers an operation id for 90 seconds.
 const RETRIES_MAX: Duration = Duration::from_secs(80);
-/// How long a write to a regular index waits for the lead. It bridges a change of hands, and a cluster that is cut off still refuses soon.
+/// How long a write to a regular index waits for the lead. Long enough for a handover, short enough that a partitioned cluster fails fast.
 const LEAD_WAIT: Duration = Duration::from_secs(2);
 
 /// Whether the index belongs to a group with `forward_writes`, on either side.
@@ -43,7 +43,7 @@ pub(super) fn applies(state: &ClusterState, index: &IndexMetadata) -> bool {
     !state.groups.is_empty() && state.group_of(index).is_some_and(|group| group.options.forward_writes)
 }
 
-/// Writes the items of one shard wherever its index is led. Returns one outcome for each, in any order.
+/// Writes the items of one shard in the cluster that leads its index. Returns one outcome for each, in any order.
 #[tandem_common::boxed]
 pub(super) async fn execute(services: &Services, context: &Context, mut bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
     let began = clock::now();
@@ -61,7 +61,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
             may_lack_ids |= target.is_copying;
         }
         if is_here && may_lack_ids {
-            // A write that came with a copy of files or documents has left no operation id here, and would be applied again.
+            // A write that arrived by bootstrap or delta resync has no operation id here, so a retry would apply it twice.
             for (position, (_, doubt)) in &waiting {
                 done.extend(doubt.error().map(|error| (*position, Err(error))));
             }
@@ -80,7 +80,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         for (position, outcome) in outcomes {
             let Some((item, mut doubt)) = waiting.remove(&position) else { continue };
             match outcome {
-                Err(error) if has_time && may_pass(&error, is_here, was_forwarded) => {
+                Err(error) if has_time && should_retry(&error, is_here, was_forwarded) => {
                     if was_sent {
                         doubt.note(error);
                     }
@@ -100,8 +100,8 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
     }
 }
 
-/// Whether another attempt may succeed. A write that never left this cluster is retried only while the lead changes hands.
-fn may_pass(error: &Error, is_here: bool, was_forwarded: bool) -> bool {
+/// Whether another attempt may succeed. A write that was never forwarded is retried only during a handover of the lead.
+fn should_retry(error: &Error, is_here: bool, was_forwarded: bool) -> bool {
     let became_follower = matches!(error, Error::ClusterBlock { blocks, .. } if blocks.iter().any(|block| block.id == REPLICATION_BLOCK));
     is_lead_block(error) || (is_here && became_follower) || (was_forwarded && matches!(error.status(), 503 | 504))
 }

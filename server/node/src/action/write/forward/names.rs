@@ -1,4 +1,5 @@
-//! Names that only the leader could resolve: a write alias, whose flag is off in the follower, and an index that does not exist yet.
+//! Resolves names that a follower cannot resolve by itself: a write alias, for which `is_write_index` is off in the follower, and an index
+//! that does not exist yet.
 
 use super::{attempt, destination};
 use crate::action::Services;
@@ -38,7 +39,7 @@ pub(in crate::action::write) async fn prepare(services: &Services, context: &Con
     }
 }
 
-/// Replaces an alias without a write index here by the follower of the leader's write index.
+/// Resolves an alias that has no local write index to the follower of the leader's write index.
 fn resolve_write_alias(state: &ClusterState, write: &mut DocumentWrite) -> Result<()> {
     if index_names::write_index(state, &write.index).is_ok() {
         return Ok(());
@@ -73,7 +74,7 @@ pub(in crate::action::write) fn group_for_new<'a>(state: &'a ClusterState, name:
     state.groups.values().map(|group| &**group).find(|group| takes(group))
 }
 
-/// Has the leader of `group` auto-create an index, and waits until it is followed here.
+/// Asks the leader of `group` to auto-create an index, and waits until it is followed here.
 ///
 /// # Errors
 /// The leader refuses or cannot be reached; the follower index does not appear in time.
