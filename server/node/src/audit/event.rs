@@ -1,4 +1,4 @@
-//! One audit event: its fields, whether the configuration wants it, and its line.
+//! An audit event: its fields, the filter of the audit configuration, and its log line.
 
 use super::{IMPERSONATED_BY, RequestLine};
 use parking_lot::Mutex;
@@ -14,11 +14,11 @@ use tandem_common::{pattern, units};
 pub(super) const USER: &str = "audit_request_effective_user";
 const PATH: &str = "audit_rest_request_path";
 
-/// The most lines a second in each category that is not a change.
+/// The maximum lines per second in each category. Changes are not limited.
 const LINES_PER_SECOND_MAX: u32 = 200;
-/// Longer texts are cut, because clients choose them.
+/// Longer strings are truncated, because clients control them.
 const TEXT_CHARS_MAX: usize = 512;
-/// Longer lists are cut.
+/// Longer lists are truncated.
 const LIST_ITEMS_MAX: usize = 32;
 
 static BUDGETS: Mutex<BTreeMap<Category, Budget>> = Mutex::new(BTreeMap::new());
@@ -55,13 +55,13 @@ impl Category {
         }
     }
 
-    /// Whether somebody without permissions can cause any number of these events.
+    /// Whether the category is rate-limited, because a client without permissions can cause any number of its events.
     fn is_limited(self) -> bool {
         matches!(self, Self::FailedLogin | Self::MissingPrivileges | Self::BadHeaders | Self::SslException | Self::Authenticated)
     }
 }
 
-/// An event that is being put together.
+/// An event builder.
 pub(super) struct Event {
     category: Category,
     fields: Map<String, Value>,
@@ -73,12 +73,12 @@ impl Event {
     }
 
     pub(super) fn text(mut self, name: &str, text: &str) -> Self {
-        self.fields.insert(name.to_owned(), cut(text));
+        self.fields.insert(name.to_owned(), truncated(text));
         self
     }
 
     pub(super) fn list(mut self, name: &str, items: &[String]) -> Self {
-        self.fields.insert(name.to_owned(), items.iter().take(LIST_ITEMS_MAX).map(|item| cut(item)).collect());
+        self.fields.insert(name.to_owned(), items.iter().take(LIST_ITEMS_MAX).map(|item| truncated(item)).collect());
         self
     }
 
@@ -102,14 +102,14 @@ impl Event {
         }
     }
 
-    /// Writes the event if the cluster has security and its audit configuration wants the event.
+    /// Writes the event if security is enabled and the audit configuration includes the event.
     pub(super) fn record(self, state: &ClusterState) {
         if state.security.as_ref().is_some_and(|document| self.is_wanted(&document.audit)) {
             self.write();
         }
     }
 
-    /// Writes the event, unless its category has used up this second's lines.
+    /// Writes the event, unless its category has reached the rate limit.
     pub(super) fn write(self) {
         let now = clock::wall_millis();
         let left_out = if self.category.is_limited() { BUDGETS.lock().entry(self.category).or_default().take(now / 1000) } else { Some(0) };
@@ -128,7 +128,7 @@ impl Event {
         if left_out > 0 {
             line.insert("audit_events_left_out".into(), left_out.into());
         }
-        // One write, so that the line does not mix with others.
+        // Use a single write, so that the line is not interleaved with others.
         let _ = std::io::stderr().lock().write_all(format!("{}\n", Value::Object(line)).as_bytes());
     }
 
@@ -157,7 +157,7 @@ impl Event {
         };
         audit[enabled] != false
             && !texts(&audit[disabled]).any(|name| name.eq_ignore_ascii_case(self.category.name()))
-            // The name in a failed sign-in is only a claim, which must not hide the attempt.
+            // The user name of a failed sign-in is unverified, so claiming an ignored name must not hide the attempt.
             && (self.category == Category::FailedLogin || !listed(&audit["ignore_users"], USER))
             && ![PATH, "audit_request_privilege"].iter().any(|field| listed(&audit["ignore_requests"], field))
     }
@@ -167,7 +167,7 @@ fn texts(list: &Value) -> impl Iterator<Item = &str> {
     list.as_array().into_iter().flatten().filter_map(Value::as_str)
 }
 
-fn cut(text: &str) -> Value {
+fn truncated(text: &str) -> Value {
     Value::String(text.chars().take(TEXT_CHARS_MAX).collect())
 }
 
@@ -180,7 +180,7 @@ struct Budget {
 }
 
 impl Budget {
-    /// Returns how many events were left out since the last line, or `None` if this one is left out too.
+    /// Returns how many events were suppressed since the last line, or `None` if this one is suppressed too.
     fn take(&mut self, second: i64) -> Option<u64> {
         if second != self.second {
             (self.second, self.written) = (second, 0);

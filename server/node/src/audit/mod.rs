@@ -2,8 +2,8 @@
 //!
 //! - *What it is*: one JSON line on standard error for each refusal, sign-in and change of security, replication or settings.
 //! - *Types to know*: [`RequestLine`], and one function for each kind of event.
-//! - **Invariants**: a line holds no header, parameter or body, so no secret. Log levels do not apply to it. Events that an outsider can
-//!   cause are limited per second, and the next line counts those left out; changes are never left out.
+//! - **Invariants**: a line holds no header, parameter or body, and thus no secret. Log levels do not apply to it. Events that an outsider
+//!   can cause are rate-limited, and the next line counts the suppressed ones. Changes are never suppressed.
 //! - *How it fails*: a line that cannot be written is lost; the request goes on.
 //! - *How it is tested*: unit tests of the filter and the limit; process tests read the log.
 
@@ -17,7 +17,7 @@ use tandem_cluster::{ClusterService, ClusterState};
 use tandem_common::security::User;
 use tandem_common::{Context, Subject};
 
-/// The attribute of an impersonated user that names who signed in.
+/// The attribute of an impersonated user that holds the name of the real user.
 pub(crate) const IMPERSONATED_BY: &str = "attr.impersonation.by";
 
 /// The REST request that an event is about.
@@ -81,7 +81,7 @@ pub(crate) fn refused_impersonation(state: &ClusterState, line: RequestLine<'_>,
     event.text("audit_request_privilege", &format!("impersonate as [{target}]")).record(state);
 }
 
-/// Records changes of the security document. `state` is the one before them, so that turning the log off is its last line.
+/// Records changes of the security document. `state` is the state before the changes, so that disabling the audit log is still logged.
 pub(crate) fn security_changed(state: &ClusterState, context: &Context, before: &SecurityDocument, changes: &[Change]) {
     for change in changes {
         let (kind, name) = change.target();
@@ -103,7 +103,7 @@ pub fn request_accepted(cluster: &ClusterService, line: RequestLine<'_>, user: &
     }
 }
 
-/// The router matches literal segments without decoding them, so the path cannot be spelled in a way that escapes this.
+/// The router matches literal segments without decoding them, so percent-encoding the path cannot evade this check.
 fn change_category(line: RequestLine<'_>) -> Option<Category> {
     if matches!(line.method, "GET" | "HEAD" | "OPTIONS") {
         return None;

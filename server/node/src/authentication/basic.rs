@@ -1,4 +1,4 @@
-//! User name and password: checked against the internal users or LDAP, then remembered.
+//! HTTP basic authentication: checks credentials against the internal users or LDAP, and caches the result.
 //!
 //! The cache is keyed by a keyed hash of the credentials and the address. Without the address, anybody could try passwords against the
 //! cache at full speed, past the throttle.
@@ -22,7 +22,7 @@ use tandem_common::security::User;
 use tandem_common::settings::catalogue::SIGN_IN_BACKOFF_MAX;
 use tandem_common::{Action, Context, Settings, Tasks};
 
-/// Longer credentials are wrong without a check.
+/// Longer credentials are rejected without a check.
 const CREDENTIALS_BYTES_MAX: usize = 2_048;
 
 /// The credentials of HTTP basic authentication.
@@ -64,7 +64,7 @@ struct Proof {
 }
 
 enum Source {
-    /// Holds while the user has one of these hashes. All else is read from the current document, so no change needs a flush.
+    /// Valid while the user has one of these hashes. Everything else is read from the current document, so changes need no cache flush.
     Internal(Vec<String>),
     Directory(User),
 }
@@ -128,7 +128,7 @@ impl Authenticator {
         basic: &Basic,
         address: Option<IpAddr>,
     ) -> Result<Option<(User, usize)>, Rejection> {
-        // LDAP takes an empty password for an anonymous bind, which succeeds.
+        // LDAP treats an empty password as an anonymous bind, which succeeds.
         if basic.password.is_empty() {
             return Ok(None);
         }
@@ -144,7 +144,7 @@ impl Authenticator {
         let anywhere = self.passwords.key(basic, None);
         let proof = match self.remembered(compiled, &anywhere) {
             Some((_, proof)) => Some(proof),
-            None => Box::pin(self.prove(cluster, tasks, compiled, basic, &turn)).await?.map(Arc::new),
+            None => Box::pin(self.try_domains(cluster, tasks, compiled, basic, &turn)).await?.map(Arc::new),
         };
         let Some(proof) = proof else {
             throttle.fail(turn, tasks).await;
@@ -157,7 +157,8 @@ impl Authenticator {
         Ok(proof.user(&compiled.document).map(|user| (user, proof.domain)))
     }
 
-    /// Checks the password of an internal user who is signed in already, under the same throttle. `None`: too many checks are waiting.
+    /// Checks the password of an internal user who is already signed in, under the same throttle. Returns `None` if too many checks are
+    /// waiting.
     pub(crate) async fn confirm_password(&self, tasks: &Tasks, user: &User, password: String, hash: String) -> Option<bool> {
         let throttle = &self.passwords.throttle;
         let turn = throttle.turn(user.address, &user.name).await?;
@@ -176,7 +177,7 @@ impl Authenticator {
         Some((proof.user(&compiled.document)?, proof))
     }
 
-    async fn prove(
+    async fn try_domains(
         &self,
         cluster: &ClusterService,
         tasks: &Tasks,
@@ -204,7 +205,7 @@ impl Authenticator {
         Ok(None)
     }
 
-    /// Returns the user's hash and, if it is due, its replacement; nothing if the password is wrong.
+    /// Returns the user's hash, and a new hash if it needs rehashing. Returns an empty list if the password is wrong.
     async fn matching_hashes(&self, compiled: &Compiled, basic: &Basic, turn: &Turn) -> Result<Vec<String>, Rejection> {
         let hash = compiled.document.users.get(&basic.name).map(|user| user.hash.clone());
         let (password, decoys) = (basic.password.clone(), compiled.decoys.clone());

@@ -11,7 +11,7 @@ pub(super) struct CertificateUsers {
     name: Option<String>,
     /// The attribute that holds the backend roles.
     roles: Option<String>,
-    /// Subjects that are no users, such as that of Dashboards, which forwards the credentials of others.
+    /// Subjects that are not treated as users, such as that of Dashboards, which forwards the credentials of others.
     skipped: Vec<Regex>,
 }
 
@@ -40,7 +40,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_skipped_subject_is_no_user() {
+    fn a_skipped_subject_is_not_signed_in() {
         let users = CertificateUsers::parse(Section(&json!({"username_attribute": "cn", "skip_users": ["CN=dashboards,*"]}))).unwrap();
         let names = ["CN=ann,O=a", "CN=dashboards,O=a", "O=a"].map(|subject| users.user(subject).map(|user| user.name).unwrap_or_default());
         assert_eq!(names, ["ann", "", "O=a"]);

@@ -1,6 +1,6 @@
 //! The sign-in configuration: the `dynamic` section of OpenSearch's `config.yml`, parsed.
 //!
-//! A part that cannot be used is left out and named, so that one broken domain does not close the others.
+//! An unusable section is skipped and reported, so that one broken domain does not disable the others.
 
 use super::Rejection;
 use super::certificate::CertificateUsers;
@@ -17,7 +17,7 @@ use tandem_common::{Result, blocking};
 
 /// The sign-in configuration.
 pub(crate) struct SignInConfig {
-    /// Tells this configuration from earlier ones of the process.
+    /// Distinguishes this configuration from earlier ones in the same process.
     pub(super) id: u64,
     /// The enabled domains, in their order.
     pub(super) domains: Vec<Domain>,
@@ -26,13 +26,13 @@ pub(crate) struct SignInConfig {
     pub(super) listeners: Listeners,
     pub(super) allows_anonymous: bool,
     pub(crate) tokens: TokenLimits,
-    /// The parts that are enabled but left out, each with the reason.
+    /// The sections that are enabled but skipped, each with the reason.
     pub(crate) unusable: Vec<String>,
-    /// What works differently than its author may expect.
+    /// Warnings about options that behave differently than the operator may expect.
     pub(crate) remarks: Vec<String>,
 }
 
-/// One way to sign in.
+/// An authentication domain.
 pub(super) struct Domain {
     pub(super) name: String,
     pub(super) method: Method,
@@ -46,7 +46,7 @@ pub(super) enum Method {
     Proxy(ProxyHeaders),
 }
 
-/// Who checks a password.
+/// The backend that checks a password.
 pub(super) enum Backend {
     Internal,
     Ldap(Box<Directory>),
@@ -203,7 +203,7 @@ impl TokenLimits {
     }
 }
 
-/// A part of the configuration. Like OpenSearch, it takes dotted keys for nested ones and texts for flags and numbers.
+/// A section of the configuration. Like OpenSearch, it accepts dotted keys for nested objects, and strings for booleans and numbers.
 #[derive(Clone, Copy)]
 pub(super) struct Section<'a>(pub(super) &'a Value);
 
@@ -219,12 +219,12 @@ impl<'a> Section<'a> {
         self.0.as_object().into_iter().flatten().map(|(name, value)| (name.as_str(), Section(value)))
     }
 
-    /// Returns a text that is not empty.
+    /// Returns a non-empty string.
     pub(super) fn text(self, path: &str) -> Option<&'a str> {
         self.get(path).0.as_str().filter(|text| !text.is_empty())
     }
 
-    /// Returns the texts of a list, or a single text.
+    /// Returns the strings of a list. A single string counts as a list of one.
     pub(super) fn list(self, path: &str) -> Vec<String> {
         let items = self.get(path).0.as_array().into_iter().flatten().filter_map(Value::as_str);
         items.chain(self.text(path)).map(str::to_owned).collect()
@@ -283,7 +283,7 @@ impl Authorities {
         }
     }
 
-    /// Returns them in PEM; `None` stands for those of the operating system.
+    /// Returns the certificates in PEM; `None` means the trust store of the operating system.
     pub(super) async fn pem(&self) -> Result<Option<Vec<u8>>> {
         match self {
             Self::System => Ok(None),
@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_used_is_named_and_the_rest_keeps_its_order() {
+    fn unusable_domains_are_reported_and_the_rest_keep_their_order() {
         let authc = json!({
             "passwords": domain(2, "basic", "intern"),
             "certificates": domain(1, "clientcert", "noop"),
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_cluster_takes_passwords_and_nonsense_takes_nothing() {
+    fn the_default_config_accepts_passwords_and_an_invalid_one_accepts_nobody() {
         let config = SignInConfig::parse(&default_config(), Path::new(""));
         assert!(config.lets_internal_users_in() && config.unusable.is_empty() && config.remarks.is_empty());
         for nonsense in [json!(null), json!([1]), json!({"authc": {"a": 1}, "http": "x"})] {

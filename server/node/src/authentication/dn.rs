@@ -34,7 +34,7 @@ pub(super) fn values(dn: &str, kind: &str) -> Vec<String> {
     attributes(dn).into_iter().filter(|(other, _)| other.eq_ignore_ascii_case(kind)).map(|(_, value)| value).collect()
 }
 
-/// Whether `dn` is one of `listed`, apart from case and from spaces around its parts.
+/// Whether `dn` is in `listed`, ignoring case and spaces around its components.
 pub(super) fn is_listed(listed: &[String], dn: &str) -> bool {
     if listed.is_empty() || dn.trim().is_empty() {
         return false;

@@ -1,4 +1,4 @@
-//! The public keys of a token issuer, fetched from its JWKS URL and kept.
+//! The public keys of a token issuer, fetched from its JWKS URL and cached.
 
 use super::config::Authorities;
 use arc_swap::ArcSwapOption;
@@ -15,9 +15,9 @@ use tandem_common::{Error, Result, blocking, json};
 const FRESH_FOR: Duration = Duration::from_secs(300);
 /// While the provider is down, its keys are used for this long.
 const USABLE_FOR: Duration = Duration::from_secs(24 * 3600);
-/// The least time between two fetches for an unknown key, which anybody can ask for …
+/// The minimum interval between fetches for an unknown key id, which any client can trigger.
 const UNKNOWN_KEY_PAUSE: Duration = Duration::from_secs(1);
-/// … and between two attempts to refresh keys that still work.
+/// The minimum interval between attempts to refresh keys that are still usable.
 const REFRESH_PAUSE: Duration = Duration::from_secs(30);
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 const DOCUMENT_BYTES_MAX: usize = 1 << 20;
@@ -68,7 +68,7 @@ impl KeySet {
         if let Some(mut attempted) = attempted
             && attempted.is_none_or(|at| age(at) >= pause)
         {
-            // Also before the fetch, which ends early if the client hangs up.
+            // Record the attempt before the fetch too, because the fetch is cancelled if the client disconnects.
             *attempted = Some(clock::now());
             match clock::timeout(FETCH_TIMEOUT, self.fetch()).await {
                 Some(Ok(keys)) => self.fetched.store(Some(Arc::new(Fetched { at: clock::now(), keys }))),
@@ -102,7 +102,7 @@ impl KeySet {
     }
 }
 
-/// Reads a key for signatures. A shared secret in a public document is no secret, and is left out.
+/// Parses a signature key. Symmetric keys are skipped, because a secret in a public document is not secret.
 fn signing_key(key: &Value) -> Option<(Option<String>, DecodingKey)> {
     if key["use"].as_str().is_some_and(|purpose| purpose != "sig") {
         return None;

@@ -9,10 +9,10 @@ use serde_json::Value;
 use std::path::Path;
 use tandem_common::security::User;
 
-/// The most that clocks may be said to differ.
+/// The maximum configurable clock skew.
 const CLOCK_SKEW_SECONDS_MAX: u64 = 3_600;
 
-/// The issuer whose tokens a domain takes.
+/// The issuer whose tokens a domain accepts.
 pub(super) struct Issuer {
     keys: Keys,
     header: String,
@@ -45,7 +45,8 @@ impl Issuer {
         let mut validation = Validation::new(Algorithm::HS256);
         validation.leeway = config.count("jwt_clock_skew_tolerance_seconds", 30).min(CLOCK_SKEW_SECONDS_MAX);
         validation.validate_nbf = true;
-        // As in OpenSearch, a token without `exp` does not expire. A claim that is absent is not compared, so the others are required.
+        // As in OpenSearch, a token without `exp` does not expire. The library skips absent claims, so `aud` and `iss` are marked as
+        // required below if they are configured.
         validation.required_spec_claims.clear();
         let (audiences, issuers) = (config.split_list("required_audience"), config.list("required_issuer"));
         validation.validate_aud = !audiences.is_empty();
@@ -67,7 +68,7 @@ impl Issuer {
         })
     }
 
-    /// Returns the token of a request, and the name of the parameter if that is where it was.
+    /// Returns the token of a request and, if it came in a query parameter, the name of that parameter.
     pub(super) fn token<'a>(&self, request: &'a dyn Request) -> Option<(&'a str, Option<String>)> {
         let in_header = request
             .header(&self.header)
@@ -76,7 +77,7 @@ impl Issuer {
         Some((in_header.or(in_query)?, in_query.and(self.parameter.clone())))
     }
 
-    /// Verifies a token. The error is for the audit log, and repeats nothing of the token.
+    /// Verifies a token. The error is for the audit log, and contains no part of the token.
     pub(super) async fn user(&self, token: &str) -> Result<User, &'static str> {
         let header = jsonwebtoken::decode_header(token).map_err(|_| "the token is malformed or has an unknown algorithm")?;
         if header.crit.as_ref().is_some_and(|extensions| !extensions.is_empty()) {

@@ -11,7 +11,7 @@ use tandem_common::pattern;
 
 /// The most clients that a listener tracks or blocks, whatever its configuration says.
 const CLIENTS_MAX: u64 = 1_000_000;
-/// User names are told apart by this many characters.
+/// User names are truncated to this many characters.
 const NAME_CHARS_MAX: usize = 128;
 
 #[derive(Default)]

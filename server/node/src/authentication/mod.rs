@@ -48,11 +48,11 @@ const ENTRIES_MAX: NonZeroUsize = NonZeroUsize::new(50_000).expect("it is not ze
 /// Clients send credentials with every request. A user's requests from one address count as one sign-in for this long.
 const SESSION: Duration = Duration::from_secs(600);
 
-/// What signing in reads of a request.
+/// The parts of a request that authentication reads.
 pub trait Request: Sync {
     /// The method and the path.
     fn line(&self) -> RequestLine<'_>;
-    /// The values of the header with this lowercase name. One that is not UTF-8 is empty.
+    /// The values of the header with this lowercase name. A value that is not UTF-8 is returned as empty.
     fn headers(&self, name: &str) -> Vec<&str>;
     /// The headers whose lowercase names start with `prefix`, without that prefix.
     fn headers_below(&self, prefix: &str) -> Vec<(&str, &str)>;
@@ -63,7 +63,7 @@ pub trait Request: Sync {
     /// The subject of the verified client certificate.
     fn certificate(&self) -> Option<&str>;
 
-    /// The value of a header that is there exactly once. With two, a proxy might have checked the other one.
+    /// The value of a header that occurs exactly once. With duplicates, a proxy might have checked a different value.
     fn header(&self, name: &str) -> Option<&str> {
         match self.headers(name).as_slice() {
             [value] => Some(*value),
@@ -77,11 +77,11 @@ pub trait Request: Sync {
 pub struct SignedIn {
     /// The user.
     pub user: Arc<User>,
-    /// The parameter of the query that carried the token, which no route knows.
+    /// The query parameter that carried the token. Routes do not know this parameter.
     pub parameter: Option<String>,
 }
 
-/// Why a request is not let in.
+/// Why a request is rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Rejection {
     /// There is no security document yet.
@@ -111,16 +111,16 @@ pub struct Authenticator {
     /// When each combination of user and address was last audited, by its hash.
     sessions: Mutex<LruCache<u64, Instant>>,
     session_hasher: RandomState,
-    /// What the security document is made from, until there is one.
+    /// The seed of the security document, until the document exists.
     pub(crate) seed: Mutex<Option<Seed>>,
     /// Held while this node edits the security document, so that its edits do not conflict with each other.
     pub(crate) editing: tokio::sync::Mutex<()>,
 }
 
-/// The first security document, as this node would make it.
+/// The initial security document that this node would create.
 pub(crate) struct Seed {
     pub(crate) document: SecurityDocument,
-    /// The password of `admin`, if the node made it up.
+    /// The password of `admin`, if the node generated it.
     pub(crate) generated_password: Option<String>,
     /// Whether the operator gave this node files or a password.
     pub(crate) is_given: bool,
@@ -129,11 +129,11 @@ pub(crate) struct Seed {
 /// One version of the security document, prepared for signing in.
 struct Compiled {
     document: Arc<SecurityDocument>,
-    /// Shared with the version before unless the configuration changed, so that its keys and counters last.
+    /// Shared with the previous version unless the configuration changed, so that cached keys and counters are kept.
     config: Arc<SignInConfig>,
     /// The ids of the API tokens, by their hashes.
     tokens: HashMap<String, String>,
-    /// One hash of each cost that the users have.
+    /// One password hash for each distinct hashing cost among the users.
     decoys: Vec<String>,
 }
 
@@ -146,7 +146,7 @@ impl Default for Authenticator {
 impl Authenticator {
     /// Creates the authenticator of a node with these settings and this configuration folder.
     pub(crate) fn new(settings: &Settings, folder: &Path) -> Self {
-        // A subject has commas of its own, so a single text is not split at them.
+        // A subject contains commas, so a single string is not split at commas.
         let admin_dns = match settings.get(AUTHCZ_ADMIN_DN.key) {
             Some(SettingValue::List(subjects)) => subjects.clone(),
             Some(SettingValue::One(subject)) => vec![subject.clone()],
@@ -182,7 +182,7 @@ impl Authenticator {
         &self.folder
     }
 
-    /// Forgets the checked passwords and the roles from LDAP, of one user or of all.
+    /// Clears the cached passwords and LDAP roles of one user or of all users.
     pub(crate) fn flush(&self, user: Option<&str>) {
         self.passwords.flush(user);
         if let Some(compiled) = self.compiled.load_full() {

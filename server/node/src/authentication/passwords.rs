@@ -10,7 +10,7 @@ use tandem_common::{Error, Result, Settings};
 
 /// OpenSearch's limit.
 const CHARS_MAX: usize = 100;
-/// From this length on, a password needs no mix of letters, digits and signs.
+/// From this length on, a password needs no mix of letters, digits and symbols.
 const CHARS_WITHOUT_MIX: usize = 12;
 /// Hashes that cost more than this are refused, because every failed sign-in pays for them.
 const BCRYPT_COST_MAX: u32 = 14;
@@ -20,7 +20,7 @@ const ARGON2_KIB_PASSES_MAX: u64 = 1 << 20;
 const BCRYPT_BYTES_MAX: usize = 72;
 /// The most hashes that a failed sign-in computes besides the user's own.
 const DECOYS_MAX: usize = 4;
-/// Words that are guessed first, with or without digits and signs around them.
+/// Commonly guessed words. They are rejected with or without surrounding digits and symbols.
 const COMMON: &str = "admin administrator root user test guest default password passwort pass secret changeme changeit letmein welcome \
     login master qwerty qwertz azerty qwertyuiop asdf asdfgh asdfghjkl zxcvbnm qazwsx abc abcd iloveyou monkey dragon football baseball \
     sunshine princess superman trustno opensearch elastic elasticsearch kibana kibanaserver logstash tandem";
@@ -46,7 +46,7 @@ pub fn generate() -> String {
     }
 }
 
-/// Returns this many random bytes in base64.
+/// Returns the given number of random bytes, in base64.
 pub(crate) fn random_text(bytes: usize) -> String {
     let mut random = vec![0; bytes];
     rng::fill(&mut random);
@@ -62,12 +62,12 @@ pub(crate) fn verify(password: &str, hash: &str) -> bool {
     PasswordVerifier::<PasswordHash>::verify_password(&Argon2::default(), password.as_bytes(), &parsed).is_ok()
 }
 
-/// Whether a hash that `password` matched should be replaced. If bcrypt saw only a part, the rest may be mistyped.
+/// Whether a hash that `password` matched should be replaced. Not if bcrypt truncated the password, because the rest may be mistyped.
 pub(super) fn needs_rehash(password: &str, hash: &str) -> bool {
     is_bcrypt(hash) && password.len() < BCRYPT_BYTES_MAX
 }
 
-/// Checks that a hash from elsewhere can be verified, and at a bearable cost.
+/// Checks that an imported hash can be verified, and at an acceptable cost.
 pub(crate) fn check_hash(hash: &str) -> Result<(), &'static str> {
     const UNKNOWN: &str = "The hash is neither bcrypt nor argon2";
     let bearable = if is_bcrypt(hash) {
@@ -84,7 +84,7 @@ fn is_bcrypt(hash: &str) -> bool {
     hash.starts_with("$2")
 }
 
-/// Returns the part of a hash that decides how long it takes.
+/// Returns the part of a hash that determines its cost.
 fn cost(hash: &str) -> &str {
     if is_bcrypt(hash) { hash.get(4..6) } else { hash.split('$').nth(3) }.unwrap_or_default()
 }
@@ -98,7 +98,7 @@ pub(super) fn decoys<'a>(hashes: impl Iterator<Item = &'a str>) -> Vec<String> {
     found.into_iter().rev().take(DECOYS_MAX).map(|(_, hash)| hash.to_owned()).collect()
 }
 
-/// Like [`verify`], but a failure always costs one hash of each kind, whichever kind the user has and whether the user exists.
+/// Like [`verify`], but a failure always computes one hash of each cost, so its duration reveals nothing about the user.
 pub(super) fn verify_evenly(password: &str, hash: Option<&str>, decoys: &[String]) -> bool {
     if hash.is_some_and(|hash| verify(password, hash)) {
         return true;
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn passwords_that_are_guessed_first_are_refused() {
+    fn common_passwords_are_rejected() {
         let check = |password: &str| check_new(&Settings::new(), "admin", password).err().unwrap_or_default();
         for good in ["myStrongPassword123!", "ccr-integ-test@123", "correct horse battery", "Xk7#pq2m", generate().as_str()] {
             assert_eq!(check(good), "", "{good}");

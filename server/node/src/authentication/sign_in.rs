@@ -30,7 +30,7 @@ struct Failure {
     rejection: Rejection,
     /// The user name that was claimed.
     name: Option<String>,
-    /// What was wrong with the credentials; `None` if none were checked.
+    /// Why the credentials were rejected; `None` if none were checked.
     wrong: Option<String>,
 }
 
@@ -38,7 +38,7 @@ impl Authenticator {
     /// Signs in the sender of a request.
     ///
     /// # Errors
-    /// The request is not let in. The audit log has the reason.
+    /// The request is rejected. The audit log has the reason.
     #[tandem_common::boxed]
     pub async fn sign_in(&self, cluster: &ClusterService, tasks: &Tasks, request: &dyn Request) -> Result<SignedIn, Rejection> {
         let mut state = cluster.state();
@@ -179,7 +179,7 @@ impl Authenticator {
 }
 
 impl Failure {
-    /// Tells the audit log and the failure listeners.
+    /// Reports a failure to the audit log and the failure listeners.
     fn record(self, state: &ClusterState, compiled: &Compiled, request: &dyn Request, address: Option<IpAddr>) -> Rejection {
         if self.wrong.is_some() {
             compiled.config.listeners.count(address, self.name.as_deref());
@@ -195,7 +195,8 @@ impl Failure {
     }
 }
 
-/// Waits briefly for a current state. A node without a cluster goes on with its own, so that operators can still ask it what is wrong.
+/// Waits briefly for a current cluster state. A node that has not joined a cluster uses its local state, so operators can still diagnose
+/// it.
 async fn started(cluster: &ClusterService) -> Arc<ClusterState> {
     let context = Context::with_timeout(Subject::Node, Action("internal:security/sign_in"), START_WAIT);
     if cluster.has_joined() || cluster.joined_unless_isolated(&context).await.is_ok() {

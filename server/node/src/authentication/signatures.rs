@@ -1,4 +1,4 @@
-//! The keys that JSON web tokens are verified with, and `ring` as the cryptography of `jsonwebtoken`.
+//! The keys that verify JSON web tokens, and `ring` as the crypto provider of `jsonwebtoken`.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
@@ -9,7 +9,7 @@ use jsonwebtoken::{Algorithm, DecodingKey, DecodingKeyKind};
 use ring::{hmac, signature};
 use x509_parser::prelude::{FromDer as _, SubjectPublicKeyInfo};
 
-/// A shorter shared secret could be found from one token.
+/// A shorter shared secret could be brute-forced from one token.
 const SECRET_BYTES_MIN: usize = 32;
 
 static PROVIDER: CryptoProvider = CryptoProvider {

@@ -1,7 +1,7 @@
-//! Slows down whoever guesses passwords, and nobody else.
+//! Slows down password guessing without delaying other clients.
 //!
-//! An address checks one password at a time for each user name, and a few at a time in all. After a failure it keeps its turn for a pause
-//! that grows with its failures. The pause does not depend on the user name, so it does not tell which names exist.
+//! Each address may run one password check at a time per user name, and a few in total. After a failure, its permit (a "turn") is held for
+//! a delay that grows with its failures. The delay does not depend on the user name, so it does not reveal which names exist.
 
 use super::ENTRIES_MAX;
 use lru::LruCache;
@@ -15,21 +15,21 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Tasks, blocking};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// This many failures cost no pause.
+/// The number of failures that cause no delay.
 const FAILURES_FREE: u32 = 10;
-/// Each further one adds this much.
+/// The delay added by each further failure.
 const PAUSE_STEP: Duration = Duration::from_millis(5);
 /// An address's failures are forgotten after this long without one.
 const FORGET_AFTER: Duration = Duration::from_secs(300);
-/// The most checks that an address runs at once.
+/// The maximum concurrent checks per address.
 const TURNS_PER_SOURCE: usize = 4;
-/// The most requests that wait in all, for each address …
+/// The maximum waiting requests per address.
 const WAITING_PER_SOURCE_MAX: usize = 1_024;
-/// … and behind a wrong password for the same name.
+/// The maximum waiting requests per address and user name after a wrong password.
 const WAITING_AFTER_FAILURE_MAX: usize = 16;
 /// The longest wait for a turn, and for a processor.
 const WAIT_MAX: Duration = Duration::from_secs(10);
-/// The most hashes at once on any machine. Each takes 19 MiB.
+/// The maximum concurrent hashes on any machine. Each takes 19 MiB.
 const HASHING_MAX: usize = 8;
 
 pub(super) struct Throttle {
@@ -47,13 +47,13 @@ struct Source {
     lanes: Mutex<HashMap<String, Weak<Lane>>>,
 }
 
-/// The requests of one address for one user name. Of many connections with the same password, one hashes and the rest find it cached.
+/// The requests of one address for one user name. If many connections send the same password, one hashes it and the rest hit the cache.
 struct Lane {
     turn: Arc<Semaphore>,
     has_failed: AtomicBool,
 }
 
-/// The right to check one password.
+/// A permit to check one password.
 pub(super) struct Turn {
     source: Arc<Source>,
     lane: Arc<Lane>,
@@ -71,7 +71,7 @@ impl Throttle {
         }
     }
 
-    /// Waits for a turn. Returns `None` if too many wait, or for too long.
+    /// Waits for a turn. Returns `None` if too many requests are waiting, or on timeout.
     pub(super) async fn turn(&self, address: Option<IpAddr>, name: &str) -> Option<Turn> {
         let source = Arc::clone(self.sources.lock().get_or_insert(address.map(network), Source::new));
         if Arc::strong_count(&source) > WAITING_PER_SOURCE_MAX {
@@ -94,7 +94,7 @@ impl Throttle {
             (suspect, acquire(&self.hashing).await)
         };
         let permits = clock::timeout(WAIT_MAX, permits).await?;
-        // The permits go with the work, which continues if the client hangs up.
+        // The permits move into the task, which continues if the client disconnects.
         let work = move || {
             let _permits = permits;
             Ok(work())
@@ -102,7 +102,7 @@ impl Throttle {
         blocking::run(work).await.ok()
     }
 
-    /// Counts a failure and pauses. A task keeps the turn meanwhile, so that hanging up does not shorten the pause.
+    /// Counts a failure and sleeps. A separate task holds the turn meanwhile, so that disconnecting does not shorten the delay.
     pub(super) async fn fail(&self, turn: Turn, tasks: &Tasks) {
         let failures = turn.source.failures().saturating_add(1);
         *turn.source.failures.lock() = (failures, clock::now());
@@ -118,7 +118,7 @@ impl Throttle {
         clock::sleep(pause).await;
     }
 
-    /// Delays the refusal of a request that got no turn, or its client would ask again at once.
+    /// Delays the rejection of a request that got no turn, so that its client does not retry immediately.
     pub(super) async fn refuse(&self) {
         clock::sleep(self.pause_max).await;
     }
@@ -165,7 +165,7 @@ mod tests {
     use futures::FutureExt as _;
 
     #[tokio::test]
-    async fn hanging_up_does_not_end_the_pause_and_others_do_not_share_it() {
+    async fn disconnecting_does_not_end_the_delay_and_other_clients_are_not_delayed() {
         let (throttle, tasks) = (Throttle::new(Duration::from_secs(5)), Tasks::new());
         let address = |text: &str| text.parse::<IpAddr>().ok();
         let turn = throttle.turn(address("2001:db8::1"), "admin").await.unwrap();

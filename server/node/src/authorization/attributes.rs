@@ -1,14 +1,14 @@
-//! Fills `${…}` in index patterns and DLS queries. A value stays a value: it cannot widen a pattern or change the shape of a query.
+//! Substitutes `${…}` in index patterns and DLS queries. A substituted value cannot widen a pattern or change the structure of a query.
 
 use super::pattern::{Pattern, is_dated, regex_of};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use tandem_common::security::User;
 
-/// Characters that no index name has, and that would mean something in a pattern.
+/// Characters that are invalid in index names and have a special meaning in patterns.
 const NOT_IN_NAMES: [char; 7] = ['*', '?', ',', '/', '\\', '<', '>'];
 
-/// What `${…}` can name.
+/// The values that `${…}` can refer to.
 #[derive(Clone, Copy)]
 pub(super) struct Attributes<'a> {
     pub(super) user: &'a User,
@@ -44,12 +44,12 @@ impl Attributes<'_> {
             "user.name" | "user_name" => Some(self.user.name.clone()),
             "user.roles" | "user_roles" => Some(quoted(&self.user.backend_roles)),
             "user.securityRoles" | "user_securityRoles" => Some(quoted(self.roles)),
-            // OpenSearch also takes the name with underscores for its dots.
+            // OpenSearch also accepts the name with underscores in place of dots.
             _ => self.user.attributes.iter().find(|(key, _)| *key == name || key.replace('.', "_") == name).map(|(_, value)| value.clone()),
         }
     }
 
-    /// Returns an index pattern for this user. `Ok(None)`: a value is empty or fits no index name, so that nothing matches.
+    /// Returns an index pattern for this user. Returns `Ok(None)`, which matches nothing, if a value is empty or invalid in an index name.
     ///
     /// # Errors
     /// The name of an attribute that the user lacks.
@@ -73,13 +73,14 @@ impl Attributes<'_> {
     /// Returns a DLS query for this user.
     ///
     /// # Errors
-    /// Why there is none.
+    /// The reason why the query cannot be built.
     pub(super) fn query(self, template: &str) -> Result<Value, String> {
         fill_query(template, &|name| self.value(name))
     }
 }
 
-/// Fills and parses a query. Inside a JSON string a value is escaped. Outside of one it is a list of scalars, or else becomes one string.
+/// Substitutes the placeholders of a query and parses it. Inside a JSON string, a value is escaped. Elsewhere it must be a list of scalars,
+/// or it is quoted as one string.
 pub(super) fn fill_query(template: &str, value_of: &dyn Fn(&str) -> Option<String>) -> Result<Value, String> {
     let (mut filled, mut in_string, mut escaped) = (String::new(), false, false);
     for piece in pieces(template) {

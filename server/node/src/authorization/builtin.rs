@@ -115,7 +115,7 @@ const ROLES: &[BuiltinRole] = &[
     ),
 ];
 
-/// What is built in cannot be changed.
+/// Built-in entries cannot be changed.
 const RESERVED: Flags = Flags { reserved: true, hidden: false };
 
 fn listed(names: Names) -> Vec<String> {

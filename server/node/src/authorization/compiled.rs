@@ -21,7 +21,7 @@ pub(super) struct Compiled {
     /// The permissions of the API tokens, by id.
     tokens: BTreeMap<String, CompiledRole>,
     mappings: Vec<Mapping>,
-    /// Whether a backend role is also the role of its name.
+    /// Whether each backend role also grants the role of the same name.
     takes_backend_roles: bool,
     options: Arc<Options>,
 }
@@ -76,7 +76,7 @@ impl Compiled {
         let system_indices = if SYSTEM_INDICES_ENABLED.get(settings) { SYSTEM_INDICES.get(settings) } else { Vec::new() };
         Self {
             document: document.cloned(),
-            // A built-in role comes last, and so wins over a stored one of its name.
+            // Built-in roles come last, so they override stored roles of the same name.
             roles: stored.roles.iter().chain(builtin_roles()).map(|(name, role)| (name.clone(), compile(stored, role))).collect(),
             tokens: stored.api_tokens.iter().map(|(id, token)| (id.clone(), compile(stored, &token.permissions))).collect(),
             mappings: mappings.map(|(role, mapping)| Mapping::new(role, mapping)).collect(),
@@ -92,7 +92,7 @@ impl Compiled {
         }
     }
 
-    /// Whether it was made of this very document. Every change makes a new one.
+    /// Whether it was compiled from this instance of the document. Every change creates a new instance.
     pub(super) fn is_of(&self, document: Option<&Arc<SecurityDocument>>) -> bool {
         self.document.as_ref().map(Arc::as_ptr) == document.map(Arc::as_ptr)
     }
@@ -161,7 +161,7 @@ fn compile(document: &SecurityDocument, role: &Role) -> CompiledRole {
     CompiledRole { cluster: expand(document, &role.cluster_permissions), entries: role.index_permissions.iter().map(entry).collect() }
 }
 
-/// Replaces action groups by their actions. Groups may name each other in a circle.
+/// Expands action groups into their actions. Groups may refer to each other cyclically.
 fn expand(document: &SecurityDocument, names: &[String]) -> Arc<Patterns> {
     let (mut waiting, mut seen, mut actions) = (names.iter().collect::<Vec<_>>(), BTreeSet::new(), Vec::new());
     while let Some(name) = waiting.pop() {

@@ -1,4 +1,4 @@
-//! What one user may do.
+//! The effective permissions of one user.
 
 use super::pattern::Patterns;
 use serde_json::Value;
@@ -11,22 +11,22 @@ use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::security::Restrictions;
 use tandem_common::{Error, Result};
 
-/// Where OpenSearch keeps its password hashes. An index of this name may have been copied here, so no role opens it.
+/// The index in which OpenSearch keeps its password hashes. It may have been copied to this cluster, so no role grants access to it.
 const SECURITY_INDEX: &str = ".opendistro_security";
-/// The permission that opens a system index. It must be spelled out.
+/// The permission to access a system index. Wildcards do not grant it.
 const SYSTEM_INDEX: &str = "system:admin/system_index";
 
 /// Where the saved objects of all users of the console are kept.
 pub const SAVED_OBJECTS_INDEX: &str = ".tandem-console";
-/// The beginnings of the actions that read, write or copy documents.
+/// The prefixes of the actions that read, write or copy documents.
 const DOCUMENT_ACTIONS: [&str; 2] = ["indices:data/", "indices:admin/resize"];
 
-/// Stands for whichever index permission, where any one will do. It reads well in a refusal.
+/// A placeholder action for checks that any index permission satisfies. It is worded for use in error messages.
 pub const ANY_ACTION: &str = "any index permission";
 
 /// The permissions of one user under one version of the security document.
 pub struct Grants {
-    /// How a refusal names the user.
+    /// The description of the user in error messages.
     pub(super) holder: String,
     pub(super) roles: BTreeSet<String>,
     pub(super) cluster: Vec<Arc<Patterns>>,
@@ -45,7 +45,7 @@ pub(super) struct Grant {
     pub(super) source: Arc<IndexPermission>,
 }
 
-/// The node settings that evaluation obeys.
+/// The node settings that affect evaluation.
 pub(super) struct Options {
     pub(super) system_indices: Patterns,
     pub(super) has_system_permission: bool,
@@ -112,7 +112,7 @@ impl Grants {
         self.entries.iter().any(|entry| !entry.indices.0.is_empty() && entry.permits(action))
     }
 
-    /// Whether one pattern with this permission matches all that a wildcard could ever match. System indices are not considered.
+    /// Whether a single pattern with this permission matches every name that a wildcard could match. System indices are not considered.
     pub fn covers(&self, action: &str, wildcard: &str) -> bool {
         self.entries.iter().any(|entry| entry.indices.covers(wildcard) && entry.permits(action))
     }
@@ -125,8 +125,8 @@ impl Grants {
         !is_blocked && !self.is_private(state, action, name) && self.holds(state, name, &|entry| entry.permits(action))
     }
 
-    /// Whether an action on a name would reach the saved objects of other users, which only a user who may do everything can. The index
-    /// is otherwise an ordinary one, so that its existence takes nothing from a role that monitors or maintains `*`.
+    /// Whether an action on a name would expose the saved objects of other users, which requires unlimited permissions. Other actions treat
+    /// that index as an ordinary one, so that a role that monitors or maintains `*` keeps working.
     pub fn is_private(&self, state: &ClusterState, action: &str, name: &str) -> bool {
         let is_alias = || state.indices.get(SAVED_OBJECTS_INDEX).is_some_and(|index| index.aliases.contains_key(name));
         (name == SAVED_OBJECTS_INDEX || is_alias())
@@ -139,7 +139,8 @@ impl Grants {
         self.covers(ANY_ACTION, "*") && !self.entries.iter().any(Grant::restricts)
     }
 
-    /// Whether a wanted entry applies to a name. An alias or a data stream needs one for its own name, or for each of its indices.
+    /// Whether an entry of the wanted kind applies to a name. An alias or data stream needs an entry for its own name, or for each of its
+    /// indices.
     fn holds(&self, state: &ClusterState, name: &str, wanted: &dyn Fn(&Grant) -> bool) -> bool {
         let is_held =
             |index: &IndexMetadata| !self.is_closed(&index.name) && self.entries.iter().any(|entry| entry.reaches(index) && wanted(entry));
@@ -160,14 +161,14 @@ impl Grants {
         (is_named || !members.is_empty()) && members.into_iter().all(|index| is_held(index))
     }
 
-    /// Whether a name is that of a system index which the user's roles do not open.
+    /// Whether a name is a system index that the user may not access.
     fn is_closed(&self, name: &str) -> bool {
         let opens = |entry: &Grant| entry.actions.spells(SYSTEM_INDEX) && entry.indices.matches(name);
         name == SECURITY_INDEX
             || (self.options.system_indices.matches(name) && !(self.options.has_system_permission && self.entries.iter().any(opens)))
     }
 
-    /// Whether a system index exists that is closed to the user, so that not even the pattern `*` gives it everything.
+    /// Whether a system index exists that the user may not access, so that even the pattern `*` does not cover all indices.
     pub fn has_closed_indices(&self, state: &ClusterState) -> bool {
         state.indices.contains_key(SECURITY_INDEX)
             || (!self.options.system_indices.0.is_empty() && state.indices.keys().any(|name| self.is_closed(name)))
@@ -188,7 +189,7 @@ impl Grants {
         }
     }
 
-    /// Merges the document and field rules of all roles that reach an index, whatever their actions. `None` if there are none.
+    /// Merges the document and field rules of all roles that match an index, regardless of their actions. `None` if there are none.
     ///
     /// # Errors
     /// A rule names an attribute that the user lacks.
@@ -196,7 +197,7 @@ impl Grants {
         if !self.entries.iter().any(Grant::restricts) {
             return Ok(None);
         }
-        // Without its pattern there is no telling which indices a rule is for.
+        // If a rule's index pattern cannot be resolved, it is unknown which indices the rule applies to.
         if let Some(name) = self.entries.iter().filter(|entry| entry.restricts()).find_map(|entry| entry.lacking.as_ref()) {
             return Err(self.unevaluated(&format!("unknown attribute [{name}]")));
         }

@@ -1,7 +1,7 @@
 //! Evaluates roles.
 //!
 //! - *What it is*: the security document and the built-in roles, compiled into what each user may do.
-//! - *Types to know*: [`Authorizer`], which caches, and [`Grants`], which answers.
+//! - *Types to know*: [`Authorizer`], which caches the grants of each user, and [`Grants`], which checks permissions.
 //! - **Invariants**: only allowing rules exist, and what cannot be evaluated allows nothing. The value of an attribute is never read as a
 //!   pattern or as a query. Nothing here waits or audits.
 //! - *How it fails*: with `security_exception`.

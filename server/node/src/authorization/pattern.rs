@@ -65,7 +65,7 @@ impl Pattern {
         }
     }
 
-    /// Whether it matches every name that a request's wildcard can match. It may say no although it does.
+    /// Whether it matches every name that a request's wildcard can match. False negatives are possible.
     fn covers(&self, wildcard: &str) -> bool {
         let is_unsure = match self {
             Pattern::Exact(_) | Pattern::Prefix(_) => false,
@@ -75,7 +75,7 @@ impl Pattern {
         !(is_unsure && wildcard.contains('*')) && self.matches(wildcard)
     }
 
-    /// Whether it matches some name that a request's wildcard can match. It may say yes although it does not.
+    /// Whether it matches some name that a request's wildcard can match. False positives are possible.
     fn overlaps(&self, wildcard: &str) -> bool {
         let Some((theirs, _)) = wildcard.split_once('*') else { return self.matches(wildcard) };
         match self {
@@ -113,12 +113,12 @@ fn glob_matches(glob: &str, text: &str) -> bool {
     }
 }
 
-/// Patterns of which one must match.
+/// A set of patterns that matches if any of them does.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Patterns(pub(super) Vec<Pattern>);
 
 impl Patterns {
-    /// Parses the texts. One that is invalid matches nothing.
+    /// Parses the patterns. An invalid pattern matches nothing.
     pub(super) fn of<'a>(texts: impl IntoIterator<Item = &'a String>) -> Self {
         Self(texts.into_iter().filter_map(|text| Pattern::parse(text).ok()).collect())
     }
@@ -127,7 +127,7 @@ impl Patterns {
         self.0.iter().any(|pattern| pattern.matches(text))
     }
 
-    /// Whether `text` is among the patterns as it is. For permissions that `*` does not grant.
+    /// Whether `text` is literally among the patterns. Used for permissions that `*` does not grant.
     pub(super) fn spells(&self, text: &str) -> bool {
         self.0.iter().any(|pattern| matches!(pattern, Pattern::Exact(exact) if exact == text))
     }

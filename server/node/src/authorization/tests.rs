@@ -27,7 +27,7 @@ pub(crate) fn state_with(document: &Value, indices: &[(&str, &[&str])]) -> Clust
     state
 }
 
-/// The grants of the user `u`, with these of its fields, under these node settings.
+/// Returns the grants of the user `u`, given its fields and the node settings.
 pub(crate) fn grants(state: &ClusterState, settings: &[(&str, &str)], fields: &Value) -> Arc<Grants> {
     let mut user = serde_json::to_value(User { name: "u".into(), ..User::default() }).unwrap();
     user.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
@@ -101,7 +101,7 @@ fn a_pattern_reaches_an_index_through_its_alias_or_data_stream_and_an_alias_thro
 }
 
 #[test]
-fn the_value_of_an_attribute_is_no_pattern() {
+fn an_attribute_value_is_not_treated_as_a_pattern() {
     let roles =
         json!({"r": reader(&["${user.name}-*", "/re-${user.name}/", "${attr.internal.team}*", "${attr.jwt.x:-shared}"], json!({}))});
     let state = state_with(&json!({"roles": roles}), &[]);
@@ -119,7 +119,7 @@ fn the_value_of_an_attribute_is_no_pattern() {
 }
 
 #[test]
-fn a_system_index_opens_only_to_its_permission_spelled_out() {
+fn a_system_index_requires_an_explicit_permission() {
     let opener = json!({"index_permissions": [{"index_patterns": ["*"], "allowed_actions": ["system:admin/system_index"]}]});
     let state = state_with(&json!({"roles": {"opener": opener}}), &[(".sys", &["door"]), (".opendistro_security", &[])]);
     let allows = |permission: &str, roles: &[&str], name: &str| {
@@ -135,7 +135,7 @@ fn a_system_index_opens_only_to_its_permission_spelled_out() {
 }
 
 #[test]
-fn the_rules_of_all_roles_are_merged_and_a_role_without_any_lifts_none() {
+fn the_rules_of_all_roles_are_merged_and_an_unrestricted_role_does_not_lift_them() {
     let roles = json!({
         "own": reader(&["a*"], json!({"dls": r#"{"term":{"by":"${user.name}"}}"#, "fls": ["x"]})),
         "open": reader(&["view"], json!({"dls": r#"{"term":{"open":true}}"#, "fls": ["~y"], "masked_fields": ["z"]})),

@@ -8,7 +8,7 @@ use tandem_common::security::Restrictions;
 use tandem_common::{Error, Result};
 use tandem_engine::shard::searcher::FieldRules;
 
-/// What stands for every attribute while a rule is checked. It is valid inside and outside of a JSON string.
+/// The value substituted for every attribute while a rule is validated. It is valid inside and outside of a JSON string.
 const SAMPLE: &str = "1";
 
 /// Checks the patterns and rules of a role. Unknown actions are fine: they may belong to a plugin that does not exist here.

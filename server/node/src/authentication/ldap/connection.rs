@@ -13,7 +13,7 @@ use tandem_common::{Error, Result, blocking};
 use tokio::sync::Semaphore;
 
 const CONNECTIONS_MAX: usize = 32;
-/// The longest that anything may take, whatever the configuration says.
+/// The upper bound on all configured timeouts.
 const TIMEOUT_MILLIS_MAX: u64 = 30_000;
 /// The result code for a base that does not exist.
 const NO_SUCH_OBJECT: u32 = 32;
@@ -76,7 +76,7 @@ impl Server {
             let _ = ldap.unbind().await;
             outcome
         };
-        // The connection runs beside the requests. When it ends, they fail by themselves.
+        // The connection is driven concurrently with the requests. If it closes, they fail.
         let both = async {
             let driven = connection.drive().then(|_| std::future::pending::<Result<T>>());
             tokio::select! {

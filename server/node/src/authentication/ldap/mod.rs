@@ -23,11 +23,11 @@ pub(super) struct Directory {
     server: Server,
     users: Vec<Query>,
     name_attribute: Option<String>,
-    /// The attributes that become `attr.ldap.*`, and the most characters of their values.
+    /// The attributes that become `attr.ldap.*`, and the maximum length of their values in characters.
     kept: (Vec<String>, u64),
 }
 
-/// Where to search, and for what.
+/// A search base and a filter.
 struct Query {
     base: String,
     filter: String,
@@ -48,7 +48,7 @@ impl Directory {
         })
     }
 
-    /// Returns the user if the directory takes the password.
+    /// Returns the user if the directory accepts the password.
     pub(super) async fn sign_in(&self, name: &str, password: &str) -> Option<User> {
         // An empty password would make it an anonymous bind, which succeeds.
         if password.is_empty() {
@@ -60,13 +60,13 @@ impl Directory {
 
     async fn bind(&self, mut ldap: Ldap, name: &str, password: &str) -> Result<Option<User>> {
         let entry = self.find(&mut ldap, name, &[]).await?;
-        // An unknown user binds too, so that the answer takes as long.
+        // Bind for an unknown user too, so that the response time does not reveal whether the user exists.
         let dn = entry.as_ref().map_or("cn=no such user", |entry| entry.dn.as_str());
         let is_bound = ldap.simple_bind(dn, password).await.map_err(failed)?.rc == 0;
         Ok(entry.filter(|_| is_bound).map(|entry| self.user(name, &entry)))
     }
 
-    /// Finds the entry of a user, with its usual attributes and these. A name that fits several entries finds none.
+    /// Finds the entry of a user, with the default attributes and the given ones. Returns nothing if several entries match.
     async fn find(&self, ldap: &mut Ldap, name: &str, further: &[String]) -> Result<Option<SearchEntry>> {
         let attributes: Vec<String> = ["*".to_owned()].into_iter().chain(further.iter().cloned()).collect();
         for query in &self.users {
@@ -125,7 +125,7 @@ impl Query {
     }
 }
 
-/// Returns the values of an attribute, whose name has no case.
+/// Returns the values of an attribute. Its name is case-insensitive.
 fn values<'a>(entry: &'a SearchEntry, attribute: &str) -> &'a [String] {
     entry.attrs.iter().find(|(name, _)| name.eq_ignore_ascii_case(attribute)).map(|(_, values)| values.as_slice()).unwrap_or_default()
 }
@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_stays_a_name_in_a_filter() {
+    fn a_user_name_is_escaped_in_a_filter() {
         let query = Query { base: String::new(), filter: "(|(a={0})(b={1})(c={x}))".into() };
         assert_eq!(query.filter(&["*)(uid={1}", "\\"]), r"(|(a=\2a\29\28uid={1})(b=\5c)(c={x}))");
     }

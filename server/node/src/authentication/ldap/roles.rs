@@ -15,7 +15,7 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::security::User;
 use tandem_common::{Error, Result};
 
-/// The most groups of one user.
+/// The maximum number of groups per user.
 const GROUPS_MAX: usize = 2_000;
 /// After a failure, the directory is not asked about the same user for this long.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
@@ -38,7 +38,7 @@ pub(in crate::authentication) struct RoleSource {
     skipped_users: Vec<Regex>,
     not_nested: Vec<Regex>,
     excluded_roles: Vec<Regex>,
-    /// The roles, and until when they hold.
+    /// The cached roles and their expiry time.
     cache: Mutex<LruCache<Key, (BTreeSet<String>, Instant)>>,
 }
 
@@ -60,7 +60,7 @@ impl RoleSource {
         })
     }
 
-    /// Returns the user's backend roles. While the directory is down there are none, and internal users can still work.
+    /// Returns the user's backend roles. Returns none while the directory is down, so internal users can still sign in.
     pub(in crate::authentication) async fn roles(&self, user: &User, cache_time: Duration) -> BTreeSet<String> {
         let key = (user.name.clone(), user.attributes.get(DN_ATTRIBUTE).cloned());
         if matches_any(&self.skipped_users, &key.0) || key.1.as_ref().is_some_and(|dn| matches_any(&self.skipped_users, dn)) {
@@ -96,7 +96,7 @@ impl RoleSource {
         };
         let Some(entry) = entry else { return Ok(BTreeSet::new()) };
         let name = user.attributes.get(TYPED_NAME_ATTRIBUTE).unwrap_or(&user.name);
-        // A value that is not the name of an entry is a role by itself.
+        // A value that is not a distinguished name is used directly as a role.
         let mut roles: BTreeSet<String> = self.listed_groups(&entry).into_iter().filter(|value| !value.contains('=')).collect();
         let mut seen = BTreeSet::new();
         let mut level = self.groups_of(&mut ldap, &entry, name).await?;
