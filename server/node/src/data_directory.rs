@@ -1,7 +1,7 @@
 //! The data directory of a node: its lock, its format and the node's identity.
 //!
-//! The format is the feature level of the cluster. It stays the old one until every node is upgraded, so that a node can go back
-//! until then; afterwards an older release refuses the directory.
+//! The format is the feature level of the cluster. It is raised only after every node is upgraded, so a node can be downgraded until then.
+//! Afterwards an older release refuses the directory.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use tokio::sync::watch;
 /// The file that names the format.
 const VERSION: &str = "VERSION";
 
-/// Locks the directory, checks its version and reads or makes the node's identity.
+/// Locks the directory, checks its version, and reads or creates the node's identity.
 pub(crate) fn prepare(data: &Path) -> Result<(File, NodeId)> {
     fs::create_folders(data)?;
     let lock = lock(&data.join("node.lock"))?;
@@ -56,7 +56,7 @@ fn lock(path: &Path) -> Result<File> {
     Ok(file)
 }
 
-/// The format of the directory; a new one has the first until its cluster says otherwise.
+/// Returns the format of the directory. A new directory has the first format until its cluster reports a higher feature level.
 fn check_format(data: &Path) -> Result<u32> {
     let path = data.join(VERSION);
     let Some(found) = fs::read_if_exists(&path)? else {
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn a_data_directory_has_one_holder_and_an_identity_as_lasting_as_its_metadata() {
+    fn a_data_directory_is_locked_and_keeps_its_identity_while_its_metadata_exists() {
         let folder = tempfile::tempdir().unwrap();
         add_metadata(folder.path());
         let (held, id) = prepare(folder.path()).unwrap();

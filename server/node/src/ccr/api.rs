@@ -237,7 +237,7 @@ pub(super) fn entry_of<'a>(state: &'a ClusterState, index: &str) -> Result<&'a R
 pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
-    // Only a stop clears a failed start, or opens a copy that was given up. Either would stand in the way of its group.
+    // Allow stopping a group member if its start failed or its copy was given up. Only a stop clears these states, which block the group.
     if entry_of(&state, index)?.state != ReplicationState::Failed && synchronous::check_promote(&state, index).is_ok() {
         refuse_member(&state, context, index, "_promote")?;
     }
@@ -245,7 +245,7 @@ pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Res
     open(services, context, index).await
 }
 
-/// Turns a follower into a regular index, whatever its leader expects of it.
+/// Turns a follower into a regular index, even if writes on its leader wait for it.
 #[tandem_common::boxed]
 pub(super) async fn open(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
     let state = services.cluster.state();
@@ -466,8 +466,8 @@ async fn take_leases(
     Ok(gone)
 }
 
-/// Returns the command that replaces the follower with a new bootstrap from the leader index, keeping the stored overrides. A leader that
-/// counts on the old copy is told first.
+/// Returns the command that replaces the follower with a new bootstrap from the leader index, keeping the stored overrides. If the leader's
+/// writes wait for the old copy, the leader is notified first.
 pub(super) async fn start_anew(
     services: &CcrServices,
     context: &Context,

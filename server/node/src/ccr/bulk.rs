@@ -93,7 +93,7 @@ pub struct BulkRequest {
     pub roles: Option<UseRoles>,
 }
 
-/// What a bulk task does to each index, and for whom.
+/// The operation that a bulk task applies to each index, and the requesting user.
 struct Order {
     verb: Verb,
     /// The alias of the leader cluster (start only).
@@ -214,9 +214,9 @@ async fn refusals(services: &CcrServices, state: &ClusterState, order: &Order, n
     let mut found = Vec::new();
     for names in names.chunks(CHECKS) {
         let each = names.iter().map(async |name| match (refusal(state, verb, name), alias) {
-            (None, _) if verb == Verb::Resume => (name.clone(), no_way_on(services, state, name, until).await),
+            (None, _) if verb == Verb::Resume => (name.clone(), resume_obstacle(services, state, name, until).await),
             (None, Some(alias)) if state.indices.contains_key(name) => {
-                (name.clone(), no_resync(services, (alias, used), name, until).await)
+                (name.clone(), resync_obstacle(services, (alias, used), name, until).await)
             }
             (known, _) => (name.clone(), known),
         });
@@ -226,7 +226,7 @@ async fn refusals(services: &CcrServices, state: &ClusterState, order: &Order, n
 }
 
 /// Returns why a paused follower cannot resume. If the leader has not responded by `until`, returns `None` and leaves it to the task.
-async fn no_way_on(services: &CcrServices, state: &ClusterState, index: &str, until: Instant) -> Option<String> {
+async fn resume_obstacle(services: &CcrServices, state: &ClusterState, index: &str, until: Instant) -> Option<String> {
     let left = until.saturating_duration_since(clock::now());
     let context = Context::with_timeout(Subject::Node, Verb::Resume.action(), left);
     let error = clock::timeout(left, Box::pin(api::way_on(services, &context, state, index, false))).await?.err()?;
@@ -238,7 +238,7 @@ async fn no_way_on(services: &CcrServices, state: &ClusterState, index: &str, un
 }
 
 /// Returns why an existing index cannot be delta-resynced. If that is not known by `until`, returns `None` and leaves it to the task.
-async fn no_resync(services: &CcrServices, leader: (&str, Option<&UseRoles>), index: &str, until: Instant) -> Option<String> {
+async fn resync_obstacle(services: &CcrServices, leader: (&str, Option<&UseRoles>), index: &str, until: Instant) -> Option<String> {
     let left = until.saturating_duration_since(clock::now());
     let context = Context::with_timeout(Subject::Node, Verb::Start.action(), left);
     match clock::timeout(left, Box::pin(resync::examine(services, &context, leader, index, index))).await? {
@@ -248,7 +248,7 @@ async fn no_resync(services: &CcrServices, leader: (&str, Option<&UseRoles>), in
     }
 }
 
-/// The plugin spells this with an apostrophe in bulk requests only.
+/// The error for a name in use. OpenSearch's replication plugin spells it with an apostrophe in bulk requests only.
 fn name_taken(index: &str) -> String {
     format!("Can't use same index again for replication. Delete the index:{index}")
 }
@@ -290,7 +290,7 @@ async fn run(services: &CcrServices, order: &Order, todo: &[String], task: &Bulk
             if clock::now() >= deadline {
                 return task.failed(name, format!("Timed out waiting for [{name}] after {minutes} minutes"));
             }
-            match one(services, order, name, task).await {
+            match apply_to_index(services, order, name, task).await {
                 Ok(()) => task.succeeded(),
                 // The cancellation prevented a retry, so the index counts as cancelled.
                 Err(error) if error.is_retryable() && task.is_cancelled() => {}
@@ -301,7 +301,7 @@ async fn run(services: &CcrServices, order: &Order, todo: &[String], task: &Bulk
     }
 }
 
-async fn one(services: &CcrServices, order: &Order, index: &str, task: &BulkTask) -> Result<()> {
+async fn apply_to_index(services: &CcrServices, order: &Order, index: &str, task: &BulkTask) -> Result<()> {
     let mut tries = 0;
     loop {
         let context = Context::with_timeout(order.subject.clone(), order.verb.action(), ONE_LIMIT);
@@ -401,7 +401,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_lacking_is_named() {
+    fn missing_parameters_are_reported() {
         let request = |pattern: &str| BulkRequest { pattern: Some(pattern.into()), ..BulkRequest::default() };
         assert_eq!(checked(Verb::Stop, &BulkRequest::default()).unwrap_err().to_string(), "Validation Failed: 1: pattern is required;");
         assert!(checked(Verb::Start, &request("a*")).unwrap_err().to_string().contains("leader_alias is required for bulk start"));

@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn one_runs_at_a_time_and_those_that_ended_are_remembered_for_a_while() {
+    fn one_task_runs_at_a_time_and_recently_finished_tasks_are_retained() {
         let tasks = BulkTasks::default();
         let first = tasks.begin(1, status(2), CancellationToken::new()).unwrap();
         assert!(matches!(tasks.begin(2, status(1), CancellationToken::new()), Err(Error::AlreadyExists { .. })));

@@ -1,4 +1,5 @@
-//! The ingest pipelines, stored scripts and lifecycle policies that indices depend on: what a leader offers of them, and what a follower lacks.
+//! The ingest pipelines, stored scripts and lifecycle policies that indices depend on: those that a leader sends, and those that a follower
+//! lacks.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -8,10 +9,10 @@ use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::script::StoredScripts;
 use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, DEFAULT_SEARCH_PIPELINE, FINAL_PIPELINE};
 
-/// The value of a pipeline setting that names none.
+/// The value of a pipeline setting that means no pipeline.
 const NONE: &str = "_none";
 
-/// The definitions of a cluster, as they travel to a follower.
+/// The definitions of a cluster, as sent to a follower.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Definitions {
@@ -43,7 +44,7 @@ pub(super) fn with_needs(stored: &BTreeMap<String, Arc<Value>>, mut waiting: Vec
     (pipelines, scripts)
 }
 
-/// What an index needs to go on as it did on its leader, and this cluster does not have.
+/// The definitions that an index needs to behave as it did on its leader, and that this cluster lacks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Lacks {
     /// Its default and final pipeline, and those that they call. Writes fail without them.
@@ -92,7 +93,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_pipeline_needs_what_it_calls_also_in_a_circle() {
+    fn pipeline_dependencies_are_transitive_and_may_be_cyclic() {
         let calls = |id: &str| json!({"pipeline": {"name": id}});
         let stored = BTreeMap::from([
             ("a".to_owned(), Arc::new(json!({"processors": [calls("b"), calls("missing")]}))),

@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_leader_that_is_not_heard_leaves_its_follower_behind() {
+    fn time_without_contact_to_the_leader_counts_as_lag() {
         let progress = FollowProgress::default();
         progress.note(SeqNo(3), SeqNo(3));
         progress.note_answer(0);
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nothing_is_written_beyond_where_it_is_held() {
+    async fn no_operation_above_a_hold_is_written() {
         let progress = FollowProgress::default();
         assert_eq!(progress.let_through(SeqNo(3)).await, SeqNo(i64::MAX));
         assert!(progress.hold() && !progress.hold());

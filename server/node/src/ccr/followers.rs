@@ -28,7 +28,7 @@ pub struct Follower {
     pub index: String,
     /// The UUID of the follower index.
     pub index_uuid: String,
-    /// Its part in the writes, if it is synchronous. A synchronous follower is listed even if nothing is retained for it.
+    /// Its synchronous state, if it has one. A synchronous follower is listed even if no history is retained for it.
     pub synchronous: Option<PartStatus>,
     /// The history retained for the follower, in shard order.
     pub shards: Vec<KeptHistory>,
@@ -82,7 +82,7 @@ pub async fn list(services: &CcrServices, context: &Context, indices: &IndexName
     Ok(with_parts(services, context, &indices).await)
 }
 
-/// The followers of every index that the caller may know of.
+/// Returns the followers of every index that the caller may see.
 #[tandem_common::boxed]
 pub async fn all(services: &CcrServices, context: &Context) -> BTreeMap<String, Vec<Follower>> {
     let is_shown = roles::shown(services, context);
@@ -100,14 +100,14 @@ async fn with_parts(services: &CcrServices, context: &Context, indices: &[Arc<In
     found
 }
 
-/// Attaches a part to the followers that it is about, or lists it by itself if none has a retention lease. Pure.
+/// Attaches a synchronous state to the matching followers. If none has a retention lease, adds a new entry for it. Pure.
 fn add_part(followers: &mut Vec<Follower>, status: PartStatus) {
     let mut is_listed = false;
     for follower in followers.iter_mut() {
         let Follower { cluster_uuid, cluster_name, index, index_uuid, .. } = follower.clone();
         if status.is_of(&FollowerIndex { cluster_uuid, cluster_name, index, index_uuid }) {
             is_listed = true;
-            // A cluster can have two parts, by a setting and by a rule. The stronger one is shown.
+            // A cluster can be synchronous both by a setting and by a rule. The stronger state is shown.
             if follower.synchronous.as_ref().is_none_or(|other| !other.part.state.holds_writes()) {
                 follower.synchronous = Some(status.clone());
             }
@@ -198,7 +198,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lease_tells_who_holds_it() {
+    fn the_holder_is_parsed_from_a_lease_id() {
         let id = "replication:west:1:w-uuid:[logs/f-uuid][3]";
         let holder = Holder { cluster_name: "west:1", cluster_uuid: "w-uuid", index: "logs", index_uuid: "f-uuid" };
         assert_eq!(Holder::of(id), Some(holder));

@@ -47,9 +47,8 @@ pub async fn describe(services: &Services, context: &Context, request: wire::Des
     describe_index(services, index).await
 }
 
-/// Serves a long poll for the indices that the caller may follow and, if requested, the templates and other definitions.
-/// Responds once their fingerprint differs from `request.known`, or
-/// when the wait expires.
+/// Serves a long poll for the indices that the caller may follow and, if requested, the templates and other definitions. Responds once
+/// their fingerprint differs from `request.known`, or when the wait expires.
 ///
 /// # Errors
 /// The caller is not authorized to follow, or `request.current` is set and no cluster manager confirms the state.

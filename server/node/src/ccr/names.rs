@@ -8,14 +8,14 @@ pub(super) fn matches(asked: &str, index: &str) -> bool {
     pattern::matches(asked, index) || split_backing_name(index).is_some_and(|(stream, _)| pattern::matches(asked, stream))
 }
 
-/// Whether patterns take in an index of the leader. A backing index is hidden, and stands for a data stream that is not.
+/// Whether patterns can match a leader index. A backing index is hidden, but counts as visible unless its data stream starts with a dot.
 pub(super) fn is_visible(index: &tandem_proto::history::WatchedIndex) -> bool {
     let is_visible =
         split_backing_name(&index.name).map_or(!index.is_hidden && !index.name.starts_with('.'), |(stream, _)| !stream.starts_with('.'));
     index.is_open && is_visible
 }
 
-/// What is wrong with `name`, in the plugin's words.
+/// Returns why `name` is invalid, with the messages of OpenSearch's replication plugin.
 pub(super) fn violations(name: &str) -> Vec<String> {
     let mut found = Vec::new();
     let mut say = |broken: bool, rule: &str| {
@@ -33,7 +33,7 @@ pub(super) fn violations(name: &str) -> Vec<String> {
     found
 }
 
-/// What is wrong with the pattern of a rule, in the plugin's words.
+/// Returns why the pattern of a rule is invalid, with the plugin's messages.
 pub(super) fn pattern_violations(pattern: &str) -> Vec<String> {
     let mut found = Vec::new();
     let mut say = |broken: bool, rule: &str| {
@@ -51,7 +51,7 @@ pub(super) fn pattern_violations(pattern: &str) -> Vec<String> {
     found
 }
 
-/// What is wrong with the pattern of a bulk verb, in the plugin's words.
+/// Returns why the pattern of a bulk operation is invalid, with the plugin's message.
 pub(super) fn bulk_pattern_violation(pattern: &str) -> Option<String> {
     if pattern.trim().is_empty() {
         return Some("pattern is required".into());
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pattern_may_have_stars_and_capitals_and_little_else() {
+    fn a_pattern_allows_wildcards_and_uppercase_but_few_special_characters() {
         assert!(pattern_violations("Logs-*").is_empty());
         assert_eq!(pattern_violations(""), ["Autofollow pattern:  must not be empty"]);
         assert_eq!(pattern_violations("_a:b?").len(), 3);

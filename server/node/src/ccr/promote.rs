@@ -26,7 +26,7 @@ const FORK_LIMIT: Duration = Duration::from_secs(10);
 /// How long an index may take to become writable.
 pub(super) const OPEN_LIMIT: Duration = Duration::from_secs(30);
 
-/// How long a reachable leader may take to name the policy of an index.
+/// The timeout for fetching the lifecycle policy of an index from a reachable leader.
 const POLICY_LIMIT: Duration = Duration::from_secs(1);
 /// The permission to promote an index.
 pub(super) const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
@@ -55,7 +55,7 @@ pub struct Promoted {
     pub shards: Vec<PromotedShard>,
     /// What the index needs and this cluster does not have.
     pub lacks: Lacks,
-    /// Whether the leader waited for this follower, as of the last contact; `None` if it never named it.
+    /// Whether the leader's writes waited for this follower, as of the last contact; `None` if it was never synchronous.
     pub synchronous: Option<serde_json::Value>,
 }
 
@@ -86,7 +86,7 @@ pub async fn promote(services: &CcrServices, context: &Context, request: Promote
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     let chosen = chosen(&state, &request);
-    // A pattern beyond the user's own is refused alike whether or not it matches followers.
+    // Reject a pattern that exceeds the user's permissions, whether or not it matches any followers.
     let is_own = |asked: &String| access::allows_index(services, context, &[PROMOTE], asked);
     if let Some(asked) = request.pattern.iter().find(|asked| matches!(chosen, Err(Error::ResourceNotFound { .. })) && !is_own(asked)) {
         return Err(access::refusal(services, context, &[PROMOTE], std::slice::from_ref(asked)));
@@ -144,7 +144,7 @@ async fn promote_one(services: &CcrServices, context: &Context, index: &str, dra
     promoted
 }
 
-/// Returns how far a follower and its leader are now.
+/// Returns the current checkpoints of a follower and its leader.
 pub(super) async fn observe(services: &CcrServices, context: &Context, index: &str) -> Promoted {
     let (leader_answered, shards) = seen(&progress(services, context, index).await.details.unwrap_or_default());
     Promoted { index: index.to_owned(), leader_answered, shards, ..Promoted::default() }
@@ -159,7 +159,7 @@ pub(super) fn is_draining(state: &ClusterState, seen: &Promoted) -> bool {
 /// Completes the report of an index after its promotion. `before` is a cluster state in which it still followed.
 pub(super) async fn complete(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
     if promoted.failure.is_none() && !planted::is(Bug::LossUnderstated) {
-        look_back(services, context, before, promoted).await;
+        update_checkpoints(services, context, before, promoted).await;
     }
     describe(services, before, promoted).await;
 }
@@ -181,7 +181,7 @@ async fn leader_policy(services: &CcrServices, state: &ClusterState, entry: &Rep
 
 /// Updates the reported checkpoints after the stop. Both sides may have advanced since the last poll, so only the fork shows exactly what
 /// was replicated. Values that cannot be fetched in time keep their last polled value.
-async fn look_back(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
+async fn update_checkpoints(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
     let Some(entry) = before.replications.get(&promoted.index) else { return };
     let deadline = clock::now() + FORK_LIMIT;
     // Retry, because a primary that has just failed will soon be replaced.
@@ -249,7 +249,7 @@ mod tests {
     use crate::ccr::status::{Lag, LeaderContact, SyncingDetails};
 
     #[test]
-    fn what_the_leader_had_beyond_the_follower_is_missing() {
+    fn operations_above_the_follower_checkpoint_are_reported_as_missing() {
         let syncing = |is_reachable| ShardStatus::Syncing {
             shard_id: "[f][0]".into(),
             details: SyncingDetails { leader_checkpoint: 9, follower_checkpoint: 7, seq_no: 8 },
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_meant_is_named_in_one_way() {
+    fn a_request_needs_exactly_one_of_pattern_and_indices() {
         let state = ClusterState::default();
         let names = PromoteRequest { indices: vec!["a".into()], ..PromoteRequest::default() };
         assert_eq!(chosen(&state, &names).unwrap(), ["a"]);

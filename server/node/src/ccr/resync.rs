@@ -274,7 +274,7 @@ pub(super) async fn plan(
         if compared.by_operations && !gone {
             continue;
         }
-        // A failover is followed by itself. Going back to a snapshot is for an operator to decide.
+        // A fork from a failover is followed automatically. A restore from a snapshot needs an operator's decision.
         if compared.forked && leader.is_restored() && !force {
             return Err(restored(&follower.name));
         }
@@ -282,7 +282,7 @@ pub(super) async fn plan(
             (true, true) => shards.push(shard),
             (true, false) => return Ok(None),
             (false, _) if gone => return Err(history_gone(&follower.name)),
-            (false, _) => return Err(parted(&follower.name)),
+            (false, _) => return Err(diverged_error(&follower.name)),
         }
     }
     Ok(Some(wanted(shards, leader)))
@@ -294,7 +294,7 @@ pub(super) fn wanted(shards: Vec<u32>, leader: &IndexMetadata) -> WantedDeltas {
     WantedDeltas { id: rng::next_u64(), shards, mapping }
 }
 
-fn parted(index: &str) -> Error {
+fn diverged_error(index: &str) -> Error {
     Error::illegal_argument(format!(
         "The leader of {index} has lost operations that were replicated, or was put back to an older state. Use force_resume=true to take \
          over its state; what is dropped here is saved."

@@ -23,7 +23,7 @@ const PUT_DEFINITIONS: &str = "cluster:admin/plugins/replication/definitions/put
 pub(super) fn to_store(services: &Services, context: &Context, given: Option<UseRoles>) -> Result<Option<UseRoles>> {
     match &context.subject {
         Subject::User(_) => {}
-        // An auto-follow rule hands on the roles that were checked when it was made.
+        // An auto-follow rule passes on the roles that were checked when it was created.
         Subject::Node => return Ok(given),
         Subject::Everyone | Subject::RemoteCluster { .. } => return Ok(None),
     }
@@ -42,7 +42,7 @@ fn follower_role<'a>(services: &Services, context: &'a Context, roles: Option<&U
     roles.map(|roles| Caller::with_roles(services, context, REPLICATION_USER, BTreeSet::from([roles.follower.clone()])))
 }
 
-/// Requires that both the user and the follower role may start a follower of this name, or of a rule's pattern.
+/// Requires that both the user and the follower role may start replication for this index name or rule pattern.
 pub(super) fn require_start(services: &Services, context: &Context, roles: Option<&UseRoles>, follower: &str) -> Result<()> {
     for caller in Caller::of(services, context).into_iter().chain(follower_role(services, context, roles)) {
         caller.require_whole(&[VALIDATE], follower)?;
@@ -56,7 +56,7 @@ pub(super) fn require_changes(services: &Services, roles: Option<&UseRoles>, fol
     if roles.is_none() {
         return Ok(());
     }
-    // A `.held-` index is judged by the name that it waits for.
+    // A `.held-` index is authorized under its final name.
     let state = services.cluster.state();
     let follower = state.indices.get(follower).map_or(follower, |index| index.wanted_name());
     let context = Context::background(tandem_common::Action(CHANGES));

@@ -14,7 +14,7 @@ use tandem_proto::history as wire;
 /// The timeout for contacting the leader when a rule is created.
 const ASK_LIMIT: Duration = Duration::from_secs(10);
 
-/// The permission that the maker of a rule needs to keep policies, since they act in its name.
+/// The permission that the creator of a rule needs to replicate lifecycle policies, because they run as that user.
 const WRITE_POLICY: &str = "cluster:admin/opendistro/ism/policy/write";
 
 /// The parsed body of an `_autofollow` request.
@@ -94,7 +94,7 @@ pub(super) async fn authorized(
     Ok((rule, there))
 }
 
-/// Returns the request for all that a rule wants to know of its leader, to be answered at once.
+/// Returns the watch request for everything that a rule needs from its leader, without a long poll.
 pub(super) fn watch_request(rule: &FollowRule) -> wire::WatchIndicesRequest {
     wire::WatchIndicesRequest {
         with_templates: !rule.templates.is_empty(),

@@ -291,7 +291,7 @@ pub async fn follower_stats(services: &CcrServices, context: &Context) -> Follow
     let state = services.cluster.state();
     let aliases = state.replications.iter().map(|(index, entry)| (index.clone(), entry.leader_alias.clone())).collect();
     let (copies, connects) = (by_index(copies.into_iter()), by_index(connects.into_iter()));
-    let mut stats = FollowerStats { copies, connects, aliases, ..tell_states(&state, by_index(followers.into_iter())) };
+    let mut stats = FollowerStats { copies, connects, aliases, ..derive_states(&state, by_index(followers.into_iter())) };
     let is_shown = roles::shown(services, context);
     stats.states.retain(|index, _| is_shown(index));
     stats.indices.retain(|index, _| is_shown(index));
@@ -302,7 +302,7 @@ pub async fn follower_stats(services: &CcrServices, context: &Context) -> Follow
 }
 
 /// Derives the state of each follower index, and separates the statistics of syncing indices from the rest. Pure.
-fn tell_states(state: &ClusterState, figures: BTreeMap<String, FollowerFigures>) -> FollowerStats {
+fn derive_states(state: &ClusterState, figures: BTreeMap<String, FollowerFigures>) -> FollowerStats {
     let stands = |(name, entry): (&String, &Arc<ReplicationEntry>)| {
         let stands = match entry.state {
             ReplicationState::Running if figures.contains_key(name) => FollowerState::Syncing,
@@ -346,7 +346,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_of_the_shards_of_an_index_add_up_and_the_longest_lag_counts() {
+    fn shard_statistics_are_summed_per_index_and_the_largest_lag_is_reported() {
         let part = |seconds_behind| FollowerFigures { shards: 1, leader_checkpoint: -1, seconds_behind, ..FollowerFigures::default() };
         let sums = by_index([("a".to_owned(), part(1.0)), ("b".to_owned(), part(0.0)), ("a".to_owned(), part(3.0))].into_iter());
         assert_eq!((sums["a"].shards, sums["a"].leader_checkpoint, sums["a"].seconds_behind), (2, -2, 3.0));

@@ -53,7 +53,7 @@ pub struct StatusDetails {
     pub deltas: BTreeMap<u32, ShardDelta>,
     /// The group of the index, if it is in one.
     pub group: Option<String>,
-    /// `tandem.synchronous`, if the leader has named this follower.
+    /// `tandem.synchronous`, if the leader lists this follower as synchronous.
     pub synchronous: Option<Value>,
     /// `tandem.delay`, if operations are held back.
     pub delay: Option<Value>,

@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_verification_leaves_the_first_one_its_hold() {
+    fn a_second_verification_does_not_release_the_hold_of_the_first() {
         let progress = FollowProgress::default();
         let _first = Held::new(&progress).unwrap();
         assert!(Held::new(&progress).is_none());

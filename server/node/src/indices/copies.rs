@@ -147,8 +147,8 @@ fn end_leases(indices: &IndicesService, shard: &Arc<IndexShard>, copies: &BTreeS
     }
 }
 
-/// The copies on this node that are, or were until just now, primaries. One that has yet to truncate its translog for a promotion is left
-/// out: a replica is matched only once in a term, and would keep the truncated operations.
+/// The copies on this node that are, or were until just now, primaries. Omits a copy that still has to truncate its translog for a
+/// promotion: a replica is matched only once per term, and would keep the truncated operations.
 fn active_primaries(
     indices: &IndicesService,
     state: &ClusterState,
@@ -181,7 +181,7 @@ impl Stream {
         let mut was_heard = false;
         loop {
             let mut spoke = false;
-            let error = match self.speak(&mut spoke).await {
+            let error = match self.stream_operations(&mut spoke).await {
                 Ok(()) => return,
                 Err(error) => error,
             };
@@ -196,7 +196,7 @@ impl Stream {
             if self.shard.failure().is_some() || self.shard.is_closed() {
                 return;
             }
-            if self.has_more(&error) && self.make_way(&error).await {
+            if self.has_more(&error) && self.fail_primary(&error).await {
                 return;
             }
             let is_lost = self.is_lost(&error, since, was_heard);
@@ -227,7 +227,7 @@ impl Stream {
     }
 
     /// Fails this primary so that the replica with more operations is promoted. Returns whether the command was committed.
-    async fn make_way(&self, error: &Error) -> bool {
+    async fn fail_primary(&self, error: &Error) -> bool {
         tracing::error!(shard = %self.shard.shard_id(), copy = %self.id, %error, "this primary has lost acknowledged operations, which a copy still has");
         let failed = ShardFailed {
             uuid: self.key.0.clone(),
@@ -295,7 +295,7 @@ impl Stream {
     }
 
     /// Streams operations to the replica until an error occurs or the primary is closed.
-    async fn speak(self: &Arc<Self>, spoke: &mut bool) -> Result<()> {
+    async fn stream_operations(self: &Arc<Self>, spoke: &mut bool) -> Result<()> {
         let calls = self.calls()?;
         let history = self.shard.history();
         let lineage = to_bytes(&history.lineage)?;
@@ -378,13 +378,13 @@ impl Stream {
             return Ok(true);
         }
         // Do the slow first refresh before the replica is in sync and can block writes.
-        let shown = self.show(SeqNo::NONE).await?;
+        let shown = self.refresh_replica(SeqNo::NONE).await?;
         let counted = self.shard.copies_in_sync().contains(&self.id);
         if !counted && !planted::is(Bug::InSyncUnasked) && !self.shard.bring_in_sync(&self.id, IN_SYNC_WAIT).await {
             return Ok(false);
         }
         // The replica is now in sync, so all later refreshes include it.
-        self.show(shown).await?;
+        self.refresh_replica(shown).await?;
         let started = ShardStarted {
             uuid: self.key.0.clone(),
             shard: self.key.1,
@@ -413,9 +413,9 @@ impl Stream {
 
     /// Refreshes the replica to the global checkpoint and returns that checkpoint. A search on the replica must not miss what was visible
     /// on another copy. Operations up to `shown` are already visible.
-    async fn show(&self, shown: SeqNo) -> Result<SeqNo> {
+    async fn refresh_replica(&self, shown: SeqNo) -> Result<SeqNo> {
         let committed = self.shard.history().global_checkpoint;
-        // A primary can be above the ceiling if it was there before the delay began. Its replica cannot follow it there.
+        // A primary can be above the ceiling if it got there before the delay began. Its replica cannot go above the ceiling.
         let committed = self.shard.ceiling().map_or(committed, |ceiling| ceiling.min(committed));
         if committed > shown {
             let request =

@@ -1,4 +1,5 @@
-//! What a delay means for the local copies: their ceilings, and the truncation that a promotion to an earlier moment asks for.
+//! Applies a follower's delay to the local copies: the ceiling on their global checkpoint, and the truncation for a promotion to an earlier
+//! moment.
 
 use super::IndicesService;
 use std::path::PathBuf;
@@ -23,13 +24,13 @@ impl Limits {
         Limits { ceiling: state.ceiling(index, shard), cut: state.cut(index, shard).cloned() }
     }
 
-    /// Returns the ceiling that a store is opened with. It releases nothing: the reconciler raises it, after it has handed over the mapping
-    /// that belongs to it.
+    /// Returns the ceiling that a store is opened with. It releases no operations: the reconciler raises it after it has given the shard
+    /// the matching mapping.
     pub(super) fn at_opening(&self) -> Option<SeqNo> {
         (self.ceiling.is_some() || self.cut.is_some()).then_some(SeqNo::NONE)
     }
 
-    /// Returns the place where a copy has to be truncated, unless it has the history that forks there already.
+    /// Returns the sequence number at which a copy must be truncated, unless its history has already forked there.
     pub(super) fn pending_cut(&self, shard: &IndexShard) -> Option<SeqNo> {
         self.cut.as_ref().filter(|cut| cut.history != shard.history().history).map(|cut| cut.place)
     }
@@ -43,8 +44,8 @@ pub(super) fn changed_since(state: &ClusterState, before: &ClusterState) -> Vec<
     state.delays.journals.keys().chain(before.delays.journals.keys()).cloned().collect()
 }
 
-/// Whether a release has changed what a store reads only when it is opened: the name of its index, or a static setting. A release is one
-/// command, so it cannot close the index and open it again.
+/// Whether a release has changed something that a store reads only on opening: the index name or a static setting. A release is a single
+/// command, so it cannot close and reopen the index.
 pub(super) fn needs_reopening(shard: &IndexShard, given: &IndexMetadata, now: &IndexMetadata) -> bool {
     let is_static_change = |key: &str| given.settings.get(key) != now.settings.get(key) && scope_of(key) == Some(SettingScope::IndexStatic);
     let may_differ = !Arc::ptr_eq(&given.settings, &now.settings) && shard.ceiling().is_some();
@@ -52,7 +53,7 @@ pub(super) fn needs_reopening(shard: &IndexShard, given: &IndexMetadata, now: &I
 }
 
 impl IndicesService {
-    /// Returns the file for the operations that a promotion gives up. It is named after the new history, so a repetition writes the same.
+    /// Returns the file for the operations that a promotion discards. It is named after the new history, so a retry writes the same file.
     pub(super) fn cut_file(&self, index: &IndexMetadata, shard: u32) -> PathBuf {
         let history = index.shards.get(shard as usize).map_or("", |shard| shard.history.as_str());
         self.saved_folder(&index.name).join(format!("shard-{shard}-{history}.ndjson"))

@@ -1,6 +1,7 @@
-//! The clock of a delay: the time in which the leader was heard, as the cluster manager's monotonic clock measures it between two moments.
+//! The clock of a delayed follower. It counts only the time during which the leader was reachable, measured between consecutive moments on
+//! the cluster manager's monotonic clock.
 //!
-//! So a jump of a wall clock releases nothing, and an outage of the leader or of the link does not use up the delay.
+//! So a wall clock jump releases no operations, and an outage of the leader or of the network does not use up the delay.
 
 use crate::ccr::CcrServices;
 use parking_lot::Mutex;
@@ -10,7 +11,7 @@ use tandem_cluster::state::groups::Group;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::planted::{self, Bug};
 
-/// The most that one moment adds to the clock. Moments are a second apart while anything is held back.
+/// The maximum time that one moment adds to the clock. Moments are a second apart while operations are held back.
 const STEP_MAX: Duration = Duration::from_secs(2);
 
 /// What this node keeps in memory about delayed followers.
@@ -21,8 +22,8 @@ pub struct DelayMemory {
 }
 
 impl DelayMemory {
-    /// Records that the moment after `last_id` is taken at `now`, and returns the time since `last_id`. That is zero if another node took
-    /// that one, because it may have counted the same time.
+    /// Records that the moment after `last_id` is taken at `now`, and returns the time since `last_id`. Returns zero if another node took
+    /// `last_id`, because that node may have counted the same interval.
     fn step(&self, group: &str, last_id: u64, now: Instant) -> Duration {
         match self.taken.lock().insert(group.to_owned(), (last_id + 1, now)) {
             Some((id, before)) if id == last_id => now.saturating_duration_since(before).min(STEP_MAX),
@@ -46,7 +47,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn only_the_time_between_two_moments_of_this_node_counts_and_silence_does_not() {
+    async fn only_the_time_between_moments_of_this_node_counts_and_outages_do_not() {
         let (memory, start) = (DelayMemory::default(), clock::now());
         let step = |last_id, seconds| memory.step("g", last_id, start + Duration::from_secs(seconds)).as_secs();
         assert_eq!(step(7, 0), 0, "a new cluster manager");

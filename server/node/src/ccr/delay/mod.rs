@@ -1,7 +1,7 @@
 //! Delayed followers: they store the leader's operations at once and apply them later, so they can be opened as they were before a mistake.
 //!
-//! A delay is a ceiling on the global checkpoint of each follower shard. `release` raises the ceilings on the cluster manager, by the time
-//! that `heard` counts. `way_back` chooses where a promotion cuts. `docs/internals/delay.md` has the reasons.
+//! A delay is a ceiling on the global checkpoint of each follower shard. `release` runs on the cluster manager and raises the ceilings as
+//! the clock in `heard` advances. `way_back` chooses where a promotion truncates the shards. `docs/internals/delay.md` explains the design.
 
 mod heard;
 mod release;

@@ -36,11 +36,11 @@ pub fn start(services: &CcrServices) {
     });
 }
 
-/// Does what is due in all groups. Returns whether everything succeeded.
+/// Runs the due releases of all groups. Returns whether all succeeded.
 async fn reconcile(services: &CcrServices, state: &ClusterState) -> bool {
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let groups = state.groups.values().filter(|group| group.is_followed());
-    let mut outcomes = futures::future::join_all(groups.map(|group| tend(services, &context, state, group))).await;
+    let mut outcomes = futures::future::join_all(groups.map(|group| reconcile_group(services, &context, state, group))).await;
     let mut commands = single_commands(state);
     commands.extend(level_commands(services, &context, state).await);
     for command in commands {
@@ -65,7 +65,8 @@ fn single_commands(state: &ClusterState) -> Vec<DelayCommand> {
     state.delays.journals.keys().filter_map(command).collect()
 }
 
-/// Returns the commands that level the ceilings of new journals, for the indices whose primaries all have a ceiling by now.
+/// Returns the commands that raise the ceilings of new journals to the current global checkpoints. An index is included only once all its
+/// primaries enforce a ceiling.
 async fn level_commands(services: &CcrServices, context: &Context, state: &ClusterState) -> Vec<DelayCommand> {
     let mut waiting = Vec::new();
     for (uuid, journal) in state.delays.journals.iter().filter(|(_, journal)| !journal.is_levelled) {
@@ -89,7 +90,7 @@ async fn level_commands(services: &CcrServices, context: &Context, state: &Clust
     commands
 }
 
-async fn tend(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<()> {
+async fn reconcile_group(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<()> {
     if group.is_delayed() {
         let released = match group.moments.due(group.options.apply_delay).filter(|_| !group.is_paused()) {
             Some(due) => release(services, context, state, group, Some(due)).await,
@@ -105,8 +106,8 @@ async fn tend(services: &CcrServices, context: &Context, state: &ClusterState, g
     Ok(())
 }
 
-/// Releases a moment, or everything. A follower is deleted only if the leader confirms now that its index is gone: a moment also lacks an
-/// index that has become hidden.
+/// Releases a moment, or all held operations. A follower is deleted only if the leader confirms now that its index is gone, because a
+/// moment also omits an index that has become hidden.
 async fn release(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, due: Option<&Arc<Moment>>) -> Result<()> {
     let mut deleted = Vec::new();
     if let Some(moment) = due.or(group.moments.newest()) {
@@ -135,7 +136,7 @@ async fn release(services: &CcrServices, context: &Context, state: &ClusterState
     Ok(())
 }
 
-/// Returns the members of a group whose leader index an earlier moment has, and neither `moment` nor a later one. Pure.
+/// Returns the members of a group whose leader index is in an earlier moment, but not in `moment` or any later one. Pure.
 pub(super) fn missing_at<'a>(state: &'a ClusterState, group: &Group, moment: &Moment) -> Vec<(&'a String, &'a Arc<ReplicationEntry>)> {
     let mut members = state.followers_of(group);
     members.retain(|(_, entry)| {
@@ -145,7 +146,7 @@ pub(super) fn missing_at<'a>(state: &'a ClusterState, group: &Group, moment: &Mo
     members
 }
 
-/// Returns whether the cluster that a replication began with confirms that its leader index is gone.
+/// Returns whether the original leader cluster of a replication confirms that the leader index is gone.
 pub(in crate::ccr) async fn is_leader_deleted(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> Result<bool> {
     let remote = services.remotes.get(state, &entry.leader_alias)?;
     // Request the current state: the responding node may lag behind the one that reported the deletion.

@@ -1,4 +1,4 @@
-//! Follows a leader index that was made anew under the name of a deleted one, whose follower still has that name here.
+//! Follows a leader index that was deleted and recreated, while the delayed follower of the old index still has its name here.
 //!
 //! The new follower is called `.held-<uuid>` until the deletion is released.
 
@@ -15,7 +15,7 @@ use tandem_common::{Context, IndexUuid, Result};
 struct Successor {
     uuid: IndexUuid,
     leader_index: String,
-    /// The name that its follower waits for.
+    /// The name that its follower gets once that name is free.
     follower_index: String,
 }
 
@@ -27,7 +27,7 @@ pub(super) async fn follow(services: &CcrServices, context: &Context, group: &Gr
     Ok(())
 }
 
-/// Returns the indices of the newest moment whose follower name belongs to the follower of a predecessor. Pure.
+/// Returns the indices of the newest moment whose follower name is still used by the follower of a deleted index. Pure.
 fn unfollowed(state: &ClusterState, group: &Group) -> Vec<Successor> {
     let Some(newest) = group.moments.newest().filter(|_| !group.is_paused() && !BLOCK_START.get(state)) else { return Vec::new() };
     let mut found = Vec::new();
@@ -56,10 +56,10 @@ async fn start(services: &CcrServices, context: &Context, group: &Group, success
     roles::require_start(services, context, request.roles.as_ref(), &request.follower_index)?;
     let (answer, described) = api::ask_leader(services, context, &request, &rule.leader_alias, &leader_index).await?;
     if described.uuid != uuid {
-        // It was made anew once more. The next moment will name that one.
+        // The index was recreated again. The next moment will list the new one.
         return Ok(());
     }
-    // Built for the real name, which thereby becomes its `index.provided_name`.
+    // Build it with the final name, so that this becomes its `index.provided_name`.
     let mut command = api::new_follower(&services.cluster.state(), &request, rule.leader_alias.clone(), leader_index, answer, &described);
     command.follower_index = held_name(&uuid);
     command.index.name = held_name(&uuid);

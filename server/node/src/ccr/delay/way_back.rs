@@ -1,7 +1,7 @@
 //! Plans a promotion to an earlier state: which moment, which indices, and the last operation that each shard keeps.
 //!
-//! A shard can be cut only between its global checkpoint and the end of its translog, so the primaries are asked for both. The plan is
-//! then a pure function. The promotion checks again that no release has passed it.
+//! A shard can be truncated only between its global checkpoint and the end of its translog, so both are fetched from the primaries. The
+//! plan is then a pure function. The promotion checks again that no release has gone past the planned point.
 
 use super::status::{Primaries, primaries};
 use crate::ccr::{CcrServices, names};
@@ -17,7 +17,7 @@ use tandem_common::units::iso_time;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo};
 use tandem_engine::shard::ShardStats;
 
-/// How long a request waits for the moment that shows a deletion, which may have been answered an instant ago.
+/// How long a request waits for a moment that shows a deletion. The leader may have acknowledged the deletion only just now.
 const DELETION_WAIT: Duration = Duration::from_secs(3);
 /// If the moment for a time or a deletion cannot be opened, one that is at most this much older is taken instead.
 const FALLBACK_MILLIS: u64 = 10_000;
@@ -33,14 +33,14 @@ pub enum Target {
     BeforeDeletionOf(String),
     /// The last operation to keep, by shard, of a single index. Other shards keep all that they have received.
     SeqNo(BTreeMap<u32, i64>),
-    /// All that was received.
+    /// All received operations.
     Received,
 }
 
-/// What a promotion opens, and what it gives up.
+/// The indices that a promotion opens, and the operations that it discards.
 #[derive(Clone, Debug, Default)]
 pub struct Plan {
-    /// For the command.
+    /// The payload of the promotion command.
     pub way_back: WayBack,
     /// The follower indices to open, by their present names.
     pub indices: Vec<String>,
@@ -84,8 +84,8 @@ pub async fn plan(services: &CcrServices, context: &Context, group: &str, target
     Planner { state: &state, group, primaries: &primaries, asked: indices }.plan(target)
 }
 
-/// Returns the position of the last moment before the first deletion of an index that is held back, and the index. `name` is the
-/// leader's or the follower's.
+/// Finds the first held-back deletion of an index. Returns the position of the last moment before it, and the index. `name` may be the
+/// leader's or the follower's index name.
 fn deletion_of<'a>(group: &'a Group, name: &str) -> Option<(usize, &'a IndexUuid)> {
     let is_meant = |leader: &str| leader == name || group.rule.follower_of(leader).is_some_and(|follower| follower == name);
     group.moments.kept.windows(2).enumerate().find_map(|(position, pair)| {
@@ -135,7 +135,8 @@ impl<'a> Planner<'a> {
                 let (position, deleted) = deletion_of(self.group, index).ok_or(Error::ResourceNotFound { reason })?;
                 let before = &kept[position];
                 let chosen = self.chosen(Some(before))?;
-                // Alone, the deleted index need not agree with another, so it also keeps what was written after that moment.
+                // If only the deleted index is promoted, it need not be consistent with others, so it keeps the writes after that moment
+                // too.
                 if matches!(chosen.as_slice(), [only] if only.entry.leader_uuid == *deleted) {
                     return self.received(&chosen, Some(before));
                 }
@@ -167,7 +168,7 @@ impl<'a> Planner<'a> {
                 members.push(Member { index, entry });
             }
         }
-        // At a moment, a name means the index that had it then.
+        // A name refers to the index that had that name at the moment.
         let is_named = |asked: &String, member: &Member<'_>| {
             *asked == member.index.name
                 || ((moment.is_some() || !member.index.is_held()) && names::matches(asked, member.index.wanted_name()))
@@ -217,7 +218,7 @@ impl<'a> Planner<'a> {
         for shard in 0..index.number_of_shards() {
             let received = SeqNo(self.stats(index, shard)?.max_seq_no);
             places.push(match moment.place(&entry.leader_uuid, shard) {
-                // Of an index that is deleted, what has arrived is all there will be.
+                // A deleted index receives no further operations, so it keeps what it has.
                 Some(place) if now.is_none() && place > received => None,
                 Some(place) => Some(self.checked(index, shard, place).map_err(|why| refuse(&why))?),
                 None if now.is_none_or(|now| now.checkpoints.is_empty()) => None,
@@ -240,7 +241,7 @@ impl<'a> Planner<'a> {
             self.stats(index, *shard)?;
             *place = Some(self.checked(index, *shard, SeqNo(*seq_no)).map_err(|why| refuse(&why))?);
         }
-        // The metadata is that of the first moment that has all these operations, and so their mapping.
+        // Use the metadata of the first moment that includes all these operations, because it has their mapping.
         let first_moment = self.state.delays.journals.get(&index.uuid).map_or(0, |journal| journal.first_moment);
         let has_all = |moment: &&Arc<Moment>| {
             let has = |(shard, place): (u32, &Option<SeqNo>)| place.is_some() && moment.place(&member.entry.leader_uuid, shard) >= *place;
@@ -255,7 +256,7 @@ impl<'a> Planner<'a> {
         self.primaries.get(&(index.uuid.clone(), shard)).ok_or_else(missing)
     }
 
-    /// Returns `place` if the shard can be cut there, or else why not.
+    /// Returns `place` if the shard can be truncated there, or else the reason why not.
     fn checked(&self, index: &IndexMetadata, shard: u32, place: SeqNo) -> Result<SeqNo, String> {
         let stats = self.stats(index, shard).map_err(|error| error.to_string())?;
         let ceiling = self.state.ceiling(index, shard).ok_or_else(|| format!("shard [{shard}] waits for a delta resync"))?;

@@ -32,7 +32,7 @@ pub(super) async fn commit(services: &CcrServices, index: &str, epoch: u64, caus
 async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
     let follower_index = index.to_owned();
     if matches!(cause, Cause::Failed(_, Error::IndexNotFound { .. })) {
-        match goes_with_leader(services, entry).await {
+        match should_delete_follower(services, entry).await {
             Ok(true) => {
                 tracing::warn!(index, "the leader index was deleted, and its follower goes with it");
                 return Command::AbandonReplication(AbandonReplication { follower_index, epoch: entry.epoch });
@@ -53,7 +53,7 @@ async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, 
 }
 
 /// Returns whether to delete the follower: the setting is enabled, and the original leader cluster confirms that the index is gone.
-async fn goes_with_leader(services: &CcrServices, entry: &ReplicationEntry) -> Result<bool> {
+async fn should_delete_follower(services: &CcrServices, entry: &ReplicationEntry) -> Result<bool> {
     // Use a linearizable read, to see a setting that was changed before the leader index was deleted.
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let state = services.cluster.read_index(&context).await.unwrap_or_else(|_| services.cluster.state());

@@ -109,13 +109,13 @@ impl RuleTask {
         self.services.task_manager.describe(context.task, || format!("autofollow:{}:{} [{}]", rule.leader_alias, rule.name, rule.pattern));
         tokio::select! {
             biased;
-            _ = listed.cancelled() => self.hold_still().await,
+            _ = listed.cancelled() => self.pause_after_cancel().await,
             () = self.carry_out() => {}
         }
     }
 
     /// Pauses the rule after a user cancelled its task. The rule stays paused until resumed; the state change ends this task.
-    async fn hold_still(&self) {
+    async fn pause_after_cancel(&self) {
         let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
         loop {
             let context = Context::with_timeout(Subject::Node, ACTION, START_LIMIT);
@@ -173,7 +173,7 @@ impl RuleTask {
         next.map_or(POLL_WAIT, |next| next.min(POLL_WAIT)).max(Duration::from_millis(1))
     }
 
-    /// Syncs the rule's templates, pipelines, scripts and policies from the leader, so that indices go on here as they do there.
+    /// Syncs the rule's templates, pipelines, scripts and policies from the leader, so that indices behave the same after a promotion.
     async fn take_definitions(&self, there: &wire::WatchIndicesResponse) {
         let (services, rule) = (&self.services, &*self.rule);
         if rule.templates.is_empty() && rule.kept.is_empty() {
@@ -181,7 +181,7 @@ impl RuleTask {
         }
         let taken = match roles::require_definitions(services, &Context::background(ACTION), rule.roles.as_ref()) {
             Ok(()) => {
-                // Pipelines come first, so that no index is made of a template whose pipeline is missing.
+                // Sync pipelines first, so that no index is created from a template whose pipeline is missing.
                 let kept = if rule.kept.is_empty() { Ok(()) } else { kept::take_over(services, rule, &there.definitions).await };
                 let templates = if rule.templates.is_empty() {
                     Ok(())
@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn what_came_from_here_is_not_followed_back() {
+    fn an_index_replicated_from_this_cluster_is_not_followed_back() {
         let state = ClusterState { cluster_uuid: "west".into(), ..ClusterState::default() };
         let copy = |of: &str, name| wire::WatchedIndex { leader_cluster: of.into(), ..watched(name) };
         let there = wire::WatchIndicesResponse { indices: vec![copy("west", "l1"), copy("north", "l2")], ..Default::default() };
@@ -400,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn what_failed_waits_for_its_time() {
+    fn a_failed_start_waits_until_its_retry_is_due() {
         let there = wire::WatchIndicesResponse { indices: vec![watched("l1")], ..Default::default() };
         let failed = Attempt { follower_index: "l1".into(), at_millis: 1, failure: Some(Error::internal("x")), retry_millis: 100 };
         let attempts = BTreeMap::from([("l1".to_owned(), failed)]);
@@ -409,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_tried_again_late_and_what_may_pass_soon() {
+    fn transient_errors_are_retried_sooner_than_permanent_ones() {
         let state = ClusterState::default();
         assert_eq!(retry_after(&state, &Error::unreachable("x")), RETRY_START);
         assert_eq!(retry_after(&state, &Error::Forbidden { reason: "x".into() }), RETRY_START);

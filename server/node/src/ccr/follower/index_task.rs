@@ -1,4 +1,4 @@
-//! The task that `_tasks` lists for a follower index as a whole, from its bootstrap on. Cancelling it pauses the replication.
+//! The task that `_tasks` lists for a follower index as a whole, starting with its bootstrap. Cancelling it pauses the replication.
 
 use super::auto_pause::{self, Cause};
 use crate::ccr::CcrServices;

@@ -1,5 +1,5 @@
-//! Copies the leader's stored scripts, ingest pipelines and lifecycle policies that a rule names. As with templates, one that the leader
-//! deletes is kept.
+//! Copies the leader's stored scripts, ingest pipelines and lifecycle policies that a rule names. As with templates, deletions on the
+//! leader are not replicated.
 
 use crate::action::admin::scripts::{self, PutScriptRequest};
 use crate::action::{Services, ingest};
@@ -11,7 +11,7 @@ use tandem_cluster::state::{FollowRule, Kept};
 use tandem_common::{Action, Context, Error, Result, Subject, pattern};
 
 const ACTION: Action = Action("cluster:admin/plugins/replication/definitions/put");
-/// How long storing one may take.
+/// The timeout for storing one definition.
 const PUT_LIMIT: Duration = Duration::from_secs(30);
 
 /// Stores the matching definitions that differ, scripts before the pipelines that run them. All are tried, and the first failure is
@@ -45,7 +45,7 @@ pub(super) async fn take_over(services: &Services, rule: &FollowRule, there: &[u
 /// Parses the definitions in a leader's response.
 ///
 /// # Errors
-/// The leader sent none, or none that can be read.
+/// The response has no definitions, or they cannot be parsed.
 pub(in crate::ccr) fn read(there: &[u8]) -> Result<Definitions> {
     if there.is_empty() {
         return Err(Error::illegal_argument("the leader runs a release that does not offer pipelines, scripts and policies; upgrade it"));
@@ -72,7 +72,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_pipeline_comes_with_its_scripts_and_what_is_equal_stays() {
+    fn a_pipeline_is_copied_with_its_scripts_and_equal_definitions_are_skipped() {
         let script = json!({"lang": "painless", "source": "1"});
         let there: Definitions = serde_json::from_value(json!({
             "pipelines": {"logs": {"processors": [{"script": {"id": "s"}}]}, "other": {"processors": []}},

@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn blocks_identity_and_what_cannot_change_are_left_alone() {
+    fn blocks_identity_and_final_settings_are_not_synced() {
         let leader = leader(json!({
             "index.blocks.write": "true", "index.uuid": "u", "index.number_of_shards": "9", "index.soft_deletes.retention_lease.period": "1h"
         }));
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn replicas_are_left_to_the_number_of_nodes_when_it_rules_them() {
+    fn the_replica_count_is_not_synced_under_auto_expand_replicas() {
         let leader = leader(json!({"index.number_of_replicas": "2"}));
         let overrides = settings(json!({"index.auto_expand_replicas": "0-1"}));
         let own = settings(json!({"index.number_of_replicas": "1", "index.auto_expand_replicas": "0-1"}));
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn an_alias_is_no_write_alias_here() {
+    fn a_synced_alias_is_not_a_write_alias() {
         let mut leader = leader(json!({}));
         leader.aliases.insert("w".into(), AliasMetadata { is_write_index: Some(true), ..AliasMetadata::default() });
         leader.aliases.insert("n".into(), AliasMetadata::default());

@@ -1,4 +1,4 @@
-//! Replicates one shard: applies what its [`feed`] receives from the leader, and keeps the retention lease there.
+//! Replicates one shard: applies the operations that its [`feed`] receives, and renews the retention lease on the leader.
 //!
 //! The position comes from the shard itself, so a task can restart on any node without a handover. Batches are applied in order, so
 //! every state of the follower shard is a state that the leader shard was in. Transient errors are retried with backoff. Other errors pause
@@ -44,7 +44,7 @@ const RETRY_MAX: Duration = Duration::from_secs(10);
 const RETRY_SPREAD: Duration = Duration::from_millis(250);
 /// The wait instead of the backoff when a primary is missing and writes on the leader wait for this index.
 const RETRY_AWAITED: Duration = Duration::from_millis(200);
-/// The pause before the leader is asked again for metadata that the node which answered did not know yet.
+/// The delay before fetching the leader's metadata again after a node returned a stale version.
 const STALE_PAUSE: Duration = Duration::from_millis(10);
 /// How often the retention lease is renewed while operations arrive.
 const RENEW_BUSY: Duration = Duration::from_secs(1);
@@ -181,7 +181,7 @@ impl ShardTask {
         }
     }
 
-    /// Applies what arrives, and notifies `applied` of each batch. Returns `Ok` once the task's epoch has ended.
+    /// Applies incoming batches, and notifies `applied` of each. Returns `Ok` once the task's epoch has ended.
     #[tandem_common::boxed]
     async fn apply_all(
         &self,
@@ -212,7 +212,7 @@ impl ShardTask {
         }
     }
 
-    /// Renews the retention lease after batches, beside the work that writes on the leader may wait for.
+    /// Renews the retention lease after batches. Runs concurrently with applying them, because writes on the leader may wait for that.
     #[tandem_common::boxed]
     async fn keep_lease(&self, entry: &ReplicationEntry, shard: &IndexShard, renewed: Instant, applied: &Notify) -> Result<()> {
         let mut renewed = renewed;
@@ -266,8 +266,8 @@ impl ShardTask {
         self.replace_mapping(uuid, shard, &leader).await
     }
 
-    /// Fetches metadata at least as new as a batch has announced. The node that answers may be behind the primary's, a stream announces
-    /// each version only once, and an operation must not be confirmed without its mapping.
+    /// Fetches metadata at least as new as the version that a batch announced. The responding node may lag behind the primary's node, a
+    /// stream announces each version only once, and an operation must not be confirmed without its mapping.
     #[tandem_common::boxed]
     async fn describe_announced(&self, entry: &ReplicationEntry, batch: &Batch) -> Result<IndexMetadata> {
         let deadline = clock::now() + CALL_LIMIT;
@@ -385,7 +385,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_cannot_pass_pauses() {
+    fn only_permanent_errors_pause_replication() {
         assert!(is_fatal(&Error::IndexNotFound { index: "l".into() }));
         assert!(is_fatal(&Error::RetentionLeaseNotFound { id: "x".into(), ended: None }));
         assert!(is_fatal(&Error::HistoryMismatch { seq_no: 1, detail: String::new() }));

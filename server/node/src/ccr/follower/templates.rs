@@ -1,5 +1,5 @@
-//! Copies the leader's templates that a rule names. A template that the leader deletes is kept, because it may have been this cluster's
-//! before.
+//! Copies the leader's templates that a rule names. Deletions on the leader are not replicated, because the template may have existed in
+//! this cluster first.
 
 use crate::action::Services;
 use std::collections::BTreeSet;
@@ -10,7 +10,7 @@ use tandem_cluster::state::Templates;
 use tandem_common::{Action, Context, Error, Result, Subject, pattern};
 
 const ACTION: Action = Action("indices:admin/index_template/put");
-/// How long storing one may take.
+/// The timeout for storing one template.
 const PUT_LIMIT: Duration = Duration::from_secs(30);
 
 /// Stores the matching templates that differ. All are tried, and the first failure is returned.
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn a_template_comes_with_its_components_and_what_is_equal_stays() {
+    fn a_template_is_copied_with_its_components_and_equal_templates_are_skipped() {
         let component = |version| Arc::new(ComponentTemplate { template: TemplateParts::default(), version, meta: None });
         let composable = Arc::new(IndexTemplate { composed_of: Some(vec!["part".into()]), ..IndexTemplate::default() });
         let there = Templates {

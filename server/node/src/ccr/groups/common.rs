@@ -1,4 +1,4 @@
-//! Finds the common checkpoint of a group: the newest moment whose places are all on the disks of this cluster.
+//! Finds the common checkpoint of a group: the newest moment whose operations are all on disk in this cluster.
 
 use super::questions::{GroupAnswer, GroupQuestion, ask_node};
 use crate::ccr::{CcrServices, resync};
@@ -44,7 +44,7 @@ pub(super) async fn confirmed(services: &CcrServices, context: &Context, state: 
     confirmed
 }
 
-/// Returns the confirmed checkpoints of those shards that follow on this node.
+/// Returns the confirmed checkpoints of the given shards that are active as followers on this node.
 pub(super) fn confirmed_here(services: &CcrServices, shards: &[ShardKey]) -> Vec<(ShardKey, SeqNo)> {
     let confirmed = |key: &ShardKey| {
         let (shard, ..) = services.indices.active(key).filter(|(_, role, _)| *role == Role::Follower)?;
@@ -53,21 +53,21 @@ pub(super) fn confirmed_here(services: &CcrServices, shards: &[ShardKey]) -> Vec
     shards.iter().filter_map(confirmed).collect()
 }
 
-/// How far the members of a group have come through its moments.
+/// The progress of a group's members through its moments.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Reached {
     /// The newest moment that is confirmed, if it is newer than the common checkpoint.
     pub(super) common: Option<u64>,
-    /// The leader indices that keep the moment after it from being confirmed.
+    /// The leader indices that prevent the next moment from being confirmed.
     pub(super) waiting_for: Vec<String>,
 }
 
-/// Compares the moments above the common checkpoint, oldest first, with the confirmed checkpoints. `is_exempt` names the leader indices
-/// that this cluster has let go of. Pure.
+/// Compares the moments above the common checkpoint, oldest first, with the confirmed checkpoints. `is_exempt` selects the leader indices
+/// that this cluster no longer follows. Pure.
 pub(super) fn reached(moments: &[&Moment], confirmed: &Confirmed, is_exempt: &dyn Fn(&IndexUuid) -> bool) -> Reached {
     let Some(newest) = moments.last() else { return Reached::default() };
     let has = |uuid: &IndexUuid, place: &IndexPlace| {
-        // Of an index that is deleted or closed on the leader, what has arrived is all there is.
+        // An index that is deleted or closed on the leader sends no further operations, so what was received counts as complete.
         let goes_on = newest.indices.get(uuid).is_some_and(|now| !now.checkpoints.is_empty()) && !is_exempt(uuid);
         let is_here = |(number, wanted): (u32, &SeqNo)| confirmed.get(uuid).and_then(|shards| shards.get(&number)) >= Some(wanted);
         !goes_on || (0u32..).zip(&place.checkpoints).all(is_here)
@@ -124,7 +124,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn one_index_that_stands_still_holds_the_common_checkpoint_back_and_is_named() {
+    fn a_stalled_index_holds_back_the_common_checkpoint_and_is_reported() {
         let moments = [moment(1, &[("a", 1), ("b", -1)]), moment(2, &[("a", 5), ("b", 3)]), moment(3, &[("a", 9), ("b", 3)])];
         assert_eq!(reach(&moments, &[("a", 9), ("b", 3)], ""), (Some(3), String::new()));
         assert_eq!(reach(&moments, &[("a", 9), ("b", 2)], ""), (Some(1), "b".into()));
@@ -133,7 +133,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn of_a_deleted_index_what_has_arrived_counts() {
+    fn a_deleted_index_counts_as_complete_with_the_received_operations() {
         let moments = [moment(1, &[("a", 1), ("b", 7)]), moment(2, &[("a", 5)])];
         assert_eq!(reach(&moments, &[("a", 1), ("b", 2)], ""), (Some(1), "a".into()));
     }

@@ -17,9 +17,9 @@ use tandem_proto::region::TakeMomentResponse;
 
 /// The shortest delay: moments are a second apart.
 const DELAY_MIN: Duration = Duration::from_secs(1);
-/// The longest delay. The follower keeps the translog of that time.
+/// The maximum delay. The follower retains its translog for the length of the delay.
 const DELAY_MAX: Duration = Duration::from_secs(30 * 24 * 3_600);
-/// How long a deletion waits for a leader that does not depend on the group.
+/// How long deleting a group waits for the leader, if the leader's writes do not depend on the group.
 const WITHDRAW_LIMIT: Duration = Duration::from_secs(2);
 /// The permission to change how an index is replicated.
 const UPDATE: &str = "indices:admin/plugins/replication/index/update";
@@ -36,7 +36,7 @@ pub struct GroupRequest {
 /// Creates a group or replaces its definition. Returns the existing indices that now follow by a delta resync.
 ///
 /// # Errors
-/// The request is invalid; a permission is missing; the leader is unreachable or refuses; an index here is in the way.
+/// The request is invalid; a permission is missing; the leader is unreachable or refuses; a local index conflicts with a follower.
 #[tandem_common::boxed]
 pub async fn put(services: &CcrServices, context: &Context, request: GroupRequest) -> Result<Vec<String>> {
     let mut group = checked(request)?;
@@ -109,7 +109,7 @@ fn check_direction(before: Option<&Group>, group: &Group, leader: &TakeMomentRes
     Ok(())
 }
 
-/// Deletes a group. Its indices stay, and followers go on following, each by itself.
+/// Deletes a group. Its indices remain, and followers continue to replicate individually.
 ///
 /// # Errors
 /// The group is unknown, or has a delay or failover. It is synchronous, `accept_data_loss` is not set, and this cluster leads it or

@@ -14,13 +14,13 @@ use tandem_common::{Context, IndexUuid};
 
 /// The timeout for asking the leader which indices it has. A leader that is down must not hold up a promotion.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
-/// How often that is asked, since a moment may fail although the leader is up.
+/// The maximum attempts of that request. Taking a moment may fail although the leader is up.
 const ATTEMPTS: usize = 5;
-/// How many members are looked at at once.
+/// How many members are polled concurrently.
 const AT_ONCE: usize = 64;
 
-/// Waits until the group has all that its leader has, the leader is silent, or `limit` is over. Returns what was seen last of each member,
-/// and the leader indices that have no usable follower. `only` names the members that matter; empty for all.
+/// Waits until the group has caught up, the leader stops responding, or `limit` expires. Returns the last observed state of each member,
+/// and the leader indices that have no usable follower. `only` selects the members; empty for all.
 pub(super) async fn drain(
     services: &CcrServices,
     context: &Context,
@@ -35,7 +35,7 @@ pub(super) async fn drain(
         let Ok(group) = state.followed_group(name) else { return (Vec::new(), Vec::new()) };
         let wants_moment = moment.is_none() && attempts < ATTEMPTS && only.is_empty() && !group.is_paused();
         let asked = async { if wants_moment { Some(leader_calls::take_moment(services, &state, group, ASK_LIMIT).await) } else { None } };
-        let (seen, answer) = tokio::join!(look(services, context, &state, group, only), asked);
+        let (seen, answer) = tokio::join!(observe_members(services, context, &state, group, only), asked);
         attempts += 1;
         let is_silent =
             matches!(&answer, Some(Err(error)) if error.is_unreachable_or_timeout()) && !seen.iter().any(|seen| seen.leader_answered);
@@ -49,7 +49,7 @@ pub(super) async fn drain(
     }
 }
 
-async fn look(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, only: &[String]) -> Vec<Promoted> {
+async fn observe_members(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, only: &[String]) -> Vec<Promoted> {
     let mut members = state.followers_of(group);
     members.retain(|(name, _)| only.is_empty() || only.contains(name));
     let mut seen = Vec::new();
@@ -59,7 +59,7 @@ async fn look(services: &CcrServices, context: &Context, state: &ClusterState, g
     seen
 }
 
-/// Whether the group has all indices, settings and aliases of a moment that it can get.
+/// Whether the group has all indices, settings and aliases of a moment, ignoring indices that cannot be followed.
 fn has_metadata(services: &CcrServices, state: &ClusterState, group: &Group, moment: &LeaderMoment) -> bool {
     let covers = |here: LeaderVersions, wanted: LeaderVersions| here.settings >= wanted.settings && here.aliases >= wanted.aliases;
     let (members, attempts) = (state.followers_of(group), services.rules.of(&group.rule.key()).attempts);
@@ -69,7 +69,7 @@ fn has_metadata(services: &CcrServices, state: &ClusterState, group: &Group, mom
             let is_taken = group.rule.follower_of(&place.name).is_some_and(|name| state.indices.contains_key(&name));
             return has_failed || is_taken || place.checkpoints.is_empty() || state.lifecycle.was_deleted(leader);
         };
-        // The write aliases come from the newest noted moment, and so do the metadata of a delayed group.
+        // The write aliases come from the newest recorded moment, as does the metadata of a delayed group.
         let noted = group.moments.newest().and_then(|newest| newest.indices.get(leader));
         let is_noted = noted.is_some_and(|noted| covers(noted.versions, place.versions));
         let is_whole =

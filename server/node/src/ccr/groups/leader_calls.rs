@@ -17,14 +17,14 @@ pub(super) use tandem_proto::region::take_moment_request::Purpose;
 /// The timeout of a call that may commit a command in the leader cluster.
 const TELL_LIMIT: Duration = Duration::from_secs(10);
 
-/// A moment as the leader has answered it.
+/// A moment as the leader returned it.
 #[derive(Debug, Default)]
 pub(super) struct LeaderMoment {
     pub(super) at_millis: i64,
-    /// How long ago the cluster that leads the indices was last known to be at it.
+    /// How long ago the cluster that leads the indices was last known to be at this moment.
     pub(super) age: Duration,
     pub(super) indices: BTreeMap<IndexUuid, IndexPlace>,
-    /// The metadata that differ from those of the newest noted moment, if the group may hold operations back.
+    /// The index metadata that differs from the newest recorded moment. Present only if the group may hold operations back.
     pub(super) metadata: Vec<Arc<IndexMetadata>>,
     /// The indices that this cluster knows and that no longer exist.
     pub(super) deleted: Vec<IndexUuid>,
@@ -46,7 +46,7 @@ pub(super) async fn take_moment(services: &CcrServices, state: &ClusterState, gr
     };
     let response = services.remotes.get(state, &group.rule.leader_alias)?.take_moment(request, limit).await?;
     if response.cluster_uuid != group.peer.uuid {
-        // Its moments would say that all indices were deleted.
+        // Moments from a different cluster would report all indices as deleted.
         return Err(Error::illegal_argument(format!(
             "[{}] leads to cluster [{}/{}], not to the one that the group was put for; put the group again to follow it",
             group.rule.leader_alias, response.cluster_name, response.cluster_uuid

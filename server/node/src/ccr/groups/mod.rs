@@ -1,8 +1,8 @@
 //! Replication groups: indices that are followed, paused, verified and promoted as one, and their moments.
 //!
-//! The follower's cluster manager runs one task per group (`moment_task`), which asks the leader for a moment once a second and
-//! advances the common checkpoint. Any node of the leader answers (`serve`): it holds the global checkpoints of all primaries (`take`),
-//! or hands on a moment of its own leader. New indices are started by the group's rule, as by any auto-follow rule.
+//! The follower's cluster manager runs one task per group (`moment_task`), which asks the leader for a moment once a second and advances
+//! the common checkpoint. Any node of the leader serves the request (`serve`): it briefly freezes the global checkpoints of all primaries
+//! (`take`), or passes on a moment from its own leader. The group's auto-follow rule starts replication for new indices.
 
 mod common;
 mod define;
@@ -40,7 +40,7 @@ use tandem_common::{Context, Error, Result, Subject};
 pub struct GroupMemory {
     /// The holds on this node's primaries.
     holds: take::Holds,
-    /// What the tasks of the groups have seen, by group. Only the cluster manager runs them.
+    /// The observations of each group's task, by group. Only the cluster manager runs these tasks.
     watched: Mutex<BTreeMap<String, moment_task::Watched>>,
 }
 
@@ -49,8 +49,8 @@ pub fn start(services: &CcrServices) {
     moment_task::start(services);
 }
 
-/// Refuses a client's request for a single index that is a member of a group. `verb` is the group's to use instead, or empty for the
-/// group's definition. Lifecycle policies, which act as the node, are not refused: they delete old indices.
+/// Rejects a client's request for a single index that is a member of a group. `verb` is the group endpoint to use instead, or empty for the
+/// group's definition. Lifecycle policies run as the node and are exempt, so that they can delete old indices.
 pub(super) fn refuse_member(state: &ClusterState, context: &Context, index: &str, verb: &str) -> Result<()> {
     match state.group_of_follower(index) {
         Some(group) if !matches!(context.subject, Subject::Node) => Err(member_refusal(index, &group.name, verb)),
@@ -65,7 +65,7 @@ pub(super) fn member_refusal(index: &str, group: &str, verb: &str) -> Error {
     Error::illegal_argument(format!("index [{index}] is in replication group [{group}], whose indices act as one; use [{path}]"))
 }
 
-/// Requires the user's permission on the group's pattern, and so on all indices that it has or will have.
+/// Requires the user's permission on the group's pattern, which covers all its current and future indices.
 fn require_whole(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, action: &str) -> Result<()> {
     let members = state.members_of(group).into_iter().map(|index| index.wanted_name().to_owned());
     let names: Vec<String> = std::iter::once(group.local_pattern()).chain(members).collect();

@@ -1,5 +1,5 @@
-//! The task of a followed group on the cluster manager: once a second it asks the leader for a moment, notes it if anything has changed
-//! or is held back, and advances the common checkpoint. A task belongs to one epoch of its group.
+//! The task of a followed group on the cluster manager. Once a second it asks the leader for a moment and advances the common checkpoint.
+//! It records the moment if anything has changed or operations are held back. A task belongs to one epoch of its group.
 
 use super::leader_calls::{self, LeaderMoment, Purpose};
 use super::status::GroupProgress;
@@ -18,7 +18,7 @@ use tandem_common::{Action, Context, Error, IndexUuid, Result, Subject};
 const ACTION: Action = Action("internal:replication/group");
 /// How often a moment is taken.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The wait after a moment that did not count, as long as the leader answers.
+/// The delay before retrying after an invalid moment, as long as the leader responds.
 const RETRY_WAIT: Duration = Duration::from_millis(500);
 /// The timeout for a moment.
 const MOMENT_LIMIT: Duration = Duration::from_secs(5);
@@ -26,13 +26,13 @@ const MOMENT_LIMIT: Duration = Duration::from_secs(5);
 const ROUND_LIMIT: Duration = Duration::from_secs(30);
 /// How many rounds pass before an announcement that has failed is repeated.
 const ANNOUNCE_ROUNDS: u64 = 5;
-/// How long rounds may fail before that is logged. A single moment that does not count is normal.
+/// How long rounds may fail before that is logged. An occasional invalid moment is normal.
 const QUIET_FAILURES: Duration = Duration::from_secs(10);
 
-/// What the task of a group has seen.
+/// The observations of a group's task.
 #[derive(Debug, Default)]
 pub(super) struct Watched {
-    /// For the moments from the common one on: when the leader was last asked and found at it, and the age that it gave.
+    /// For each moment from the common checkpoint on: when the leader last reported it as current, and the age that the leader reported.
     current: BTreeMap<u64, (Instant, Duration)>,
     waiting_for: Vec<String>,
     /// The error of the last round, and its time in epoch milliseconds.
@@ -89,7 +89,7 @@ async fn run(services: CcrServices, name: String) {
         let (began, state) = (clock::now(), services.cluster.state());
         let context = Context::with_timeout(Subject::Node, ACTION, ROUND_LIMIT);
         let Ok(group) = state.followed_group(&name) else { return };
-        // The request that put the group has announced it as well, unless it was interrupted.
+        // The request that created the group has already announced it, unless it was interrupted.
         if !is_announced && number % ANNOUNCE_ROUNDS == ANNOUNCE_ROUNDS - 1 {
             is_announced = leader_calls::tell(&services, &context, group, Purpose::Announce).await.is_ok();
         }
@@ -142,7 +142,7 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
     answer.map(drop)
 }
 
-/// Returns a moment as its difference from the newest of the group, or `None` if it need not be noted. Pure.
+/// Returns a moment as a diff against the group's newest moment, or `None` if it need not be recorded. Pure.
 fn difference(group: &Group, moment: &LeaderMoment) -> Option<NewMoment> {
     let before = group.moments.newest().map(|newest| &newest.indices);
     let is_changed = |uuid: &IndexUuid| before.and_then(|before| before.get(uuid)).map(Arc::as_ref) != moment.indices.get(uuid);
@@ -153,12 +153,13 @@ fn difference(group: &Group, moment: &LeaderMoment) -> Option<NewMoment> {
         gone: before.into_iter().flat_map(BTreeMap::keys).filter(|uuid| !moment.indices.contains_key(*uuid)).cloned().collect(),
         metadata: moment.metadata.clone(),
     };
-    // Moments are the clock of a delay, so they go on while anything is held back.
+    // Moments drive the clock of a delay, so they are recorded for as long as operations are held back.
     let is_clock = group.may_hold_back() && group.moments.holds_back();
     (before.is_none() || !new.changed.is_empty() || !new.gone.is_empty() || is_clock).then_some(new)
 }
 
-/// Returns the deleted leader indices whose followers leave the group now. Under a delay they stay while a moment names them. Pure.
+/// Returns the deleted leader indices whose followers leave the group now. Under a delay, they stay while a retained moment lists them.
+/// Pure.
 fn departed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<IndexUuid> {
     let is_held = |leader: &IndexUuid| group.may_hold_back() && group.moments.kept.iter().any(|kept| kept.indices.contains_key(leader));
     let leaders = state.followers_of(group).into_iter().map(|(_, entry)| &entry.leader_uuid);
@@ -169,7 +170,7 @@ fn watch(services: &CcrServices, group: &str, change: impl FnOnce(&mut Watched))
     change(services.groups.watched.lock().entry(group.to_owned()).or_default());
 }
 
-/// Returns what this node has seen of each group as the cluster manager.
+/// Returns the progress of each group that this node has observed as the cluster manager.
 pub(super) fn progress_here(services: &CcrServices) -> BTreeMap<String, GroupProgress> {
     let state = services.cluster.state();
     let mut all = BTreeMap::new();
@@ -199,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_moment_is_noted_as_its_difference_and_only_if_something_changed_or_is_held_back() {
+    fn a_moment_is_recorded_as_a_diff_and_only_if_something_changed_or_is_held_back() {
         let mut group = Group::default();
         assert!(difference(&group, &answered(&[])).is_some(), "the first one");
         group.moments.kept.push(Arc::new(moment(1, &[("a", 1), ("b", 2), ("c", 3)])));

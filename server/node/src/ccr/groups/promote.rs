@@ -1,4 +1,5 @@
-//! Promotes a group: its members become writable in one command, at all that was received or at a moment that a delay has kept.
+//! Promotes a group: one command makes all its members writable. They keep all received operations or, under a delay, go back to a retained
+//! moment.
 
 use super::drain::drain;
 use super::{require_whole, submit};
@@ -15,7 +16,7 @@ use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::planted::{self, Bug};
 use tandem_common::{Context, Error, PrimaryTerm, Result};
 
-/// How often a promotion is planned, if the group keeps changing before it is committed.
+/// The maximum attempts to plan a promotion, if the group keeps changing before the commit.
 const ATTEMPTS: usize = 3;
 /// How many reports are completed at once.
 const AT_ONCE: usize = 64;
@@ -29,9 +30,9 @@ pub struct GroupPromotion {
     pub dry_run: bool,
     /// The members to promote; empty for the whole group.
     pub indices: Vec<String>,
-    /// Where to cut a delayed group; `None` to open all that was received.
+    /// The point to which a delayed group is truncated; `None` to keep all received operations.
     pub target: Option<Target>,
-    /// Whether to promote a group with failover without its votes.
+    /// Whether to promote a group with automatic failover without asking its voters.
     pub accept_two_leaders: bool,
 }
 
@@ -40,9 +41,9 @@ pub struct GroupPromotion {
 pub struct PromotedGroup {
     /// The members that were opened, or would be.
     pub indices: Vec<Promoted>,
-    /// The indices of the group that were not, each with the reason.
+    /// The indices of the group that were not promoted, each with the reason.
     pub not_promoted: Vec<(String, &'static str)>,
-    /// What the cut to a moment gives up.
+    /// What is discarded by going back to an earlier moment.
     pub way_back: Option<Value>,
 }
 
@@ -58,7 +59,7 @@ struct Planned {
 /// Promotes a group, or some of its members. Works without the leader.
 ///
 /// # Errors
-/// The group is unknown or led here; the target cannot be had; the votes are refused. Then nothing is promoted.
+/// The group is unknown or led here; the target is not available; the voters refuse. Nothing is promoted in these cases.
 #[tandem_common::boxed]
 pub async fn promote(services: &CcrServices, context: &Context, name: &str, request: GroupPromotion) -> Result<PromotedGroup> {
     let state = services.cluster.state();
@@ -70,7 +71,7 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
         }
         return drain_and_open(services, context, name, &request).await;
     }
-    // What is wrong with the request must show before the leader is made to stop.
+    // Validate the request before the leader is told to stop.
     plan(services, context, name, &request).await?;
     lead::promote_through_votes(services, context, name, request.accept_two_leaders, drain_and_open(services, context, name, &request))
         .await
@@ -84,7 +85,7 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
 pub(in crate::ccr) async fn open(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<()> {
     let (planned, after) = commit(services, context, name, request).await?;
     let (services, context) = (services.clone(), Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT));
-    // A leader that is up after all need not keep history for these followers.
+    // If the old leader is still up, it need not retain history for these followers.
     services.tasks.clone().spawn("promoted-group", async move {
         for index in &planned.opened {
             let Some(entry) = planned.before.replications.get(&index.name) else { continue };
@@ -186,14 +187,14 @@ async fn report(
     };
     promoted.failure = api::finish_stop(services, context, (before, after), entry, index).await.err();
     single::complete(services, context, before, &mut promoted).await;
-    // An index that waited for its name has it now.
+    // A `.held-` index has been renamed to its final name by now.
     if let Some(opened) = after.index_by_uuid(&index.uuid) {
         promoted.index.clone_from(&opened.name);
     }
     promoted
 }
 
-/// Returns the members that a whole promotion does not open. Pure.
+/// Returns the members that stay followers when the whole group is promoted. Pure.
 fn left_out(planned: &Planned) -> Vec<(String, &'static str)> {
     let Planned { before, command, opened, .. } = planned;
     let Some(group) = before.groups.get(&command.group).filter(|_| command.whole) else { return Vec::new() };

@@ -21,11 +21,11 @@ pub enum GroupQuestion {
         /// The id of the moment for which to hold them; `None` only to read them.
         hold: Option<u64>,
     },
-    /// Ends a hold before its time.
+    /// Releases a hold before it expires.
     Release(u64),
     /// The confirmed checkpoints of these follower primaries.
     Confirmed(Vec<ShardKey>),
-    /// What the cluster manager has seen of each group.
+    /// The progress of each group, as the cluster manager has observed it.
     Progress,
 }
 

@@ -21,8 +21,8 @@ const ASK_LIMIT: Duration = Duration::from_secs(10);
 /// How many indices are compared with the leader's at once.
 const AT_ONCE: usize = 16;
 
-/// Makes a group that this cluster has led follow the cluster behind `leader_alias`, after an automatic failover. An index that can never
-/// follow stays as it is. Does nothing if the group is followed already.
+/// After an automatic failover, makes a group that this cluster used to lead follow the cluster behind `leader_alias`. An index that can
+/// never follow is left unchanged. Does nothing if the group is already following.
 ///
 /// # Errors
 /// The new leader is unreachable or not promoted yet, or a shard cannot be compared now. Then nothing is changed.
@@ -62,11 +62,11 @@ pub(in crate::ccr) async fn follow_again(
     submit(services, context, GroupCommand::Put(PutGroup { group, replaces: Some(before.epoch), resyncs: possible })).await.map(drop)
 }
 
-/// Plans the delta resyncs of the indices here that have the names of the group's followers and are not its members yet. An entry is an
-/// error if that index cannot follow as it is.
+/// Plans delta resyncs for the local indices that have a follower name of the group but are not members yet. An entry is an error if that
+/// index cannot follow in its current state.
 ///
 /// # Errors
-/// Whether an index can follow is not known, or a permission is missing.
+/// It cannot be determined whether an index can follow, or a permission is missing.
 #[tandem_common::boxed]
 pub(super) async fn resyncs(
     services: &CcrServices,

@@ -18,7 +18,8 @@ use tandem_proto::region::take_moment_request::Purpose;
 
 /// The largest definition of a group that a leader reads.
 pub(super) const DEFINITION_BYTES_MAX: usize = 64 * 1024;
-/// How long an announcement waits for its commit and for the nodes. It is less than the caller waits, so a hung node does not fail it.
+/// How long an announcement waits until it is committed and applied on all nodes. It is shorter than the caller's timeout, so a hung node
+/// does not fail the call.
 const ADOPT_LIMIT: Duration = Duration::from_secs(7);
 
 /// Serves a request of a follower cluster.
@@ -50,10 +51,10 @@ pub async fn answer_take_moment(
         Purpose::Withdraw if is_announced => {
             submit(services, context, GroupCommand::Withdraw(WithdrawGroup { group: group.name, follower: group.peer.uuid })).await?;
         }
-        // A leader stores only a group that it has to obey, or that it has stored before.
-        purpose @ (Purpose::Check | Purpose::Announce) if !response.follows_caller && (is_announced || binds(&group)) => {
+        // A leader stores a group only if it is synchronous or has failover, or was stored before.
+        purpose @ (Purpose::Check | Purpose::Announce) if !response.follows_caller && (is_announced || constrains_leader(&group)) => {
             let adopted = state.adopted(&group)?;
-            if binds(&group) {
+            if constrains_leader(&group) {
                 follower.require(VALIDATE, &group.rule.pattern)?;
                 synchronous::check_group(&state, &group)?;
             }
@@ -68,7 +69,7 @@ pub async fn answer_take_moment(
     Ok(response)
 }
 
-fn binds(group: &Group) -> bool {
+fn constrains_leader(group: &Group) -> bool {
     group.options.synchronous || group.options.failover.is_some()
 }
 
@@ -104,9 +105,9 @@ impl<'a> Asked<'a> {
     async fn moment(&self, services: &CcrServices, state: &ClusterState, response: &mut wire::TakeMomentResponse) -> Result<()> {
         let indices = self.indices(state)?;
         let current = if let Some(upstream) = upstream(state, &indices)? {
-            // Whether an index is gone must not be judged by an old state.
+            // Read the current state: a stale one could wrongly report an index as deleted.
             let current = services.cluster.read_index(&take::context()).await?;
-            self.hand_on(&current, upstream, response)?;
+            self.relay_upstream_moment(&current, upstream, response)?;
             response.age_millis = super::status::age_millis(services, &upstream.name, response.at_millis).await;
             current
         } else {
@@ -122,8 +123,8 @@ impl<'a> Asked<'a> {
         Ok(())
     }
 
-    /// Returns the indices of the group. An index that the follower knows stays in it when it is hidden, and fails the moment when it is
-    /// no longer allowed: a moment without it would say that it was deleted.
+    /// Returns the indices of the group. An index that the follower already knows is included even if it has become hidden. If the follower
+    /// may no longer read it, the moment fails, because omitting the index would report it as deleted.
     fn indices<'s>(&self, state: &'s ClusterState) -> Result<Vec<&'s Arc<IndexMetadata>>> {
         let mut found = Vec::new();
         for index in state.indices.values().filter(|index| self.group.covers_name(&index.name)) {
@@ -138,8 +139,8 @@ impl<'a> Asked<'a> {
         Ok(found)
     }
 
-    /// Answers with the newest moment of `upstream` that this cluster has applied. Its places are the same numbers here.
-    fn hand_on(&self, state: &ClusterState, upstream: &Group, response: &mut wire::TakeMomentResponse) -> Result<()> {
+    /// Responds with the newest moment of `upstream` that this cluster has applied. Its sequence numbers are also valid in this cluster.
+    fn relay_upstream_moment(&self, state: &ClusterState, upstream: &Group, response: &mut wire::TakeMomentResponse) -> Result<()> {
         let upstream = state.followed_group(&upstream.name)?;
         let moment = if upstream.may_hold_back() { upstream.moments.released() } else { upstream.moments.common() };
         let none =
@@ -149,7 +150,7 @@ impl<'a> Asked<'a> {
         for index in self.indices(state)? {
             match state.replications.get(&index.name).and_then(|entry| moment.indices.get(&entry.leader_uuid)) {
                 Some(place) => response.indices.push(self.entry(index, &place.checkpoints, Some(place.write_aliases.as_slice()))?),
-                // It was deleted upstream and is kept here, so it stands still like a closed index.
+                // The index was deleted upstream but is kept here, so it is reported like a closed index.
                 None if self.known.get(index.uuid.as_str()).is_some_and(|(versions, _)| versions.settings > 0) => {
                     response.indices.push(self.entry(index, &[], None)?);
                 }
@@ -175,11 +176,11 @@ impl<'a> Asked<'a> {
     }
 }
 
-/// Returns the group by which this cluster follows `indices`, or `None` if it leads them. Followers outside a group count only while they
-/// run. Pure.
+/// Returns the group through which this cluster follows `indices`, or `None` if it leads them. Followers outside a group count only while
+/// their replication is running. Pure.
 ///
 /// # Errors
-/// The indices have no common moments: their shards follow at their own paces, or they have different leaders.
+/// The indices have no common moments: their shards replicate independently, or they have different leaders.
 fn upstream<'s>(state: &'s ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<Option<&'s Group>> {
     let mut sources = Vec::new();
     for index in indices {

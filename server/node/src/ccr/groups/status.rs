@@ -15,14 +15,14 @@ use tandem_cluster::state::groups::{Group, IndexPlace};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
 
-/// The timeout for asking the cluster manager. Without its answer, ages are taken from the labels of moments.
+/// The timeout for asking the cluster manager. Without its response, ages are computed from the timestamps of the moments.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
 
-/// What the cluster manager has seen of a followed group.
+/// The progress of a followed group, as the cluster manager has observed it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct GroupProgress {
-    /// How long ago the leader was last known to be at the common checkpoint. While nothing is written, that stays short.
+    /// How long ago the leader was last known to be at the common checkpoint. It stays small while the leader is idle.
     pub age: Option<Duration>,
     /// The leader indices that hold the common checkpoint back.
     pub waiting_for: Vec<String>,
@@ -97,7 +97,7 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
     Ok(GroupStatus { group, status, indices, progress, synchronous, delay, lead })
 }
 
-/// Returns the indices that were made anew on the leader, and whose names still belong to the followers of their predecessors. Pure.
+/// Returns the indices that were recreated on the leader, and whose names are still used by the followers of the deleted ones. Pure.
 fn blocked_successors(state: &ClusterState, group: &Group) -> Vec<(String, Error)> {
     let blocked = |place: &Arc<IndexPlace>| {
         let name = group.rule.follower_of(&place.name)?;
@@ -110,7 +110,7 @@ fn blocked_successors(state: &ClusterState, group: &Group) -> Vec<(String, Error
     group.moments.newest().into_iter().flat_map(|moment| moment.indices.values()).filter_map(blocked).collect()
 }
 
-/// Names the state of a group by the worst of its parts. Pure.
+/// Returns the overall state of a group, which is the worst state of its components. Pure.
 fn summary(group: &Group, indices: &[(String, ReplicationStatus)], progress: &GroupProgress) -> &'static str {
     let any = |wanted: &[&str]| indices.iter().any(|(_, index)| wanted.contains(&index.status));
     let is_resyncing = indices
@@ -138,7 +138,7 @@ pub async fn moment_ages(services: &CcrServices, context: &Context) -> Vec<(Stri
     groups.iter().filter_map(|(group, _)| Some((group.name.clone(), age(group, all.get(&group.name))?))).collect()
 }
 
-/// Returns the age of a moment of a followed group, which has the label `at_millis`, in milliseconds.
+/// Returns the age in milliseconds of a followed group's moment with the timestamp `at_millis`.
 pub(super) async fn age_millis(services: &CcrServices, name: &str, at_millis: i64) -> u64 {
     let seen = progress(services).await.remove(name).and_then(|progress| progress.age);
     let is_common = services
@@ -160,7 +160,7 @@ fn since(at_millis: i64) -> Duration {
     Duration::from_millis(u64::try_from(clock::wall_millis().saturating_sub(at_millis)).unwrap_or(0))
 }
 
-/// Asks the cluster manager what it has seen of the followed groups.
+/// Asks the cluster manager for the progress of the followed groups.
 async fn progress(services: &CcrServices) -> BTreeMap<String, GroupProgress> {
     let follows_any = services.cluster.state().groups.values().any(|group| group.is_followed());
     let Some(manager) = services.cluster.manager().filter(|_| follows_any) else { return BTreeMap::new() };

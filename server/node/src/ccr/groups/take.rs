@@ -1,8 +1,8 @@
 //! Takes a moment in the cluster that leads its indices.
 //!
-//! All primaries hold their global checkpoints. When all have answered, the cluster state is read linearizably. The moment counts if that
-//! ended before any hold could, or no checkpoint has moved, and if the state names the same primaries. So there was an instant at which
-//! nothing above the places was acknowledged or visible, and the state was current.
+//! Every primary holds (freezes) its global checkpoint. When all have responded, the cluster state is read linearizably. The moment is
+//! valid if that state names the same primaries, and either the read finished before any hold could expire or no checkpoint has moved. Then
+//! there was an instant at which the state was current, and no operation above these checkpoints was acknowledged or visible.
 
 use super::questions::{GroupAnswer, GroupQuestion, ask_node, other_answer};
 use crate::ccr::CcrServices;
@@ -19,7 +19,7 @@ use tandem_common::{Action, Context, Error, NodeId, PrimaryTerm, Result, SeqNo, 
 use tandem_engine::shard::{CheckpointHold, HOLD_MAX};
 
 const ACTION: Action = Action("internal:replication/moment");
-/// How long after its first question a moment must be complete. Less than [`HOLD_MAX`] by more than clocks drift.
+/// The time from the first request within which a moment must be complete. It is below [`HOLD_MAX`] by a margin for clock drift.
 const WINDOW: Duration = Duration::from_millis(45);
 /// The timeout of the requests to other nodes. It is longer than the window, because a quiet group needs no holds.
 const ASK_LIMIT: Duration = Duration::from_secs(2);
@@ -48,7 +48,7 @@ impl Holds {
 pub(super) struct Taken {
     /// The cluster state of the moment.
     pub(super) state: Arc<ClusterState>,
-    /// The wall clock while all stood still.
+    /// The wall clock time while all checkpoints were held.
     pub(super) at_millis: i64,
     held: Held,
 }
@@ -70,20 +70,20 @@ pub(super) async fn take(services: &CcrServices, state: &ClusterState, indices: 
     let (id, began) = (rng::next_u64(), clock::now());
     let taken = async {
         let held = ask_all(services, &context, &by_node, Some(id)).await?;
-        // The quorum round comes after the places: a deposed cluster manager must not vouch for its old state.
+        // The quorum read comes after the checkpoints are held, so that a deposed cluster manager cannot confirm its stale state.
         Ok::<_, Error>(Taken { state: services.cluster.read_index(&context).await?, at_millis: clock::wall_millis(), held })
     }
     .await;
     let took = clock::now().saturating_duration_since(began);
     for node in by_node.keys() {
         let (services, context, node) = (services.clone(), context.clone(), node.clone());
-        // The holds end by themselves if this is lost.
+        // If this request is lost, the holds expire.
         services.tasks.clone().spawn("moment-release", async move {
             drop(ask_node(&services, &context, &node, GroupQuestion::Release(id), ASK_LIMIT).await);
         });
     }
     let taken = taken?;
-    // A checkpoint never moves back, so one that is still the same has stood still without its hold, too.
+    // A checkpoint never decreases, so one that is still the same has not moved, even if its hold has expired.
     if took > WINDOW && ask_all(services, &context, &by_node, None).await? != taken.held {
         let (took, window) = (took.as_millis(), WINDOW.as_millis());
         return Err(Error::Timeout {
@@ -106,7 +106,7 @@ async fn ask_one(services: &CcrServices, context: &Context, node: &NodeId, shard
     }
 }
 
-/// The planted bug: each checkpoint is read at another time, and moves on at once.
+/// The planted bug: each checkpoint is read at a different time, and is not held.
 async fn take_one_by_one(services: &CcrServices, context: &Context, by_node: &Primaries) -> Result<Taken> {
     let mut held = Held::new();
     for (node, shards) in by_node {
@@ -132,7 +132,7 @@ fn primaries(state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<Pr
 }
 
 impl Taken {
-    /// Returns the places of an index of the moment's state; none if it is closed.
+    /// Returns the held checkpoints of an index in the moment's cluster state; none if the index is closed.
     ///
     /// # Errors
     /// A shard has a primary that was not held, which may have acknowledged writes meanwhile.
@@ -147,8 +147,8 @@ impl Taken {
     }
 }
 
-/// Returns the global checkpoints of primaries on this node. With the id of a moment, holds them until that is released or [`HOLD_MAX`]
-/// is over.
+/// Returns the global checkpoints of primaries on this node. Given the id of a moment, holds them until they are released or [`HOLD_MAX`]
+/// expires.
 pub(super) fn places_here(services: &CcrServices, shards: &[ShardKey], id: Option<u64>) -> Result<Vec<(SeqNo, PrimaryTerm)>> {
     if services.groups.holds.0.lock().len() >= HOLDS_MAX {
         return Err(Error::Rejected { reason: format!("more than [{HOLDS_MAX}] moments are being taken at once") });

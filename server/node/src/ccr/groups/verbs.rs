@@ -19,7 +19,7 @@ const AT_ONCE: usize = 16;
 /// The longest reason for a pause, in bytes. Each member stores it.
 const REASON_BYTES_MAX: usize = 1_024;
 
-/// Pauses all members, the start of new ones, and the moments. Works without the leader.
+/// Pauses all members, and stops following new indices and taking moments. Works without the leader.
 ///
 /// # Errors
 /// The group is unknown, led here, or paused already.
@@ -62,7 +62,7 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
     let mut command = ResumeGroup { group: name.to_owned(), epoch: group.epoch, resumed: Vec::new(), replaced: Vec::new() };
     let mut anew = Vec::new();
     for some in going_on.chunks(AT_ONCE) {
-        let planned = futures::future::try_join_all(some.iter().map(|member| way_on(services, context, &state, member, force))).await?;
+        let planned = futures::future::try_join_all(some.iter().map(|member| plan_resume(services, context, &state, member, force))).await?;
         for (member, resume) in some.iter().zip(planned) {
             match resume {
                 Some(resume) => command.resumed.push(resume),
@@ -70,7 +70,7 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
             }
         }
     }
-    // Copies are given up only when it is certain that all members can go on.
+    // Discard existing copies only once it is certain that all members can resume.
     for member in anew {
         command.replaced.push(api::start_anew(services, context, api::entry_of(&state, member)?, member).await?);
     }
@@ -79,7 +79,7 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
 }
 
 /// Plans the resume of a member. One that was paused during its bootstrap has no checkpoints to compare yet.
-async fn way_on(
+async fn plan_resume(
     services: &CcrServices,
     context: &Context,
     state: &ClusterState,
@@ -92,8 +92,8 @@ async fn way_on(
     Ok(Some(ResumeReplication { follower_index: member.to_owned(), deltas: WantedDeltas::default(), restored_leader: None }))
 }
 
-/// Compares each member with its leader. Each shard is compared at a place of its own: with equal translogs, that proves equality at
-/// every moment. The failure of a member is reported in its own entry.
+/// Compares each member with its leader. Each shard is compared at its own checkpoint: with equal translogs, that proves equality at every
+/// moment. The failure of a member is reported in its own entry.
 ///
 /// # Errors
 /// The group is unknown, led here, paused, or delayed.

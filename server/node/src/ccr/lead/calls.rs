@@ -1,4 +1,5 @@
-//! Calls to the other voters. A record names them by UUID, and each cluster has aliases of its own, so the connection is looked up.
+//! Calls to the other voters. A lead record names voters by cluster UUID, while connection aliases are local to each cluster, so the
+//! connection is looked up by UUID.
 
 use crate::ccr::CcrServices;
 use bytes::Bytes;
@@ -22,7 +23,7 @@ use tandem_proto::region as wire;
 /// The largest message that is read. A record is stored, so this also bounds the cluster state of a witness.
 const MESSAGE_BYTES_MAX: usize = 64 * 1024;
 
-/// What one cluster asks another. It travels as JSON, so the names must not change between releases.
+/// A request from one cluster to another. It is sent as JSON, so the names must not change between releases.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Call {
     /// For a voter.
@@ -31,7 +32,7 @@ pub(super) enum Call {
     Probe,
     /// For the other contender: switches failover on or off, or changes it.
     Configure(Box<Configuration>),
-    /// For the holder of this group: stop taking writes, and release the lead.
+    /// For the cluster that holds the lead of this group: stop accepting writes, and release the lead.
     Yield(String),
 }
 
@@ -46,7 +47,7 @@ pub(super) struct Configuration {
     pub(super) is_dry_run: bool,
 }
 
-/// The clusters that the connections have been found to reach, by alias. A changed connection is another object, and is asked again.
+/// The cluster that each connection reaches, by alias. A reconfigured connection is a new object, so it is identified again.
 #[derive(Default)]
 pub(super) struct Connections(Mutex<BTreeMap<String, (Weak<RemoteCluster>, String)>>);
 
@@ -114,7 +115,7 @@ pub(super) async fn ask_voter(services: &CcrServices, request: &Request) -> Resu
         Ask::PreVote | Ask::Vote(_) => remote.take(wire::TakeRequest { call }, limit).await.map(|response| response.reply),
     };
     if matches!(reply, Err(Error::IllegalArgument { .. })) {
-        // The address may have a new tenant.
+        // Another cluster may be at this address now.
         services.lead.connections.0.lock().remove(remote.alias());
     }
     let reply: Reply = read(&reply?)?;
@@ -125,7 +126,7 @@ pub(super) async fn ask_voter(services: &CcrServices, request: &Request) -> Resu
 /// Makes a call that is not for a voter. Returns the record that the other cluster has afterwards, if any.
 pub(super) async fn call(remote: &RemoteCluster, call: &Call, limit: Duration) -> Result<Option<Arc<Record>>> {
     let request = wire::TakeRequest { call: to_bytes(call)? };
-    // These calls can be repeated, and only a call reveals that an idle connection is broken.
+    // These calls are idempotent, so retry: only a call reveals that an idle connection is broken.
     let response = match remote.take(request.clone(), limit).await {
         Err(Error::ConnectTransport { .. }) => remote.take(request, limit).await,
         outcome => outcome,

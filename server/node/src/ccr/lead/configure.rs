@@ -1,4 +1,5 @@
-//! Switches failover on and off, and changes it. Only the holder writes the record, so a follower asks it to.
+//! Enables, disables and reconfigures automatic failover. Only the holder of the lead writes the lead record, so a follower sends its
+//! change to the holder.
 
 use super::calls::{self, Call, Configuration};
 use super::{background, commit, submit};
@@ -13,13 +14,13 @@ use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
 use tandem_common::units::format_time;
 use tandem_common::{Context, Error, Result, ids, pattern};
 
-/// How long the holder may take to have a change stored by the voters. It may have to wait for the lease of a node that is cut off.
+/// How long the holder may take to store a change on the voters. It may have to wait for the lease of a partitioned node to expire.
 pub(super) const CHANGE_LIMIT: Duration = Duration::from_secs(25);
 /// The timeout of a call that waits for that.
 const CALL_LIMIT: Duration = Duration::from_secs(30);
 /// The timeout of a call that only checks.
 const CHECK_LIMIT: Duration = Duration::from_secs(10);
-/// The longest delay with which a follower still opens soon enough to take over.
+/// The maximum apply delay with which a follower can still be promoted quickly enough to take over.
 pub(super) const DELAY_MAX: Duration = Duration::from_secs(60);
 /// The permission that failover needs on the pattern of the group: it promotes the indices.
 const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
@@ -50,7 +51,7 @@ pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> 
     ask_peer(services, context, group, terms, CALL_LIMIT, Asking::DryRun).await.map(drop)
 }
 
-/// Gives a stored group the failover `wish`, after [`check`]. `None` switches it off.
+/// Applies the failover configuration `wish` to a stored group, after [`check`]. `None` disables failover.
 ///
 /// # Errors
 /// As [`check`]; the voters have not stored the change in time, in which case they still may.
@@ -65,7 +66,7 @@ pub async fn configure(services: &CcrServices, context: &Context, name: &str, wi
     };
     let witness_alias = wish.and_then(|wish| wish.witnesses.into_iter().next());
     if seat.is_some_and(|seat| seat.is_holder()) {
-        // The other contender may be the reason for the change, so it is asked only if it is there.
+        // The other contender may be down, and that may be the reason for the change, so its being unreachable is not an error.
         if terms.mode != Mode::Off
             && let Err(error) = ask_peer(services, context, group, terms.clone(), CHECK_LIMIT, Asking::DryRun).await
             && !error.is_retryable()
@@ -83,7 +84,7 @@ pub async fn configure(services: &CcrServices, context: &Context, name: &str, wi
             let command = LeadCommand { id: record.id.clone(), change: Change::Join(record), witness_alias };
             submit(services, context, command).await.map(drop)
         }
-        // A former leader that does not follow yet stays blocked: its indices would take writes beside those of the leader.
+        // A former leader that is not following yet stays blocked, or both clusters would accept writes.
         (None, Some(seat)) if group.is_followed() => commit(services, context, &seat.lead.id, Change::Leave).await.map(drop),
         (None, _) => Ok(()),
     }
@@ -125,7 +126,7 @@ pub async fn switch_off(services: &CcrServices, context: &Context, name: &str, a
     }
 }
 
-/// Makes this cluster, which leads the group, have `terms` stored by the voters. Returns the record unless failover was off already.
+/// Stores `terms` on the voters. This cluster must lead the group. Returns the record unless failover was already off.
 pub(super) async fn as_holder(
     services: &CcrServices,
     context: &Context,
@@ -135,7 +136,7 @@ pub(super) async fn as_holder(
 ) -> Result<Option<Arc<Record>>> {
     let state = services.cluster.read_index(context).await?;
     let group = state.group(name)?;
-    // The follower may not know the newest terms, and switching off changes nothing but the mode.
+    // The follower may not know the newest terms, so disabling failover changes only the mode.
     let present = state.leads.record(name).filter(|_| terms.mode == Mode::Off);
     let terms = present.map_or(terms, |record| Terms { mode: Mode::Off, ..record.terms.clone() });
     let id = match state.seat(name) {
@@ -192,7 +193,7 @@ fn check_consent(state: &ClusterState, other: &Peer) -> Result<()> {
     })
 }
 
-/// Checks a wish, and finds out who its witness is.
+/// Validates a requested configuration, and identifies its witness.
 async fn terms_of(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, wish: &Failover) -> Result<Terms> {
     state.require_feature_level(5, "automatic failover")?;
     let alias = check_wish(group, wish)?;
@@ -279,7 +280,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wish_needs_one_witness_a_lease_in_range_and_a_short_delay() {
+    fn failover_needs_one_witness_a_lease_in_range_and_a_short_delay() {
         let lease = Duration::from_secs(6);
         let wish =
             || Failover { mode: FailoverMode::Automatic, witnesses: vec!["w".into()], lease, max_loss: Duration::ZERO, rejoin: true };

@@ -1,4 +1,5 @@
-//! The task of a group that this cluster may lead. It shows the [`Contender`] the state and the time, and carries out its steps.
+//! The task of a group that this cluster may lead. It feeds the cluster state and the time to the [`Contender`] state machine, and executes
+//! the steps that it returns.
 
 use super::status::Report;
 use super::{background, calls, commit, situation, voting};
@@ -15,14 +16,14 @@ use tandem_cluster::state::lead::{Mode, Record, Seat};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result};
 
-/// The longest time between two looks at the clock.
+/// The maximum interval between two polls of the contender.
 const TICK: Duration = Duration::from_millis(40);
 /// The timeout of a commit, and of the confirmation of the cluster manager.
 const COMMIT_LIMIT: Duration = Duration::from_secs(3);
 /// The timeout of a promotion or a rejoin.
 const WORK_LIMIT: Duration = Duration::from_secs(60);
 
-/// Work of which one at a time is under way.
+/// A kind of background work. At most one job of each kind runs at a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Job {
     Commit,
@@ -36,7 +37,7 @@ enum Done {
     /// A request, when it was sent, and the reply.
     Call(Request, Instant, Result<Reply>),
     Fence(u64),
-    /// When the lag was asked for, and what it was.
+    /// When the lag was requested, and its value.
     Lag(Instant, Option<Duration>),
     Job(Job, Result<()>),
 }
@@ -87,7 +88,7 @@ pub(super) async fn run(services: &CcrServices, group: &str, id: &str) {
             () = clock::sleep(TICK) => None,
         };
         if let Some(done) = done {
-            task.note(done);
+            task.handle_done(done);
         }
     }
 }
@@ -105,7 +106,7 @@ impl<'a> Task<'a> {
         let (services, group, record, now) = (self.services, self.group, seat.record(), clock::lease_now());
         self.situation.is_free = services.lead.voters.is_free_for(self.term, seat.me, record);
         self.situation.lag = self.lag.map(|(asked, lag)| lag + now.saturating_duration_since(asked));
-        if self.situation.follows && !record.terms.max_loss.is_zero() && self.begins(Job::Lag, now) {
+        if self.situation.follows && !record.terms.max_loss.is_zero() && self.try_begin(Job::Lag, now) {
             self.running.push(Box::pin(async move { Done::Lag(now, situation::lag(services, group).await) }));
         }
         if let Some(lease) = self.contender.lease(record).filter(|_| seat.is_holder()) {
@@ -134,18 +135,18 @@ impl<'a> Task<'a> {
                     Done::Call(request, now, reply.unwrap_or_else(|| Err(Error::Timeout { reason: "no reply in time".into() })))
                 })
             }
-            Step::Commit(change) if self.begins(Job::Commit, now) => {
+            Step::Commit(change) if self.try_begin(Job::Commit, now) => {
                 Box::pin(async move { Done::Job(Job::Commit, commit(services, &background(COMMIT_LIMIT), id, change).await.map(drop)) })
             }
-            Step::Fence(fence) if self.begins(Job::Fence, now) => Box::pin(async move {
+            Step::Fence(fence) if self.try_begin(Job::Fence, now) => Box::pin(async move {
                 situation::fence(services, group).await;
                 Done::Fence(fence)
             }),
-            Step::Promote if self.begins(Job::Promote, now) => Box::pin(async move {
+            Step::Promote if self.try_begin(Job::Promote, now) => Box::pin(async move {
                 let promoted = groups::open(services, &background(WORK_LIMIT), group, &GroupPromotion::default()).await;
                 Done::Job(Job::Promote, promoted)
             }),
-            Step::Rejoin if self.begins(Job::Rejoin, now) => {
+            Step::Rejoin if self.try_begin(Job::Rejoin, now) => {
                 let record = Arc::clone(&seat.vote.record);
                 Box::pin(async move { Done::Job(Job::Rejoin, rejoin(services, &record).await) })
             }
@@ -154,13 +155,13 @@ impl<'a> Task<'a> {
         self.running.push(work);
     }
 
-    /// Marks a job as running, unless it runs or has to pause.
-    fn begins(&mut self, job: Job, now: Instant) -> bool {
+    /// Marks a job as running. Returns `false` if it is already running or is backing off.
+    fn try_begin(&mut self, job: Job, now: Instant) -> bool {
         let next = self.jobs.entry(job).or_insert(Some(now));
         next.take_if(|next| *next <= now).is_some()
     }
 
-    fn note(&mut self, done: Done) {
+    fn handle_done(&mut self, done: Done) {
         let (group, now) = (self.group, clock::lease_now());
         let (job, pause_millis) = match done {
             Done::Call(request, sent, reply) => {
@@ -200,7 +201,7 @@ async fn send(services: &CcrServices, me: &str, request: &Request) -> Result<Rep
     if request.to == me {
         return voting::decide(services, me, request).await;
     }
-    // A deposed cluster manager must not keep the other voters bound.
+    // A deposed cluster manager must not renew the lease with the other voters.
     services.cluster.confirm_manager().await?;
     calls::ask_voter(services, request).await
 }

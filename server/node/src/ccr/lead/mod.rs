@@ -30,7 +30,7 @@ use tandem_cluster::{ClusterState, Command};
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Result, Subject};
 
-/// How soon a node that votes notices that it has become the cluster manager.
+/// How often a node checks whether it has become the cluster manager, and thus the voter.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 const ACTION: Action = Action("internal:replication/lead");
 
@@ -41,11 +41,11 @@ pub struct LeadMemory {
     connections: calls::Connections,
     /// The ids of the records that have a task.
     running: Mutex<BTreeSet<String>>,
-    /// What those tasks have seen, by id.
+    /// The latest report of each of those tasks, by id.
     reports: Mutex<BTreeMap<String, Report>>,
 }
 
-/// Starts the task that takes up the votes and leads whenever this node is the cluster manager.
+/// Starts the task that runs the voter and the contenders whenever this node is the cluster manager.
 pub fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("leads", async move {

@@ -1,4 +1,4 @@
-//! A promotion by hand in a group with failover: it takes the lead first, so that the old leader has stopped.
+//! Manual promotion of a group with automatic failover. It acquires the lead first, which guarantees that the old leader has stopped.
 
 use super::calls::{self, Call};
 use super::configure::CHANGE_LIMIT;
@@ -19,7 +19,7 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 /// releases the lead; otherwise its lease has to expire. With `accept_two_leaders` no voter is asked.
 ///
 /// # Errors
-/// The promotion's own; 503 if there is no quorum, in which case nothing was promoted.
+/// The errors of `promotion`; 503 if there is no quorum, in which case nothing was promoted.
 pub async fn promote_through_votes<T>(
     services: &CcrServices,
     context: &Context,
@@ -35,7 +35,7 @@ pub async fn promote_through_votes<T>(
     Ok(promoted)
 }
 
-/// The claim of a request on the lead. When it is dropped before the group is open, the lead goes back to the old leader.
+/// A request's claim on the lead. If it is dropped before the group is promoted, the lead returns to the old leader.
 struct Claim {
     services: CcrServices,
     id: String,
@@ -109,7 +109,7 @@ async fn ask_to_yield(services: &CcrServices, context: &Context, record: &Record
 async fn finish(claim: Claim, name: &str) -> Result<()> {
     let (services, context) = (&claim.services, background(OPEN_LIMIT));
     if !claim.is_automatic {
-        // Nothing has stopped the old leader, so there is no lead left to observe.
+        // Failover was only observing, so the old leader was not stopped. The lead is meaningless now, so switch failover off.
         return commit(services, &context, &claim.id, Change::ForceOff).await.map(drop);
     }
     while services.cluster.state().seat(name).is_some_and(|seat| services.cluster.lead_left(seat).is_err()) {

@@ -12,9 +12,9 @@ use tandem_common::{Context, Error, Result};
 /// A request to the cluster manager.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum LeadQuestion {
-    /// The request of the cluster with this UUID to the voter.
+    /// A request to the voter from the cluster with this UUID.
     Vote(String, Request),
-    /// What the task of the record with this id has seen.
+    /// The report of the task for the lead record with this id.
     Report(String),
 }
 

@@ -1,4 +1,4 @@
-//! Serves the calls of other clusters: votes, and what one contender asks of the other.
+//! Serves the failover calls of other clusters: votes, and requests from the other contender.
 
 use super::calls::{self, Call, Configuration};
 use super::questions::{LeadAnswer, LeadQuestion, ask_manager, mismatch};
@@ -18,7 +18,7 @@ use tandem_proto::region as wire;
 /// Serves `Region.Renew`.
 ///
 /// # Errors
-/// The caller has no part in the group; this cluster has no cluster manager.
+/// The caller is not a participant in the group; this cluster has no cluster manager.
 #[tandem_common::boxed]
 pub async fn answer_renew(services: &CcrServices, context: &Context, request: wire::RenewRequest) -> Result<wire::RenewResponse> {
     Ok(wire::RenewResponse { reply: answer(services, context, &request.call).await? })
@@ -27,7 +27,7 @@ pub async fn answer_renew(services: &CcrServices, context: &Context, request: wi
 /// Serves `Region.Take`.
 ///
 /// # Errors
-/// As [`answer_renew`]; a configuration that this cluster cannot obey.
+/// As [`answer_renew`]; a configuration that this cluster cannot apply.
 #[tandem_common::boxed]
 pub async fn answer_take(services: &CcrServices, context: &Context, request: wire::TakeRequest) -> Result<wire::TakeResponse> {
     Ok(wire::TakeResponse { reply: answer(services, context, &request.call).await? })
@@ -43,7 +43,7 @@ async fn answer(services: &CcrServices, context: &Context, call: &Bytes) -> Resu
     let record = match calls::read::<Call>(call)? {
         Call::Voter(request) => {
             request.record.check()?;
-            // A group that this cluster has no data of, or does not know yet, makes it a witness.
+            // This cluster acts as a witness if it has no data of the group, or does not know the group yet.
             if state.groups.get(&request.record.group).is_none_or(|group| group.peer.uuid != caller.uuid) {
                 allow_as_witness(&state, &caller)?;
             }

@@ -12,9 +12,9 @@ use tandem_cluster::state::{IndexState, ReplicationState};
 use tandem_cluster::{ClusterService, ClusterState, IndexMetadata};
 use tandem_common::env::clock;
 
-/// The timeout of a question to another node.
+/// The timeout of a request to another node.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
-/// The pause before nodes are asked again whether they know of a fence.
+/// The delay before asking the nodes again whether they have applied a fence.
 const FENCE_PAUSE: Duration = Duration::from_millis(200);
 
 /// Returns why the indices of a group could not take writes, now or after a promotion. Pure.
@@ -30,7 +30,7 @@ pub fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
         return Some("the group is delayed by more than a minute".into());
     }
     state.followers_of(group).into_iter().find_map(|(name, entry)| {
-        // An index of which no shard has ever started has confirmed nothing, so an heir can do without it.
+        // An index with no shard that has ever started has confirmed no writes, so an heir does not need it.
         let index = state.index_by_uuid(&entry.follower_uuid).filter(|index| index.shards.iter().any(|shard| !shard.in_sync.is_empty()))?;
         let problem = if entry.state != ReplicationState::Running {
             "is paused"
@@ -57,8 +57,8 @@ fn active_primaries<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -> im
 
 /// Waits until no node can acknowledge a write to the group without having applied the present cluster state.
 ///
-/// That is so when every node lease from before has expired. It is so at once if all members have applied the state and hold all primaries,
-/// because a primary on a node that was removed is fenced by its successor.
+/// That holds once every earlier node lease has expired. It holds immediately if all current nodes have applied the state and host all
+/// primaries, because a primary on a removed node is fenced by its successor.
 pub(super) async fn fence(services: &CcrServices, group: &str) {
     let known_to_all = async {
         while !is_known_to_all(services, group).await {
@@ -81,8 +81,8 @@ async fn is_known_to_all(services: &CcrServices, group: &str) -> bool {
     futures::future::join_all(asked).await.iter().all(|answer| matches!(answer, Ok(NodeAnswer::Flag(true))))
 }
 
-/// Returns, on the cluster manager, for how long a followed group may have been behind its leader: the age of its common checkpoint on
-/// the monotonic clock. `None` if this manager has not heard the leader.
+/// On the cluster manager, returns how long a followed group may have been behind its leader: the age of its common checkpoint on the
+/// monotonic clock. `None` if this cluster manager has had no response from the leader.
 pub(super) async fn lag(services: &CcrServices, name: &str) -> Option<Duration> {
     match groups::questions::answer(services, &GroupQuestion::Progress).await {
         Ok(GroupAnswer::Progress(all)) => all.get(name)?.age,

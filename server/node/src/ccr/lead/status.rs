@@ -1,4 +1,4 @@
-//! Who leads a group, as this node knows it, and how its failover stands.
+//! The leader and the failover status of a group, as this node knows them.
 
 use super::background;
 use super::questions::{LeadAnswer, LeadQuestion, ask_manager};
@@ -15,7 +15,7 @@ use tandem_common::Context;
 /// How long the status waits for the cluster manager's report.
 const REPORT_LIMIT: Duration = Duration::from_secs(1);
 
-/// What the task of a group has seen.
+/// The observations of a group's failover task.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Report {
@@ -25,13 +25,13 @@ pub struct Report {
     pub standing: Option<Standing>,
     /// Why its indices are not ready.
     pub unfit: Option<String>,
-    /// Whether it would take over now, if its failover did not only observe.
+    /// Whether it would take over now if failover were not in observe mode.
     pub would_take_over: bool,
     /// Why the last promotion or rejoin failed.
     pub failure: Option<String>,
 }
 
-/// The failover of a group.
+/// The failover status of a group.
 #[derive(Clone, Debug)]
 pub struct LeadStatus {
     /// `leading`, `following`, `taking_over`, `handing_over`, `no_quorum` or `deposed`.
@@ -44,9 +44,9 @@ pub struct LeadStatus {
     pub lease_left: Duration,
     /// Whether an operator has made this cluster lead without a quorum.
     pub is_forced: bool,
-    /// In a follower, the regular indices that the group's pattern matches. They take no writes, and keep their names from followers.
+    /// In a follower, the regular indices that match the group's pattern. They reject writes, and prevent followers of the same name.
     pub not_following: Vec<String>,
-    /// What the cluster manager has seen; empty if it did not respond.
+    /// The cluster manager's report; empty if it did not respond.
     pub report: Report,
 }
 
@@ -93,7 +93,7 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Op
 
 /// Returns whether this node may take the writes of a group. It asks no other node, so a load balancer may call it often.
 ///
-/// The first leader of a group that is neither synchronous nor has failover does not know the group. There, `index` stands in for it.
+/// The original leader does not know a group that is neither synchronous nor has failover. In that case `index` is checked instead.
 pub fn leader(services: &CcrServices, context: &Context, name: &str, index: Option<&str>) -> Leader {
     let state = services.cluster.state();
     let without_manager = || services.cluster.check_lease().err().map(|_| "this node has no cluster manager".to_owned());

@@ -1,4 +1,4 @@
-//! This cluster as a voter. Its cluster manager decides, after a quorum has confirmed it.
+//! This cluster as a voter. The cluster manager decides each vote, after a quorum has confirmed that it is still the manager.
 
 use super::{background, commit};
 use crate::ccr::CcrServices;
@@ -9,7 +9,7 @@ use tandem_cluster::state::lead::{Mode, Record};
 use tandem_common::env::{clock, rng};
 use tandem_common::{Error, Result};
 
-/// A request stores a record and a vote at most, unless others race with it.
+/// The maximum commit rounds per request. A request stores at most a record and a vote, unless it races with others.
 const ROUNDS_MAX: usize = 4;
 
 /// The Raft term of this cluster manager, and its voters by the id of the record. Another manager may have granted leases between two
@@ -18,7 +18,7 @@ const ROUNDS_MAX: usize = 4;
 pub(super) struct Voters(Mutex<(u64, BTreeMap<String, Voter>)>);
 
 impl Voters {
-    /// Shows the voters their records, so that a new cluster manager counts its wait from its election, not from the first request.
+    /// Passes the lead records to the voters, so that a new cluster manager starts its wait at its election, not at the first request.
     pub(super) fn observe(&self, services: &CcrServices, term: u64) {
         self.with(term, |voters| {
             let (state, now) = (services.cluster.state(), clock::lease_now());
@@ -52,7 +52,7 @@ fn voter<'a>(voters: &'a mut BTreeMap<String, Voter>, id: &str) -> &'a mut Voter
 /// Decides the request of the cluster `caller`.
 ///
 /// # Errors
-/// This node is not the cluster manager; the caller has no part in the group.
+/// This node is not the cluster manager; the caller is not a participant in the group.
 pub(super) async fn decide(services: &CcrServices, caller: &str, request: &Request) -> Result<Reply> {
     let (cluster, id) = (&services.cluster, &request.record.id);
     request.record.check()?;

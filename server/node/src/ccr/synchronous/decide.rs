@@ -1,4 +1,4 @@
-//! Decides the next state of a follower's part from the reports of the primaries. Pure.
+//! Decides the next state of a synchronous follower (its `FollowerPart`) from the reports of the primaries. Pure.
 
 use super::questions::{Goal, LinkReport, ShardReport};
 use std::time::Duration;
@@ -8,17 +8,17 @@ use tandem_cluster::state::synchronous::{FollowerIndex, FollowerPart, PartState}
 /// How long writes wait for a joining follower that does not become complete.
 const AWAITED_MAX: Duration = Duration::from_secs(5);
 
-/// One part of an index, as it is and as it should be.
+/// The current and the desired state of one synchronous follower of an index.
 pub(super) struct Case<'a> {
     pub(super) key: &'a str,
     pub(super) part: Option<&'a FollowerPart>,
-    /// What the settings and rules know of the follower; `None` if they no longer name it.
+    /// The follower as the settings and rules specify it; `None` if they no longer list it.
     pub(super) wanted: Option<FollowerIndex>,
     pub(super) alone_after: Option<Duration>,
     pub(super) shards: usize,
 }
 
-/// What becomes of a part.
+/// The change to make to a follower's part.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Decision {
     Keep,
@@ -38,7 +38,8 @@ impl Case<'_> {
         }
     }
 
-    /// `reports` were begun after the primaries had applied `self.part`. `awaited_for` is how long it has been [`PartState::Awaited`].
+    /// The primaries began `reports` after they had applied `self.part`. `awaited_for` is how long the part has been
+    /// [`PartState::Awaited`].
     pub(super) fn decide(&self, reports: &[ShardReport], awaited_for: Duration) -> Decision {
         let (part, wanted) = match (self.part, &self.wanted) {
             (None, None) => return Decision::Keep,
@@ -58,7 +59,7 @@ impl Case<'_> {
                 Decision::Set(if part.times_alone > 0 { PartState::Alone } else { PartState::Joining }, part.follower.clone())
             }
             PartState::Awaited => Decision::Keep,
-            // A follower that does not answer may have been promoted, and then its part keeps this cluster from acknowledging writes.
+            // A follower that does not respond may have been promoted. Keeping its part then stops this cluster from acknowledging writes.
             PartState::Complete if wanted.is_none() && self.has_answered(part, reports) => Decision::Remove,
             PartState::Complete if self.is_stalled(reports) => Decision::Set(PartState::Alone, part.follower.clone()),
             PartState::Complete if part.follower.index_uuid.is_empty() => {
@@ -78,7 +79,8 @@ impl Case<'_> {
         self.alone_after.zip(longest).is_some_and(|(limit, longest)| *longest >= limit)
     }
 
-    /// Returns an index of the part's cluster that follows every shard as `holds` demands. A rule or group counts only its own index.
+    /// Returns an index in the follower cluster for which `holds` is true on every shard. For a rule or group, only its own index
+    /// qualifies.
     fn candidate(
         &self,
         part: &FollowerPart,
@@ -136,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_becomes_complete_in_two_steps_and_only_when_every_shard_reports_it_level() {
+    fn a_follower_becomes_complete_in_two_steps_and_only_when_every_shard_is_caught_up() {
         let (level, behind, named) = (|| shard(5, false, 0), || shard(4, false, 0), || Some(FollowerIndex::default()));
         assert_eq!(decide(Joining, "", named(), None, &[level(), level()]), Decision::Set(Awaited, west("a")));
         assert_eq!(decide(Alone, "b", named(), None, &[level(), level()]), Decision::Set(Awaited, west("a")));
@@ -149,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_complete_part_weakens_only_after_alone_after_or_with_the_answer_of_its_follower() {
+    fn a_complete_follower_is_dropped_only_after_the_timeout_or_when_it_responds() {
         let (stalled, answered, named) = (|| shard(4, false, 9), || shard(5, true, 0), || Some(FollowerIndex::default()));
         assert_eq!(decide(Complete, "a", named(), None, &[stalled(), stalled()]), Decision::Keep);
         assert_eq!(decide(Complete, "a", named(), Some(10), &[stalled()]), Decision::Keep);

@@ -1,4 +1,5 @@
-//! On the follower: keeps a note of the part that an index has in its leader's writes, and asks the leader before it would break it.
+//! On the follower: records whether the leader's writes wait for an index, and asks the leader before an operation that would block them.
+//! The record in the cluster state is called the note.
 
 use super::{ACTION, command};
 use crate::action::Services;
@@ -18,7 +19,7 @@ use tokio::sync::watch;
 
 /// How long a change on the leader may take.
 const CHANGE_LIMIT: Duration = Duration::from_secs(20);
-/// How long `_stop` waits for the leader before it goes by the note.
+/// How long `_stop` waits for the leader before it falls back to the note.
 const ASK_LIMIT: Duration = Duration::from_secs(5);
 /// The pause before a note that could not be committed is tried again.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -29,7 +30,7 @@ pub(super) fn noted<'a>(state: &'a ClusterState, index: &str) -> Option<(&'a Rep
     Some((&**entry, *state.synchronous.noted.get(&entry.follower_uuid)?))
 }
 
-/// Commits what the leader says through `told`, for as long as it is polled.
+/// Commits each state that the leader reports through `told`, for as long as the future is polled.
 #[tandem_common::boxed]
 pub(in crate::ccr) async fn keep_note(services: &CcrServices, index: &str, epoch: u64, told: watch::Receiver<Option<Option<NotedPart>>>) {
     let mut told = told;
@@ -97,7 +98,7 @@ pub(in crate::ccr) async fn check_stop(services: &CcrServices, _context: &Contex
 /// Refuses to promote a copy that the leader may have stopped waiting for at this cluster's request.
 ///
 /// # Errors
-/// The copy is being given up.
+/// The copy is about to be replaced by a new bootstrap.
 pub(in crate::ccr) fn check_promote(state: &ClusterState, index: &str) -> Result<()> {
     if noted(state, index).is_some_and(|(_, noted)| noted.is_given_up) {
         return Err(Error::illegal_argument(format!(
@@ -107,7 +108,7 @@ pub(in crate::ccr) fn check_promote(state: &ClusterState, index: &str) -> Result
     Ok(())
 }
 
-/// Has the leader stop waiting for a copy before it is replaced. The note comes first, so that the copy cannot be promoted in between.
+/// Asks the leader to stop waiting for a copy that will be replaced. The note is committed first, so the copy cannot be promoted meanwhile.
 ///
 /// # Errors
 /// The leader does not agree.
@@ -128,7 +129,7 @@ fn about_rule(rule: &FollowRule, change: Change) -> wire::ChangeSynchronousReque
 /// Asks the leader to make the indices of a rule synchronous.
 ///
 /// # Errors
-/// One of the clusters is not upgraded; the leader does not allow this cluster to hold its writes.
+/// One of the clusters is not upgraded; the leader does not allow this cluster to be a synchronous follower.
 #[tandem_common::boxed]
 pub(in crate::ccr) async fn put_rule(services: &Services, _context: &Context, rule: &FollowRule) -> Result<()> {
     services.cluster.state().require_feature_level(5, "synchronous followers")?;
@@ -141,7 +142,7 @@ pub(in crate::ccr) async fn put_rule(services: &Services, _context: &Context, ru
     ask(services, &rule.leader_alias, about_rule(rule, Change::PutRule(asked)), CHANGE_LIMIT).await.map(drop)
 }
 
-/// Tells the leader that a synchronous rule is deleted. The deletion goes on without the leader, with a warning.
+/// Tells the leader that a synchronous rule is deleted. If the leader is unreachable, the deletion proceeds with a warning.
 #[tandem_common::boxed]
 pub(in crate::ccr) async fn delete_rule(services: &Services, context: &Context, rule: &FollowRule) {
     if let Err(error) = ask(services, &rule.leader_alias, about_rule(rule, Change::DeleteRule(rule.key())), ASK_LIMIT).await {

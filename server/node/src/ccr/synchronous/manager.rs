@@ -1,4 +1,5 @@
-//! The loop on the cluster manager that brings the parts of followers in line with the settings, the rules and what the primaries report.
+//! The loop on the cluster manager that reconciles the state (the "part") of each synchronous follower with the settings, the rules and the
+//! reports of the primaries.
 
 use super::decide::{Case, Decision};
 use super::questions::{Goal, reports};
@@ -16,11 +17,11 @@ use tandem_common::{Context, IndexUuid, Result};
 
 /// The pause between two rounds while a part depends on reports.
 const ROUND_PAUSE: Duration = Duration::from_millis(200);
-/// The least pause between two rounds, however often the cluster state changes.
+/// The minimum pause between two rounds, however often the cluster state changes.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
-/// The pause otherwise. A node can become the cluster manager without a change of the state.
+/// The pause while idle. A node can become the cluster manager without a cluster state change.
 const IDLE_PAUSE: Duration = Duration::from_secs(2);
-/// The most changes in one command.
+/// The maximum number of changes in one command.
 const CHANGES_MAX: usize = 256;
 
 /// Starts the background task.
@@ -46,7 +47,7 @@ pub fn start(services: &CcrServices) {
     });
 }
 
-/// Returns the case of the part `key`.
+/// Returns the current and the desired state of the part `key`.
 pub(super) fn case<'a>(state: &'a ClusterState, index: &IndexMetadata, key: &'a str, wanted: Option<FollowerIndex>) -> Case<'a> {
     let part = state.synchronous.parts.get(&index.uuid).and_then(|parts| parts.get(key));
     Case { key, part, wanted, alone_after: ALONE_AFTER.get(&index.settings), shards: index.shards.len() }

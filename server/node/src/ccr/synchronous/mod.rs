@@ -1,8 +1,8 @@
-//! Synchronous followers: who counts in the writes of an index, and how that changes.
+//! Synchronous followers: which followers the writes of an index wait for. The state of one such follower is called its part.
 //!
-//! On the leader, the cluster manager (`manager`) collects reports from the primaries (`questions`), takes decisions (`decide`) and commits
-//! them. The write path reads only the committed state. A follower keeps a note of its part, and asks before it stops or gives up a copy
-//! (`follower`, answered by `serve`).
+//! On the leader, the cluster manager (`manager`) collects reports from the primaries (`questions`), makes decisions (`decide`) and commits
+//! them. The write path reads only the committed state. A follower records its own part, and asks the leader before it stops replication or
+//! replaces its copy (`follower`, served by `serve`).
 
 mod decide;
 mod follower;
@@ -31,7 +31,7 @@ const ACTION: Action = Action("internal:indices/replication/synchronous");
 /// What this node keeps in memory about synchronous followers.
 #[derive(Default)]
 pub struct SynchronousMemory {
-    /// On the cluster manager: since when it has seen each awaited part, by the part's epoch.
+    /// On the cluster manager: when it first saw each part in the `Awaited` state, by the part's epoch.
     awaited: Mutex<BTreeMap<u64, Instant>>,
 }
 

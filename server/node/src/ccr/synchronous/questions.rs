@@ -1,4 +1,4 @@
-//! Collects from the primaries what their followers have confirmed.
+//! Collects the confirmed checkpoints of followers from the primaries.
 
 use crate::action::ask::{FIGURES_LIMIT, ask};
 use crate::ccr::CcrServices;
@@ -12,7 +12,7 @@ use tandem_cluster::state::synchronous::{FollowerIndex, PartState};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, IndexUuid, NodeId, Result, SeqNo, Subject};
 
-/// How long a primary waits for its followers to confirm what it has.
+/// How long a primary waits for its followers to confirm all its operations.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(1);
 /// How long it waits for their next heartbeat.
 const ANSWER_WAIT: Duration = Duration::from_secs(3);
@@ -31,16 +31,16 @@ pub enum SynchronousAnswer {
     Reports(Vec<ShardReport>),
 }
 
-/// What a report is for, from the cheapest to the slowest.
+/// The kind of report, from the cheapest to the slowest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Goal {
     /// Only shards with unconfirmed writes report.
     Stalls,
-    /// All report at once.
+    /// All primaries report immediately.
     Look,
-    /// They first wait for followers that are not complete to catch up.
+    /// The primaries first wait for incomplete followers to catch up.
     CatchUp,
-    /// They first wait for a new message of each follower, too.
+    /// The primaries also wait for a new message from each follower.
     Answer,
 }
 
@@ -116,7 +116,8 @@ pub(in crate::ccr) async fn answer(services: &CcrServices, question: &Synchronou
     Ok(SynchronousAnswer::Reports(futures::future::join_all(running).await.into_iter().flatten().collect()))
 }
 
-/// A write looks at the parts after it is sequenced. So all writes that did not wait as `state` demands are at or below `max_seq_no`.
+/// A write reads the synchronous followers after it is sequenced. So every write that did not wait as `state` requires is at or below
+/// `max_seq_no`.
 #[tandem_common::boxed]
 async fn report(services: &CcrServices, state: &ClusterState, uuid: &IndexUuid, number: u32, goal: Goal) -> Option<ShardReport> {
     let (shard, primary_term) = services.indices.active_primary(&(uuid.clone(), number)).ok()?;

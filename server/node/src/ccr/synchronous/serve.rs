@@ -1,4 +1,4 @@
-//! On the leader: serves the requests of follower clusters about their part in its writes.
+//! On the leader: serves the requests of follower clusters to read or change their synchronous state (their "part").
 
 use super::command;
 use crate::action::Services;
@@ -17,11 +17,11 @@ use tandem_common::{Context, Error, IndexUuid, Result, Subject};
 use tandem_proto::history as wire;
 use tandem_proto::history::change_synchronous_request::Change;
 
-/// The most bytes in the names and patterns of a rule.
+/// The maximum total size of the names and patterns of a rule, in bytes.
 const RULE_BYTES_MAX: usize = 8 << 10;
 /// How long the deletion of a rule waits for its indices to be released. Paused followers do not answer, and are not released.
 const RELEASE_WAIT: Duration = Duration::from_secs(3);
-/// How often giving up a copy is tried while the cluster manager changes the part, too.
+/// The maximum attempts to stop waiting for a copy, if the cluster manager changes the same part concurrently.
 const ATTEMPTS_MAX: usize = 8;
 
 /// Checks that the follower of a group may make writes wait, if it asks to.
@@ -56,7 +56,7 @@ pub async fn answer_follower(
         return Err(Error::illegal_argument("only a follower cluster has a part in writes"));
     };
     let (cluster_uuid, cluster_name) = (uuid.clone(), name.clone());
-    // What a cluster asks about its own part needs no role: it must be able to leave after its role is withdrawn.
+    // A request about the cluster's own part needs no role: a follower must be able to leave after its role is revoked.
     let caller = Follower::of(services, context, &index.role, &[])?;
     let follower = FollowerIndex { cluster_uuid, cluster_name, index: String::new(), index_uuid: request.follower_index_uuid };
     let leader = IndexUuid(index.index_uuid);
@@ -66,7 +66,7 @@ pub async fn answer_follower(
             require_may_hold(&services.cluster.state(), uuid, name)?;
             caller.require(CHANGES, &rule.pattern)?;
             let rule = SynchronousRule { cluster_uuid: uuid.clone(), cluster_name: name.clone(), rule };
-            // Once the rule is acknowledged, a write without a warning must be one that has waited, on any node.
+            // Wait for all nodes: once the rule is acknowledged, every write must either wait for the follower or carry a warning.
             publish(services, context, command(SynchronousCommand::PutRule(Box::new(rule)))).await?;
         }
         Some(Change::DeleteRule(rule)) => delete_rule(services, context, uuid, &rule).await?,
@@ -106,7 +106,7 @@ async fn delete_rule(services: &Services, context: &Context, cluster_uuid: &str,
     Ok(())
 }
 
-/// Stops waiting for a follower index. It joins again once it has been copied anew.
+/// Stops waiting for a follower index. It joins again after a new bootstrap.
 #[tandem_common::boxed]
 async fn give_up(services: &Services, context: &Context, leader: &IndexUuid, follower: &FollowerIndex) -> Result<()> {
     let mut state = services.cluster.read_index(context).await?;
@@ -122,7 +122,7 @@ async fn give_up(services: &Services, context: &Context, leader: &IndexUuid, fol
             })
             .collect();
         if changes.is_empty() {
-            // Another index of that cluster may be the one that counts.
+            // The synchronous follower may be another index of that cluster.
             if state.is_follower_complete(index, &follower.cluster_uuid) {
                 return Ok(());
             }

@@ -1,7 +1,8 @@
 //! Guards updates of index settings that weaken a strict synchronous index.
 //!
-//! A strict index whose follower has been promoted cannot acknowledge writes, so two clusters never both do. Removing the follower, or
-//! setting `alone_after`, lifts that. It therefore needs proof that the follower still follows, or `accept_data_loss`.
+//! An index is strict if `alone_after` is not set. It cannot acknowledge writes once its follower is promoted, so the two clusters never
+//! both acknowledge writes. Removing the follower or setting `alone_after` ends that guarantee. Such an update therefore needs proof that
+//! the follower is still following, or `accept_data_loss`.
 
 use super::command;
 use super::manager::case;
@@ -64,7 +65,7 @@ fn changes(update: &UpdateIndexSettings, key: &str) -> bool {
     update.changes.iter().any(|(changed, _)| changed == key)
 }
 
-/// Returns the complete parts of strict indices that an update would remove, or allow to go on alone. Pure.
+/// Returns the complete followers of strict indices that an update would remove, or allow the leader to continue without. Pure.
 fn weakened<'a>(state: &'a ClusterState, update: &UpdateIndexSettings) -> Vec<(&'a IndexMetadata, &'a str, &'a FollowerPart)> {
     let mut weakened = Vec::new();
     for index in update.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)).filter(|index| ALONE_AFTER.get(&index.settings).is_none())
@@ -83,8 +84,8 @@ fn weakened<'a>(state: &'a ClusterState, update: &UpdateIndexSettings) -> Vec<(&
     weakened
 }
 
-/// Returns the removal of each part that is no longer wanted `after` the update. A part that has changed since `before`, when the follower
-/// was asked, is skipped when the command is applied, and left to the cluster manager.
+/// Returns a removal for each follower that is no longer configured `after` the update. If its part has changed since `before`, when the
+/// follower was asked, the command skips it and leaves it to the cluster manager.
 fn removals(before: &ClusterState, after: &ClusterState, uuids: &[IndexUuid]) -> Vec<SetFollowerPart> {
     let mut removals = Vec::new();
     for index in uuids.iter().filter_map(|uuid| after.index_by_uuid(uuid)) {

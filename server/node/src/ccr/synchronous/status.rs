@@ -1,4 +1,4 @@
-//! Reports the parts of synchronous followers, on either side.
+//! Reports the state (the "part") of synchronous followers, on the leader and on the follower.
 
 use super::follower::noted;
 use super::questions::{Goal, reports};
@@ -15,7 +15,7 @@ use tandem_cluster::{ClusterState, IndexMetadata};
 use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::{Context, IndexUuid, units};
 
-/// The part of a follower cluster in the writes of an index, as the leader sees it.
+/// The synchronous state of a follower cluster for one index, as the leader sees it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct PartStatus {
     /// The name or UUID by which the follower cluster is configured.
@@ -24,16 +24,16 @@ pub struct PartStatus {
     pub part: FollowerPart,
     /// The setting `alone_after`; `None` for a strict index.
     pub alone_after: Option<Duration>,
-    /// Whether the follower is heard by each primary that responded.
+    /// Whether the follower is connected to every primary that responded.
     pub is_connected: bool,
-    /// For each primary that responded: the shard, what is confirmed, and the end of its translog.
+    /// For each primary that responded: the shard, the confirmed checkpoint, and the end of its translog.
     pub shards: Vec<(u32, i64, i64)>,
-    /// The waits of the index's writes, for any follower, since its primaries were opened.
+    /// Statistics of the index's writes that waited for any follower, since its primaries were opened.
     pub waits: WaitFigures,
 }
 
 impl PartStatus {
-    /// Whether this is the part of a follower index. Until one counts, it is that of every index in its cluster.
+    /// Whether this part applies to a follower index. Until it is bound to one index, it applies to every index in its cluster.
     pub fn is_of(&self, follower: &FollowerIndex) -> bool {
         if self.part.state.holds_writes() { self.part.follower.is(follower) } else { follower.is_in(&self.key) }
     }

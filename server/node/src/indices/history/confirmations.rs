@@ -1,6 +1,6 @@
-//! What follower clusters have confirmed to the primaries of this node, and how long writes have waited for them.
+//! Tracks the operations that follower clusters have confirmed to the primaries of this node, and how long writes have waited for them.
 //!
-//! This is only in memory, and belongs to one opening of a store in one history. A new primary knows of no confirmation.
+//! This state is only in memory, and is reset when a store is reopened or its history changes. A new primary starts with no confirmations.
 
 use super::super::ShardKey;
 use parking_lot::Mutex;
@@ -18,7 +18,7 @@ use tokio::sync::watch;
 pub(crate) const HEARTBEAT: Duration = Duration::from_secs(1);
 /// A synchronous follower that sends nothing for this long counts as disconnected.
 const SILENCE_MAX: Duration = Duration::from_secs(3);
-/// The most follower indices of one shard.
+/// The maximum number of follower indices per shard.
 const LINKS_MAX: usize = 1_024;
 
 /// The followers of each local primary.
@@ -39,7 +39,8 @@ pub struct ShardFollowers {
     waits: Mutex<Waits>,
 }
 
-/// The latest stream of one follower index. It stays when the stream ends, because what was confirmed is still on disk.
+/// The latest stream of one follower index. The entry outlives the stream, because the confirmed operations are still on the follower's
+/// disk.
 #[derive(Clone, Debug)]
 pub(crate) struct Link {
     pub(crate) follower: FollowerIndex,
@@ -47,7 +48,7 @@ pub(crate) struct Link {
     pub(crate) is_open: bool,
     /// When its last message arrived.
     pub(crate) heard: Instant,
-    /// Tells this stream from earlier ones of the same follower.
+    /// Distinguishes this stream from earlier ones of the same follower.
     stream: u64,
 }
 
@@ -71,7 +72,7 @@ struct Waits {
     figures: WaitFigures,
 }
 
-/// The waits of writes for followers. A write is the part of one request that goes to one shard.
+/// Statistics of writes that wait for followers. The items of one request for one shard count as one write.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WaitFigures {
     /// Writes that wait now.
@@ -147,7 +148,7 @@ impl ShardFollowers {
         self.links.subscribe()
     }
 
-    /// Registers a stream in place of earlier ones of the same follower. What they have confirmed no longer counts.
+    /// Registers a stream in place of earlier ones of the same follower, and discards their confirmations.
     ///
     /// # Errors
     /// The shard has too many followers.
@@ -198,7 +199,7 @@ impl ShardFollowers {
         }
     }
 
-    /// Returns for how long an operation has been unconfirmed by the part `key`, also if its client has given up.
+    /// Returns how long the follower `key` has left an operation unconfirmed, even if the client of that write has timed out.
     pub(crate) fn unconfirmed_for(&self, key: &str, confirmed: SeqNo) -> Option<Duration> {
         let waits = self.waits.lock();
         waits.unconfirmed.get(key)?.iter().find(|(seq_no, _)| *seq_no > confirmed).map(|(_, since)| elapsed(*since))
@@ -268,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_stream_begins_with_what_it_says_itself() {
+    fn a_new_stream_discards_the_confirmations_of_earlier_ones() {
         let followers = Arc::<ShardFollowers>::default();
         let old = followers.connect(west("a"), SeqNo(3)).unwrap();
         old.confirm(SeqNo(9));

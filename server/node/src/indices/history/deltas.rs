@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sent_arrives_and_what_is_damaged_is_refused() {
+    fn parts_round_trip_and_corrupt_parts_are_rejected() {
         let part = documents_to_wire(documents());
         assert_eq!(documents_from_wire(checked(part.clone()).unwrap()), documents());
         let damages: [fn(&mut wire::DeltaPart); 7] = [
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn operations_are_enough_where_nothing_is_above_the_shared_history_and_the_log_reaches_back() {
+    fn replay_suffices_if_the_copy_has_not_diverged_and_the_operations_are_retained() {
         let mut lineage = Lineage::new(HistoryId("h".into()));
         lineage.note(SeqNo(0), PrimaryTerm(1));
         let here = |lowest| HistoryState {

@@ -1,5 +1,5 @@
-//! Decides what a follower cluster may have. It has the roles that its connection is mapped to; the role and the user that a call names
-//! can only narrow them. Nodes of this cluster are not checked.
+//! Authorizes the calls of follower clusters. A follower has the roles that its connection is mapped to. The role and the user named in a
+//! call can only narrow these permissions. Nodes of this cluster are not checked.
 
 use crate::action::Services;
 use crate::action::access::{Caller, REPLICATION_USER};
@@ -10,7 +10,7 @@ use tandem_common::settings::catalogue::ALLOWED_FOLLOWERS;
 use tandem_common::{Context, Error, IndexUuid, Result, Subject, pattern};
 use tandem_proto::history as wire;
 
-/// The permission to learn that an index exists, and what it is.
+/// The permission to see that an index exists, and to read its metadata.
 pub(crate) const VALIDATE: &str = "indices:admin/plugins/replication/index/setup/validate";
 /// The permission to read operations and to have them retained.
 pub(crate) const CHANGES: &str = "indices:data/read/plugins/replication/changes";
@@ -19,11 +19,12 @@ pub(super) const FILE_CHUNK: &str = "indices:data/read/plugins/replication/file_
 /// The permission to read templates, ingest pipelines, stored scripts and policies.
 const GET_DEFINITIONS: &str = "cluster:admin/plugins/replication/definitions/get";
 
-/// All whose permissions a call needs. Empty if nothing is checked.
+/// The identities that must all have the permission for a call. Empty if nothing is checked.
 pub(crate) struct Follower<'a>(Vec<Caller<'a>>);
 
 impl<'a> Follower<'a> {
-    /// Looks up the caller. `role` is the `leader_cluster_role` of the call, and `user` who starts a replication; both may be empty.
+    /// Looks up the caller. `role` is the `leader_cluster_role` of the call, and `user` is the user who starts a replication. Both may be
+    /// empty.
     ///
     /// # Errors
     /// The cluster is not among the allowed followers, or the user does not have the role here.
@@ -60,7 +61,7 @@ impl<'a> Follower<'a> {
         self.0.iter().try_for_each(|caller| caller.require_cluster(&[GET_DEFINITIONS]))
     }
 
-    /// Requires that some index at all could be listed.
+    /// Requires the permission to list at least one index.
     pub(crate) fn require_listing(&self) -> Result<()> {
         self.0.iter().filter(|caller| !caller.grants.allows_somewhere(VALIDATE)).try_for_each(|caller| caller.require(&[VALIDATE], &[]))
     }
@@ -71,12 +72,12 @@ impl<'a> Follower<'a> {
     }
 }
 
-/// What a call about a shard needs.
+/// The permission that a call about a shard needs.
 #[derive(Clone, Copy)]
 pub(super) enum Need {
     /// This permission on the index.
     Permission(&'static str),
-    /// Nothing but to be a follower: it lets go of what is its own, which must stay possible after a role is withdrawn.
+    /// No index permission: the follower releases its own resources, which must remain possible after its role is revoked.
     Release,
 }
 
@@ -90,13 +91,13 @@ pub(super) fn check(services: &Services, context: &Context, shard: Option<&wire:
     follower.require(action, index.map_or(&shard.index, |index| &index.name))
 }
 
-/// Returns the UUID of the calling cluster, if it is held to its own retention leases.
+/// Returns the UUID of the calling cluster, if it is restricted to its own retention leases.
 fn confined<'a>(services: &Services, context: &'a Context) -> Option<&'a str> {
     let Subject::RemoteCluster { uuid, .. } = &context.subject else { return None };
     services.cluster.state().security.is_some().then_some(uuid.as_str())
 }
 
-/// Whether the caller may see no retention leases of others.
+/// Whether the retention leases of others are hidden from the caller.
 pub(super) fn hides_leases(services: &Services, context: &Context) -> bool {
     confined(services, context).is_some()
 }
@@ -125,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lease_is_of_the_cluster_whose_uuid_it_carries() {
+    fn a_lease_belongs_to_the_cluster_whose_uuid_is_in_its_id() {
         assert!(is_lease_of("replication:west:1:w:[logs/f][3]", "w"));
         for other in ["peer_recovery/w", "replication:w:e:[logs/f][0]", "replication:east:e:[a:w:[b/f][0]", "replication:west:w"] {
             assert!(!is_lease_of(other, "w"), "{other}");

@@ -9,7 +9,7 @@ use tandem_proto::history as wire;
 /// Advances a retention lease. An expired one is re-created if all operations from its sequence number on are still retained.
 ///
 /// # Errors
-/// `retention_lease_not_found_exception` when it is gone and its history too.
+/// `retention_lease_not_found_exception` if the lease has expired and its operations are no longer retained.
 #[tandem_common::boxed]
 pub async fn renew(services: &Services, context: &Context, request: wire::RenewLeaseRequest) -> Result<wire::RenewLeaseResponse> {
     guard::check_lease(services, context, &request.lease_id)?;

@@ -58,7 +58,7 @@ fn shard_key(shard: Option<&wire::ShardRef>) -> super::ShardKey {
     shard.map_or_else(|| (ids::IndexUuid(String::new()), 0), |shard| (ids::IndexUuid(shard.index_uuid.clone()), shard.shard))
 }
 
-/// Returns a pinned value, unless the request names another shard than the one it was pinned for: that shard is what was checked.
+/// Returns a pinned value only if it was pinned for the shard in the request, because permissions were checked for that shard.
 fn pinned_for<T>((key, value): (super::ShardKey, T), shard: Option<&wire::ShardRef>) -> Result<T> {
     if shard.is_some() && shard_key(shard) != key {
         return Err(Error::illegal_argument("the pin belongs to another shard"));
@@ -74,7 +74,7 @@ async fn shard_of(services: &Services, context: &Context, shard: Option<&wire::S
         found => return found,
     }
     let waiting = Context { deadline: context.deadline.min(clock::now() + ACTIVATION_WAIT), ..context.clone() };
-    // The second look reports why the wait has failed.
+    // If the wait fails, the lookup that follows reports the reason.
     services.indices.serving(&waiting, &shard_key(shard)).await.ok();
     active_shard(&services.indices, &services.cluster.state(), shard)
 }

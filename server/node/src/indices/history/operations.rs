@@ -1,4 +1,4 @@
-//! Serves operations from a sequence number on, but only if both translogs agree on the operation before it.
+//! Serves operations starting at a sequence number, but only if both translogs agree on the preceding operation.
 
 use super::guard::{self, CHANGES, Need};
 use super::{active_shard, elsewhere, shard_key, shard_of};
@@ -13,7 +13,7 @@ use tandem_proto::history as wire;
 
 /// The longest that a caller may wait for new operations.
 const WAIT_MAX: Duration = Duration::from_secs(60);
-/// The most bytes of one answer; a single larger operation travels alone.
+/// The maximum size of one response. A single larger operation is sent alone.
 const BYTES_MAX: u32 = 32 << 20;
 
 /// Waits until there is an operation at `from_seq_no` or the metadata is newer than the caller's. Then returns the available operations, up
@@ -22,7 +22,7 @@ const BYTES_MAX: u32 = 32 << 20;
 pub async fn read(services: &Services, context: &Context, request: wire::ReadOperationsRequest) -> Result<wire::ReadOperationsResponse> {
     let shard = request.shard.clone();
     let answer = serve(services, context, request).await?;
-    // What was written after a role was withdrawn must not leave with a pull that was waiting already.
+    // Check again after the wait: a pending pull must not return operations written after its role was revoked.
     guard::check(services, context, shard.as_ref(), Need::Permission(CHANGES))?;
     Ok(answer)
 }
@@ -72,7 +72,7 @@ pub(super) async fn batch(
 ) -> Result<wire::ReadOperationsResponse> {
     let (from, began) = (SeqNo(request.from_seq_no), clock::now());
     let mut operations = if checkpoint >= from && request.bytes_max > 0 {
-        // The copies of this cluster do not queue behind followers.
+        // Reads by replicas in this cluster do not queue behind followers.
         let _turn = match context.subject {
             Subject::Node if !request.relayed => None,
             _ => Some(services.indices.leader_reads().turn(&services.cluster.state()).await?),
@@ -99,7 +99,7 @@ pub(super) async fn batch(
         let stats = shard.stats();
         bytes_behind(from, checkpoint, stats.history_operations, stats.history_bytes)
     };
-    // Read after the operations: whatever mapping they name is in a state at least as new as this one.
+    // Read the state after the operations, so that it includes every mapping that they need.
     let state = services.cluster.state();
     let index = state.index_by_uuid(&key.0);
     Ok(wire::ReadOperationsResponse {
@@ -129,7 +129,7 @@ pub(crate) fn bytes_of(operations: &[wire::Operation]) -> u64 {
     operations.iter().map(|operation| size(operation) as u64).sum()
 }
 
-/// Resolves once there is [news](has_news); never when that is not so until the deadline.
+/// Resolves once [`has_news`] is true. Never resolves if the deadline passes first.
 async fn wait_for_news(services: &Services, context: &Context, request: &wire::ReadOperationsRequest) {
     if services.cluster.wait_for(context, |state| has_news(state, request).then_some(())).await.is_none() {
         std::future::pending().await
@@ -174,14 +174,14 @@ fn check_match(
     }
 }
 
-/// The likely cause, for the operator.
+/// The likely cause of a mismatch, for the error message.
 const OLDER: &str = "it has lost what was followed, or was put back to an older state";
 
 fn mismatch(seq_no: SeqNo, detail: String) -> Error {
     Error::HistoryMismatch { seq_no: seq_no.0, detail }
 }
 
-/// The message that carries an operation.
+/// Converts an operation to its wire message.
 pub fn to_wire(operation: LoggedOperation) -> wire::Operation {
     wire::Operation {
         seq_no: operation.seq_no.0,
@@ -199,7 +199,7 @@ pub fn to_wire(operation: LoggedOperation) -> wire::Operation {
     }
 }
 
-/// The operation that a message carries.
+/// Parses an operation from its wire message.
 pub fn from_wire(operation: wire::Operation) -> LoggedOperation {
     LoggedOperation {
         seq_no: SeqNo(operation.seq_no),
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_behind_is_estimated_by_the_mean_of_the_log() {
+    fn the_lag_in_bytes_is_estimated_from_the_mean_operation_size() {
         assert_eq!(bytes_behind(SeqNo(10), SeqNo(9), 5, 500), 0);
         assert_eq!(bytes_behind(SeqNo(10), SeqNo(12), 5, 500), 300);
         assert_eq!(bytes_behind(SeqNo(0), SeqNo(i64::MAX - 1), 1, u64::MAX), u64::MAX);

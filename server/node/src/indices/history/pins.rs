@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_nobody_asks_for_is_let_go() {
+    fn an_idle_pin_expires() {
         let pins = pins(2);
         let before = clock::now();
         let id = pins.add(1).unwrap();
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_are_kept_than_there_is_room_for() {
+    fn a_full_registry_rejects_new_pins() {
         let pins = pins(1);
         let first = pins.add(1).unwrap();
         for refused in [pins.check_room(), pins.add(2).map(drop)] {

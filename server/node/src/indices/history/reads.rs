@@ -177,7 +177,7 @@ mod tests {
     use tandem_common::IndexUuid;
 
     #[tokio::test]
-    async fn so_many_read_at_once_some_wait_and_more_are_refused() {
+    async fn reads_above_the_limit_are_queued_and_then_rejected() {
         let gate = Gate::new(Bounds { readers: 1, waiting: 1 });
         let first = gate.enter().await.unwrap();
         let mut second = Box::pin(gate.enter());

@@ -18,7 +18,7 @@ const READ_LIMIT: Duration = Duration::from_secs(60);
 /// How long releasing the pinned state may take.
 const END_LIMIT: Duration = Duration::from_secs(10);
 
-/// A state that is pinned elsewhere.
+/// A shard state that is pinned on another node.
 pub struct RemoteDelta<'a> {
     calls: &'a HistoryCalls,
     shard: Option<wire::ShardRef>,
@@ -51,18 +51,18 @@ impl<'a> RemoteDelta<'a> {
         Ok(Self { calls, shard, pinned, progress })
     }
 
-    /// What was pinned.
+    /// Returns the description of the pinned state.
     ///
     /// # Errors
-    /// An answer that cannot be read.
+    /// The response cannot be parsed.
     pub fn described(&self) -> Result<DeltaBegin> {
         deltas::begin_from_wire(&self.pinned)
     }
 
-    /// The lowest operation that the log there still has, and the leases that keep it.
+    /// Returns the lowest operation in the source's translog, and the source's retention leases.
     ///
     /// # Errors
-    /// An answer that cannot be read.
+    /// The response cannot be parsed.
     pub fn retained(&self) -> Result<(SeqNo, Vec<RetentionLease>)> {
         let leases = serde_json::from_slice(&self.pinned.leases)
             .map_err(|error| Error::Corrupt { reason: format!("the leases of the source cannot be read: {error}") })?;

@@ -1,7 +1,7 @@
 //! Serves `FollowOperations`: sends a follower each operation as soon as it is committed, and records what the follower confirms.
 //!
-//! A stream that ends without an error is opened again at once. That happens when a follower that is not synchronous has been idle, so
-//! that idle followers take turns on a connection and keep no buffers.
+//! The follower immediately reopens a stream that ends without an error. The leader ends the stream of an idle asynchronous follower, so
+//! that idle followers take turns on a connection and hold no buffers.
 
 use super::confirmations::{Connection, ShardFollowers};
 use super::guard::{self, CHANGES, Need};
@@ -27,14 +27,14 @@ use tokio::sync::{mpsc, oneshot, watch};
 
 /// The longest time between two responses.
 pub(crate) const IDLE_MAX: Duration = Duration::from_secs(30);
-/// The most responses that wait to be sent or applied. It exceeds the window, so that both ends can always read: unread data would hold
-/// up the other calls of the connection.
+/// The maximum number of responses queued for sending or applying. It exceeds the flow control window, so that both ends can always read:
+/// unread data would stall the other calls on the connection.
 pub(crate) const QUEUE_MAX: usize = 2 * BATCHES_MAX;
 /// How long the first message, and the opening of a relayed stream, may take.
 const OPEN_LIMIT: Duration = Duration::from_secs(10);
-/// While a batch is under way, the next one collects operations for this long if writes wait for the follower.
+/// While a batch is in flight, the next one collects operations for this long if writes wait for the follower.
 const PACE_AWAITED: Duration = Duration::from_millis(1);
-/// The same if they do not. Fewer, larger batches cost both sides less.
+/// The same interval if writes do not wait. Fewer, larger batches cost both sides less.
 const PACE: Duration = Duration::from_millis(10);
 /// The longest name or UUID of a follower. It may end up in the cluster state.
 const NAME_BYTES_MAX: usize = 255;
@@ -59,7 +59,7 @@ pub fn open(
             outcome = serve(&owned, &context, requests, &responses) => outcome,
         };
         if let Err(error) = outcome {
-            // If the queue is full, the follower meets the error in its next stream.
+            // If the queue is full, the follower gets the error on its next stream.
             responses.try_send(Err(error)).ok();
         }
     });
@@ -94,7 +94,7 @@ async fn serve(services: &Services, context: &Context, mut requests: Requests, r
     }
 }
 
-/// Returns who follows. Only a node of this cluster may speak for another cluster.
+/// Returns the identity of the follower. Only a node of this cluster may relay a request on behalf of another cluster.
 fn follower_of(context: &Context, named: wire::FollowerRef) -> Result<FollowerIndex> {
     let (cluster_uuid, cluster_name) = match &context.subject {
         Subject::RemoteCluster { uuid, name } => (uuid.clone(), name.clone()),
@@ -107,7 +107,7 @@ fn follower_of(context: &Context, named: wire::FollowerRef) -> Result<FollowerIn
     Ok(FollowerIndex { cluster_uuid, cluster_name, index: named.index, index_uuid: named.index_uuid })
 }
 
-/// Where the responses go.
+/// The sender of a stream's responses.
 struct Outlet<'a> {
     services: &'a Services,
     context: &'a Context,
@@ -117,15 +117,15 @@ struct Outlet<'a> {
 
 impl Outlet<'_> {
     async fn send(&self, response: wire::ReadOperationsResponse) -> Result<()> {
-        // What was written after a role was withdrawn must not leave with a stream that was open already.
+        // Check before each response: an open stream must not deliver operations written after its role was revoked.
         guard::check(self.services, self.context, self.shard.as_ref(), Need::Permission(CHANGES))?;
         self.responses.send(Ok(response)).await.map_err(|_| Error::unreachable("the follower has gone"))
     }
 }
 
-/// Hands the stream on to the node of the primary.
+/// Relays the stream to the node of the primary.
 async fn relay(outlet: &Outlet<'_>, calls: &HistoryCalls, first: wire::FollowRequest, requests: Requests) -> Result<()> {
-    // The connection polls the requests, and must let go of them when this function ends.
+    // The connection polls the request stream, and must drop it when this function returns.
     let (_relaying, ended) = oneshot::channel::<()>();
     let requests = futures::stream::iter([first]).chain(requests).take_until(ended).boxed();
     let mut responses = calls.follow_operations(requests, OPEN_LIMIT).await.map_err(relay_failure)?;
@@ -135,7 +135,8 @@ async fn relay(outlet: &Outlet<'_>, calls: &HistoryCalls, first: wire::FollowReq
     Ok(())
 }
 
-/// Keeps the follower from taking the failure of the primary's node for one of its own connection, which other shards share.
+/// Converts a failure to reach the primary's node, so that the follower does not mistake it for a failure of its own connection, which
+/// other shards share.
 fn relay_failure(error: Error) -> Error {
     if error.is_unreachable_or_timeout() {
         Error::ShardNotReady { reason: format!("the primary shard is unreachable: {error}") }
@@ -172,7 +173,7 @@ impl Stream<'_> {
         Ok(SeqNo(request.confirmed))
     }
 
-    /// Sends operations and news. `position` is kept as the request that a follower would send next.
+    /// Sends operations and metadata changes. `position` tracks the request that a polling follower would send next.
     async fn send(&self, mut position: wire::ReadOperationsRequest) -> Result<()> {
         let Outlet { services, context, .. } = self.outlet;
         let (mut states, mut credit, mut window) = (services.cluster.watch(), self.credit.subscribe(), Window::default());
@@ -243,13 +244,13 @@ impl Stream<'_> {
 /// The states of a part by their numbers on the wire.
 const STATES: [PartState; 4] = [PartState::Joining, PartState::Awaited, PartState::Complete, PartState::Alone];
 
-/// Returns the message that tells a follower its part.
+/// Converts the synchronous state of a follower to its wire message.
 pub(crate) fn part_to_wire(part: &FollowerPart) -> wire::SynchronousPart {
     let state = (0..).zip(STATES).find(|(_, state)| *state == part.state).map_or(0, |(number, _)| number);
     wire::SynchronousPart { state, since_millis: part.since_millis }
 }
 
-/// Returns the part that a message tells. A state of a later release counts as one in which writes wait.
+/// Parses the synchronous state from its wire message. An unknown state from a later release is treated as one in which writes wait.
 pub(crate) fn part_from_wire(part: wire::SynchronousPart) -> NotedPart {
     let state = STATES.get(part.state as usize).copied().unwrap_or(PartState::Awaited);
     NotedPart { state, since_millis: part.since_millis, is_given_up: false }

@@ -1,9 +1,9 @@
-//! The flow control of a stream of operations: what is under way, and how much more may be sent. Pure.
+//! Flow control for a stream of operations: the batches in flight, and how much more may be sent. Pure.
 
 use std::collections::VecDeque;
 use tandem_proto::history as wire;
 
-/// The most batches that are under way in one stream.
+/// The maximum number of batches in flight on one stream.
 pub(super) const BATCHES_MAX: usize = 256;
 
 /// The batches that were sent, and that the follower has not taken yet.
@@ -17,7 +17,7 @@ struct Sent {
     operations: u64,
 }
 
-/// What a follower allows.
+/// The window size that a follower grants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Credit {
     taken: i64,
@@ -42,8 +42,8 @@ impl Window {
         self.0.is_empty()
     }
 
-    /// Returns the most bytes and operations of the next batch, or `None` while more than half of the window is in use. So a follower that
-    /// is behind gets large batches.
+    /// Returns the maximum bytes and operations of the next batch, or `None` while more than half of the window is in use. So a follower
+    /// that is behind gets large batches.
     pub(super) fn room(&mut self, credit: Credit) -> Option<(u32, u32)> {
         while self.0.front().is_some_and(|sent| sent.last <= credit.taken) {
             self.0.pop_front();

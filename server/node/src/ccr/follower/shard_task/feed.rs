@@ -1,7 +1,7 @@
-//! Receives the operations of a leader shard, and tells the leader what is on disk here.
+//! Receives the operations of a leader shard, and confirms to the leader which of them are on disk here.
 //!
-//! The feed reads a stream, or pulls if the leader runs a release without streams. Either way about one batch waits in the queue while
-//! the one before is applied.
+//! The feed reads a stream, or polls if the leader runs a release without streams. Either way, about one batch is queued while the previous
+//! one is applied.
 
 use super::{CALL_LIMIT, ShardTask};
 use crate::ccr::follow_progress::FollowProgress;
@@ -35,14 +35,14 @@ const BATCH_BYTES_MIN: u32 = 64 << 10;
 const NODE_BYTES: usize = 256 << 20;
 /// A non-empty response within this time doubles the batch size.
 const BATCH_TIME: Duration = Duration::from_secs(5);
-/// How long the leader may be silent, or a response may be under way.
+/// The timeout for the next response from the leader, including its transfer.
 const SILENCE_MAX: Duration = IDLE_MAX.saturating_add(Duration::from_secs(30));
 /// How long to pull from a leader without streams before trying one again.
 const PULL_TIME: Duration = Duration::from_secs(30);
-/// The least time between the opening of two streams.
+/// The minimum interval between opening two streams.
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);
 
-/// The responses that have arrived and are not applied yet, as one.
+/// The received responses that are not applied yet, merged into one batch.
 pub(super) struct Batch {
     pub(super) operations: Vec<LoggedOperation>,
     pub(super) leader_checkpoint: SeqNo,
@@ -62,7 +62,7 @@ pub(super) struct Feed<'a> {
     queue: watch::Sender<Queue>,
     /// Wakes the sender of confirmations.
     news: Notify,
-    /// What the leader last said about the part of this index in its writes; `None` before it has said anything.
+    /// The leader's last report on whether its writes wait for this index; `None` before the first report.
     pub(super) part: watch::Sender<Option<Option<NotedPart>>>,
 }
 
@@ -125,7 +125,7 @@ impl<'a> Feed<'a> {
         if let Some(last) = batch.operations.last() {
             self.cursors.lock().taken = last.seq_no;
         }
-        // A small batch leaves the window open, so the leader can hear of it together with its confirmation.
+        // A small batch leaves the flow control window open, so the leader need not be notified until the batch is confirmed.
         let (bytes_max, operations_max) = (u64::from(self.bytes_max()), self.operations_max(&self.task.services.cluster.state()) as usize);
         if batch.bytes > bytes_max / 4 || batch.operations.len() > operations_max / 4 {
             self.news.notify_one();
@@ -133,7 +133,7 @@ impl<'a> Feed<'a> {
         Ok(batch)
     }
 
-    /// Tells the leader that more is on disk.
+    /// Notifies the leader that more operations are on disk.
     pub(super) fn applied(&self) {
         self.news.notify_one();
     }
@@ -152,7 +152,7 @@ impl<'a> Feed<'a> {
         self.accept(remote.read_operations(self.position(), SILENCE_MAX).await?, asked)
     }
 
-    /// Reads one stream to its end. As any other call, it gets a second attempt if it finds the node gone before any response.
+    /// Reads one stream to its end. Like any other call, it is retried once if the node is unreachable before the first response.
     async fn stream(&self) -> Result<()> {
         let remote = self.remote()?;
         let mut is_first = true;
@@ -196,7 +196,7 @@ impl<'a> Feed<'a> {
                 self.news.notify_one();
             }
             self.accept(response, asked)?;
-            // A leader that keeps to the window never makes this wait.
+            // This never waits if the leader respects the flow control window.
             self.wait_for_queue(|queue| {
                 queue.batch.as_ref().is_none_or(|batch| batch.responses < QUEUE_MAX && batch.bytes <= 2 * u64::from(BATCH_BYTES))
             })
@@ -204,7 +204,7 @@ impl<'a> Feed<'a> {
         }
     }
 
-    /// Sends a message whenever there is news, and heartbeats if the leader counts on this index.
+    /// Sends a message after each change, and heartbeats if the leader's writes wait for this index.
     async fn confirm(&self, requests: &watch::Sender<wire::FollowRequest>) {
         loop {
             let is_synchronous = matches!(*self.part.borrow(), Some(Some(_)));
@@ -217,7 +217,7 @@ impl<'a> Feed<'a> {
         let (index, index_uuid) = (self.task.index.clone(), self.entry.follower_uuid.to_string());
         let follower = wire::FollowerRef { index, index_uuid, ..wire::FollowerRef::default() };
         let mut begin = self.position();
-        // A note that is out of date is corrected at once.
+        // Request an immediate response, so that a stale record of the synchronous state is corrected at once.
         if self.part.borrow().is_none() && self.task.services.cluster.state().synchronous.noted.contains_key(&self.entry.follower_uuid) {
             begin.wait_millis = 0;
         }
@@ -244,7 +244,7 @@ impl<'a> Feed<'a> {
         }
     }
 
-    /// Returns the request for what comes after all that has arrived.
+    /// Returns the request for the operations after the last one received.
     fn position(&self) -> wire::ReadOperationsRequest {
         let (state, cursors) = (self.task.services.cluster.state(), *self.cursors.lock());
         let (mapping_version, known) = state.received_versions(state.replications.get(&self.task.index).map_or(self.entry, |now| &**now));
@@ -265,7 +265,7 @@ impl<'a> Feed<'a> {
         }
     }
 
-    /// Checks a response, which was waited for since `asked`, and queues it.
+    /// Validates a response and queues it. `asked` is when the wait for it began.
     fn accept(&self, response: wire::ReadOperationsResponse, asked: Instant) -> Result<()> {
         if !response.operations.is_empty() && clock::now().saturating_duration_since(asked) < BATCH_TIME {
             self.task.batch_bytes.store(self.bytes_max().saturating_mul(2).clamp(BATCH_BYTES_MIN, BATCH_BYTES), Ordering::Relaxed);
@@ -313,8 +313,8 @@ impl<'a> Feed<'a> {
     }
 }
 
-/// Returns the messages to the leader, which begin with `first` and end when the sender is dropped. Of several that wait, only the latest
-/// is sent.
+/// Returns the stream of messages to the leader. It begins with `first` and ends when the sender is dropped. If several messages are
+/// pending, only the latest is sent.
 pub(super) fn requests(first: wire::FollowRequest) -> (watch::Sender<wire::FollowRequest>, BoxStream<'static, wire::FollowRequest>) {
     let (sender, receiver) = watch::channel(wire::FollowRequest::default());
     let later = futures::stream::unfold(receiver, |mut receiver| async move {
@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_a_repeat_or_another_beginning_is_refused() {
+    fn a_gap_a_duplicate_or_a_wrong_start_is_rejected() {
         assert!(check_order(&[operation(3), operation(4)], SeqNo(3)).is_ok());
         assert!(check_order(&[operation(3), operation(5)], SeqNo(3)).is_err());
         assert!(check_order(&[operation(3), operation(3)], SeqNo(3)).is_err());
