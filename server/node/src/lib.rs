@@ -57,7 +57,7 @@ impl Node {
     /// [`Self::join`].
     ///
     /// # Errors
-    /// A directory that another process holds or a newer version wrote; damaged metadata.
+    /// The directory is locked by another process or was written by a newer version; the metadata is corrupt.
     #[tandem_common::boxed]
     pub async fn open(config: Config, addresses: Addresses) -> Result<Node> {
         let data = config.data_path();

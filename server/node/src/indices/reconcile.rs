@@ -25,7 +25,7 @@ use tandem_common::{Action, AllocationId, Context, Error, HistoryId, IndexUuid, 
 use tandem_engine::analysis::AnalyzerRegistry;
 use tandem_engine::shard::{IndexShard, OpenShard};
 
-/// The number of replayed operations from which a flush is worth its fsyncs.
+/// The minimum number of replayed operations that makes a flush worth its fsyncs.
 const REPLAYED_MAX: u64 = 5_000;
 /// The interval between passes over all copies.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
@@ -61,7 +61,7 @@ struct Desired {
     others_in_sync: BTreeSet<AllocationId>,
     /// Whether an operator has allocated it as an empty primary.
     forced_empty: bool,
-    /// What a delay means for it.
+    /// The limits that delayed replication puts on this copy.
     limits: Limits,
 }
 
@@ -227,7 +227,7 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
         let wanted = desired.get(&key);
         if let Some(slot) = slots.get_mut(&key) {
             slot.index_was_closed |= wanted.is_some_and(|wanted| wanted.index.state == IndexState::Close);
-            give_metadata(slot, wanted);
+            apply_metadata(slot, wanted);
             if slot.busy {
                 if wanted.is_none_or(|wanted| wanted.allocation_id != slot.allocation_id) {
                     slot.cancelled.cancel();
@@ -293,8 +293,9 @@ fn new_slot(desired: &Desired) -> Slot {
     }
 }
 
-/// Hands a new mapping, new settings and then the ceiling to an open shard. The operations that a ceiling releases may need the mapping.
-fn give_metadata(slot: &mut Slot, desired: Option<&Desired>) {
+/// Applies a new mapping and new settings to an open shard, and then the ceiling of its global checkpoint. The order matters, because the
+/// operations that a higher ceiling releases may need the new mapping.
+fn apply_metadata(slot: &mut Slot, desired: Option<&Desired>) {
     let (Some(shard), Some(desired)) = (&slot.shard, desired) else { return };
     let same = slot.given.as_ref().is_some_and(|given| Arc::ptr_eq(given, &desired.index));
     if !same {
@@ -412,17 +413,17 @@ impl Job {
             slot.active = Some((primary_term, role));
         }
         tracing::debug!(shard = %self.name(), primary_term = primary_term.0, ?role, "shard is active");
-        self.flush_what_was_replayed(shard);
+        self.flush_after_replay(shard);
         Ok(())
     }
 
-    /// Saves and truncates what a promotion to an earlier moment gives up, if anything. Only then do the streams to the replicas start.
-    /// Returns `false` if the step has to be repeated.
+    /// After a promotion to an earlier moment, saves the operations above that moment to a file and truncates them. Only then do the
+    /// streams to the replicas start. Returns `false` if the step has to be retried.
     async fn cut_back(&self, shard: &IndexShard, desired: &Desired, primary_term: PrimaryTerm) -> Result<bool> {
         let Some(place) = desired.limits.pending_cut(shard) else { return Ok(true) };
         let file = self.indices.cut_file(&desired.index, desired.shard);
         match shard.cut_back(place, file).await {
-            // The translog is unchanged. Failing the copy would not bring the disk back.
+            // The translog is unchanged, so retry. Failing the copy would not fix the disk.
             Err(error) if shard.failure().is_none() && !shard.is_closed() => {
                 tracing::warn!(shard = %self.name(), %error, "a shard does not open for writes before its later operations are saved");
                 clock::sleep(LOOK_INTERVAL).await;
@@ -455,7 +456,7 @@ impl Job {
     }
 
     /// Flushes after a long translog replay, so that the next crash does not repeat the replay.
-    fn flush_what_was_replayed(&self, shard: &Arc<IndexShard>) {
+    fn flush_after_replay(&self, shard: &Arc<IndexShard>) {
         if shard.stats().translog_operations < REPLAYED_MAX {
             return;
         }
@@ -559,7 +560,7 @@ pub(super) fn open_shard(indices: &IndicesService, key: &ShardKey, index: &Index
 async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired) -> Result<Arc<IndexShard>> {
     let index = &desired.index;
     let shard = index.shards.get(key.1 as usize).ok_or_else(|| Error::internal("a shard without metadata"))?;
-    // The delay may have ended since the state that `index` is from, whose mapping is then too old for what was held.
+    // The delay may have ended since `index` was read. Keep the ceiling then, because that mapping is too old for the held operations.
     let open = || open_shard(indices, key, index).map(|open| OpenShard { ceiling: open.ceiling.or(desired.limits.at_opening()), ..open });
     // An in-sync copy is never recreated, even if its data is missing: that would lose acknowledged writes.
     if shard.in_sync.contains(&desired.allocation_id) {

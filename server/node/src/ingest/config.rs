@@ -11,7 +11,7 @@ pub(super) struct Config<'a> {
     /// The type of the processor.
     pub(super) kind: Option<&'a str>,
     pub(super) tag: Option<&'a str>,
-    /// Set while a definition is validated: the stored scripts that it names must exist then.
+    /// Set during validation of a definition, to check that the stored scripts it names exist.
     pub(super) scripts: Option<&'a StoredScripts>,
     options: &'a Map<String, Value>,
     read: Vec<&'static str>,
@@ -22,7 +22,7 @@ impl<'a> Config<'a> {
         Self { kind: None, tag: None, scripts, options, read: Vec::new() }
     }
 
-    /// Adds the processor to an error, unless it has a place already.
+    /// Adds this processor's type and tag to an error, unless the error already names a processor.
     pub(super) fn place(&self, error: Error, property: Option<&str>) -> Error {
         if matches!(error, Error::InProcessor { .. }) {
             return error;
@@ -31,12 +31,12 @@ impl<'a> Config<'a> {
         Error::InProcessor { error: Box::new(error), processor_type, tag, property }
     }
 
-    /// The error for a wrong option.
+    /// Returns the error for an invalid option.
     pub(super) fn refuse(&self, name: &str, reason: &str) -> Error {
         self.place(Error::parse(format!("[{name}] {reason}")), Some(name))
     }
 
-    /// The error for an option that is not what is `expected`, such as "a string".
+    /// Returns the error for an option of the wrong type. `expected` describes the right one, such as "a string".
     pub(super) fn mistyped(&self, name: &str, expected: &str, found: &Value) -> Error {
         self.refuse(name, &format!("property isn't {expected}, but of type [{}]", class_of(found)))
     }
@@ -137,7 +137,7 @@ impl<'a> Config<'a> {
         options.iter().filter(|(key, _)| !self.read.contains(&key.as_str())).map(|(key, value)| (key.clone(), value.clone())).collect()
     }
 
-    /// Fails if an option has not been read. `owner` is such as `processor [set]`.
+    /// Fails if an option has not been read. `owner` names the object in the error, such as `processor [set]`.
     pub(super) fn finish(&mut self, owner: &str) -> Result<()> {
         let unknown: Vec<String> = self.rest().into_iter().map(|(key, _)| key).collect();
         if unknown.is_empty() {
@@ -148,12 +148,12 @@ impl<'a> Config<'a> {
     }
 }
 
-/// A string without its quotes, and the JSON of anything else.
+/// Returns a string without quotes, and any other value as JSON.
 pub(super) fn plain_text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// The Java class that OpenSearch reads a value as.
+/// Returns the Java class that OpenSearch would parse a value into.
 pub(super) fn class_of(value: &Value) -> &'static str {
     tandem_engine::script::Value::from_json_unordered(value).class_name()
 }

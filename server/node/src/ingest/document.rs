@@ -13,7 +13,7 @@ use tandem_engine::script::Value;
 
 /// The keys of the metadata.
 pub(super) const METADATA: [&str; 7] = ["_index", "_id", "_routing", "_version", "_version_type", "_if_seq_no", "_if_primary_term"];
-/// What the processors of one document may allocate together.
+/// The total memory that processors may allocate for one document.
 const ALLOCATED_BYTES_MAX: usize = 256 << 20;
 
 /// The metadata of a document.
@@ -49,7 +49,7 @@ impl Document {
     /// Parses a source.
     ///
     /// # Errors
-    /// It is no JSON object.
+    /// The source is not a JSON object.
     pub fn parse_source(source: &[u8]) -> Result<Node<'_>> {
         if source.trim_ascii_start().first() != Some(&b'{') {
             let reason = "Compressor detection can only be called on some xcontent bytes or compressed xcontent bytes".to_owned();
@@ -59,10 +59,10 @@ impl Document {
             .map_err(|cause| Error::Parse { reason: "Failed to parse content to map".into(), cause: Some(Box::new(cause)) })
     }
 
-    /// Makes a document of a source.
+    /// Creates a document from a source.
     ///
     /// # Errors
-    /// The source is no object.
+    /// The source is not an object.
     pub fn new(source: &Node<'_>, metadata: &Metadata, state: &ClusterState) -> Result<Document> {
         let (fields, ingest) = (Value::from_node(source), Value::new_map());
         fields.set_entry("_index", metadata.index.as_str().into())?;
@@ -84,7 +84,7 @@ impl Document {
     /// Returns `_index`.
     ///
     /// # Errors
-    /// It is missing or no string.
+    /// It is missing or not a string.
     pub fn index(&self) -> Result<String> {
         let index = self.fields.get("_index").unwrap_or_default();
         index.as_str().map(str::to_owned).ok_or_else(|| Error::illegal_argument("metadata field [_index] must be a string"))
@@ -118,10 +118,10 @@ impl Document {
         })
     }
 
-    /// Writes the fields as JSON. A number that is still that of `original` keeps its text.
+    /// Serializes the fields as JSON. A number that is unchanged from `original` keeps its original text.
     ///
     /// # Errors
-    /// The document is too large, or a script has left an object without a JSON form.
+    /// The document is too large, or a script has stored an object that JSON cannot represent.
     pub fn source(&self, original: Option<&Node<'_>>) -> Result<Bytes> {
         self.fields.to_source(original).map(Bytes::from)
     }
@@ -163,22 +163,22 @@ impl Document {
         })
     }
 
-    /// Returns a field, or an error that says where the path ends.
+    /// Returns a field, or an error that names the missing part of the path.
     pub(super) fn get(&self, path: &str) -> Result<Value> {
         let (root, parents, last) = self.locate(path)?;
         parents.chain([last]).try_fold(root, |parent, key| child(&parent, key, path))
     }
 
-    /// Sets a field, and makes the maps on its way.
+    /// Sets a field, creating any missing parent maps.
     ///
     /// # Errors
-    /// Something on the way is no map, or the document has grown too much.
+    /// A parent is not a map, or the document has grown too large.
     pub fn set(&mut self, path: &str, value: Value) -> Result<()> {
         self.charge(value.estimated_bytes()?)?;
         self.put(path, value)
     }
 
-    /// As [`Document::set`], for a value that has been charged or has been a part of the document.
+    /// Like [`Document::set`], for a value whose memory is already charged or that was already part of the document.
     pub(super) fn put(&mut self, path: &str, value: Value) -> Result<()> {
         self.charge(path.len())?;
         let (mut parent, parents, last) = self.locate(path)?;
@@ -200,7 +200,7 @@ impl Document {
         Err(Error::illegal_argument(format!("cannot set [{last}] with {kind} as part of path [{path}]")))
     }
 
-    /// Adds values to a field, which becomes a list. Without anything to add, a single value stays what it is.
+    /// Appends values to a field, converting it to a list. A single value stays a scalar if all new values are skipped as duplicates.
     pub(super) fn append(&mut self, path: &str, values: Vec<Value>, duplicates: Duplicates) -> Result<()> {
         let Some(known) = self.find(path) else { return self.set(path, Value::list(values)?) };
         let is_list = known.list_length().is_some();
@@ -222,7 +222,7 @@ impl Document {
     }
 }
 
-/// What [`Document::append`] does with a value that the field has already.
+/// What [`Document::append`] does with a value that the field already has.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Duplicates {
     Keep,
@@ -257,12 +257,12 @@ fn position(key: &str, length: usize, path: &str) -> Result<usize> {
     })
 }
 
-/// The class that a value has in OpenSearch.
+/// Returns the Java class that a value has in OpenSearch.
 pub(super) fn class_of(value: &Value) -> &'static str {
     if value.is_map() { "java.util.HashMap" } else { value.class_name() }
 }
 
-/// The error for a field that is not of a Java class.
+/// Returns the error for a field that cannot be cast to a Java class.
 pub(super) fn cannot_cast(path: &str, value: &Value, class: &str) -> Error {
     Error::illegal_argument(format!("field [{path}] of type [{}] cannot be cast to [{class}]", class_of(value)))
 }

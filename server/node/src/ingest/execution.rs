@@ -18,12 +18,12 @@ const DOCUMENT_TIME_MAX: Duration = Duration::from_secs(30);
 /// The keys of `_ingest` that a failure handler sees.
 const FAILURE_KEYS: [&str; 4] = ["on_failure_message", "on_failure_processor_type", "on_failure_processor_tag", "on_failure_pipeline"];
 
-/// What becomes of a document.
+/// The outcome of a pipeline for a document.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It goes on.
+    /// The document is kept.
     Keep,
-    /// It is not indexed.
+    /// The document is dropped, and not indexed.
     Drop,
 }
 
@@ -41,7 +41,7 @@ pub struct Execution<'a> {
     stack: Vec<Arc<Pipeline>>,
     depth: usize,
     deadline: Instant,
-    /// A limit has been reached, which no handler may catch.
+    /// Whether a limit was exceeded. Failure handlers cannot catch that.
     is_spent: bool,
 }
 
@@ -50,7 +50,7 @@ struct Failure {
     error: Error,
     kind: &'static str,
     tag: Option<String>,
-    /// Only for a processor of a nested pipeline.
+    /// Set only if the processor is in a nested pipeline.
     pipeline: Option<String>,
 }
 
@@ -66,7 +66,7 @@ impl<'a> Execution<'a> {
     /// Runs a stored pipeline.
     ///
     /// # Errors
-    /// There is no such pipeline, or a processor fails and nothing handles that.
+    /// There is no such pipeline, or a processor fails and no handler catches the failure.
     pub fn run(&mut self, id: &str, document: &mut Document) -> Result<Verdict> {
         let entry = self.entry(id).ok_or_else(|| Error::illegal_argument(format!("pipeline with id [{id}] does not exist")))?;
         let (pipeline, service) = (compiled(id, &entry)?, self.service);
@@ -88,11 +88,11 @@ impl<'a> Execution<'a> {
     }
 
     fn pipeline(&mut self, pipeline: Arc<Pipeline>, document: &mut Document) -> Outcome {
-        let outer = note(document, "pipeline", Some(pipeline.id.as_str().into()));
+        let outer = swap_ingest_entry(document, "pipeline", Some(pipeline.id.as_str().into()));
         self.stack.push(Arc::clone(&pipeline));
         let outcome = self.all(&pipeline.processors, document).or_else(|failure| self.handle(failure, &pipeline.on_failure, document));
         self.stack.pop();
-        note(document, "pipeline", outer);
+        swap_ingest_entry(document, "pipeline", outer);
         outcome
     }
 
@@ -113,7 +113,7 @@ impl<'a> Execution<'a> {
     }
 
     fn guarded(&mut self, processor: &Processor, document: &mut Document) -> Outcome {
-        // As in OpenSearch, the failure of a condition is not one of its processor.
+        // As in OpenSearch, a failing condition does not count as a failure of its processor.
         let holds =
             self.check_limits(document).and_then(|()| processor.condition.as_ref().map_or(Ok(true), |script| script.holds(document)));
         match holds {
@@ -188,7 +188,7 @@ impl<'a> Execution<'a> {
             let outer = document.ingest.get("_value").unwrap_or_default();
             document.ingest.set_entry("_value", item.clone())?;
             let outcome = self.processor(inner, document);
-            *item = note(document, "_value", Some(outer)).unwrap_or_default();
+            *item = swap_ingest_entry(document, "_value", Some(outer)).unwrap_or_default();
             if outcome.map_err(|failure| failure.error)? == Verdict::Drop {
                 return Ok(Verdict::Drop);
             }
@@ -210,10 +210,10 @@ impl<'a> Execution<'a> {
             Some(failure.tag.as_deref().into()),
             failure.pipeline.as_deref().map(Value::from),
         ];
-        let outer: Vec<Option<Value>> = FAILURE_KEYS.iter().zip(values).map(|(key, value)| note(document, key, value)).collect();
+        let outer: Vec<Option<Value>> = FAILURE_KEYS.iter().zip(values).map(|(key, value)| swap_ingest_entry(document, key, value)).collect();
         let outcome = self.all(handlers, document);
         for (key, value) in FAILURE_KEYS.iter().zip(outer) {
-            note(document, key, value);
+            swap_ingest_entry(document, key, value);
         }
         outcome
     }
@@ -250,9 +250,9 @@ pub(super) fn compiled(id: &str, entry: &Entry<Pipeline>) -> Result<Arc<Pipeline
 }
 
 /// Sets or removes an entry of `_ingest`, and returns the previous value.
-fn note(document: &Document, key: &str, value: Option<Value>) -> Option<Value> {
+fn swap_ingest_entry(document: &Document, key: &str, value: Option<Value>) -> Option<Value> {
     let previous = document.ingest.get(key);
-    // A value that cannot be set, because it is nested too deeply, is missing.
+    // If the value is nested too deeply to be set, the entry is removed.
     if value.is_none_or(|value| document.ingest.set_entry(key, value).is_err()) {
         document.ingest.remove_entry(key);
     }

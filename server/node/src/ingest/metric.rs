@@ -13,7 +13,7 @@ pub(super) struct Metric {
     failed: AtomicU64,
 }
 
-/// A run, which ends when this is dropped.
+/// A guard for one run, which ends when the guard is dropped.
 pub(super) struct Running<'a> {
     metric: &'a Metric,
     began: Instant,

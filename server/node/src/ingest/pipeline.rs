@@ -10,7 +10,7 @@ use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
 use tandem_engine::script::{Script, contexts};
 
-/// How deeply processors may be nested in a definition, and in a run, where other pipelines add to it.
+/// The maximum nesting depth of processors, both in a definition and at run time, where nested pipelines add to the depth.
 pub(super) const NESTING_MAX: usize = 100;
 
 /// A compiled pipeline.
@@ -20,7 +20,7 @@ pub(super) struct Pipeline {
     pub(super) on_failure: Vec<Processor>,
 }
 
-/// A processor, with the options that all have.
+/// A processor, with the options common to all processors.
 pub(super) struct Processor {
     pub(super) kind: &'static str,
     pub(super) tag: Option<String>,
@@ -43,7 +43,7 @@ pub(super) enum Step {
 /// Checks a definition before it is stored.
 ///
 /// # Errors
-/// What is wrong, with the processor that it is in; more than `processors_max` processors.
+/// The definition is invalid (the error names the processor), or has more than `processors_max` processors.
 pub fn validate(id: &str, definition: &Value, scripts: &StoredScripts, processors_max: usize) -> Result<()> {
     Pipeline::checked(id, definition, scripts, processors_max).map(|_| ())
 }
@@ -165,7 +165,7 @@ pub(super) fn listed(list: &Value) -> impl Iterator<Item = (&str, &Value)> {
     items.iter().filter_map(Value::as_object).flatten().map(|(kind, options)| (kind.as_str(), options))
 }
 
-/// What a pipeline looks up when it runs.
+/// The pipelines and stored scripts that a pipeline depends on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Needs {
     /// The ids of other pipelines, except those that a template chooses.
@@ -195,7 +195,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_a_pipeline_needs_is_found_at_any_depth() {
+    fn dependencies_are_collected_at_any_depth() {
         let inner = json!({"pipeline": {"name": "a", "if": {"id": "condition"}, "on_failure": [{"script": {"id": "handler"}}]}});
         let definition = json!({
             "processors": [{"foreach": {"field": "f", "processor": inner}}, {"pipeline": {"name": "{{b}}"}}, {"script": "ctx.a = 1"}],

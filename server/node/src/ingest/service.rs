@@ -13,9 +13,9 @@ use tandem_common::env::clock;
 use tandem_common::{Error, Result, blocking};
 use tokio::sync::Semaphore;
 
-/// The threads of the blocking pool that pipelines may take.
+/// The maximum number of blocking pool threads that pipelines may use.
 const THREADS_MAX: usize = 16;
-/// How long work waits for one of them.
+/// How long a task waits for one of those threads.
 const TURN_WAIT: Duration = Duration::from_secs(30);
 
 /// Compiles pipelines when they are first used, and counts their runs.
@@ -23,7 +23,7 @@ pub struct IngestService {
     pub(super) pipelines: Cache<Pipeline>,
     pub(super) search_pipelines: Cache<SearchPipeline>,
     pub(super) total: Metric,
-    /// Of request and of response processors.
+    /// The totals of request processors and of response processors.
     pub(super) search_totals: [Metric; 2],
     turns: Arc<Semaphore>,
 }
@@ -40,19 +40,19 @@ impl Default for IngestService {
     }
 }
 
-/// What is compiled of the definitions in the cluster state, by id.
+/// The compiled definitions of the cluster state, by id.
 pub(super) struct Cache<T>(Mutex<BTreeMap<String, Arc<Entry<T>>>>);
 
 /// One version of a pipeline.
 pub(super) struct Entry<T> {
     pub(super) definition: Arc<Value>,
     pub(super) compiled: OnceLock<Result<Arc<T>>>,
-    /// They outlive a change of the definition. An ingest pipeline uses the first only.
+    /// The metrics survive a change of the definition. An ingest pipeline uses only the first.
     pub(super) metrics: Arc<[Metric; 2]>,
 }
 
 impl<T> Cache<T> {
-    /// Returns the entry for the definition that `id` has among `definitions`.
+    /// Returns the entry for the current definition of `id` in `definitions`.
     pub(super) fn get(&self, definitions: &BTreeMap<String, Arc<Value>>, id: &str) -> Option<Arc<Entry<T>>> {
         let definition = definitions.get(id)?;
         let mut entries = self.0.lock();
@@ -69,7 +69,7 @@ impl<T> Cache<T> {
 }
 
 impl IngestService {
-    /// Runs work with pipelines on the blocking pool, of which they take only a part.
+    /// Runs pipeline work on the blocking pool, using a limited number of its threads.
     ///
     /// # Errors
     /// The work fails, or has waited too long for a thread.

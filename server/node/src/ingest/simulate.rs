@@ -13,7 +13,7 @@ use tandem_common::env::clock;
 use tandem_common::json::{self, Node};
 use tandem_common::{Error, Result};
 
-/// The estimated memory of the documents in one response.
+/// The limit on the estimated memory of the documents in one response.
 const RESPONSE_BYTES_MAX: usize = 100 << 20;
 /// The estimated memory of a processor's result without its document.
 const RESULT_BYTES: usize = 512;
@@ -21,7 +21,7 @@ const RESULT_BYTES: usize = 512;
 /// A simulation.
 #[derive(Clone, Debug)]
 pub struct SimulateRequest {
-    /// A stored pipeline; `None` for that of the body.
+    /// The id of a stored pipeline; `None` to use the pipeline in the body.
     pub id: Option<String>,
     /// `{"pipeline": …, "docs": […]}`.
     pub body: Value,
@@ -31,7 +31,7 @@ pub struct SimulateRequest {
     pub processors_max: usize,
 }
 
-/// What has become of one document.
+/// The result for one document.
 #[derive(Clone, Debug)]
 pub enum Simulated {
     /// The document, as the response shows it.
@@ -53,7 +53,7 @@ pub struct ProcessorResult {
     pub status: Status,
     /// Its error, ignored or not.
     pub error: Option<Error>,
-    /// The document after it.
+    /// The document after the processor ran.
     pub document: Option<Value>,
 }
 

@@ -8,7 +8,7 @@ use tandem_engine::script::{Value, mustache};
 /// A text, which is a template if it contains `{{`.
 pub(super) enum Template {
     Constant(String),
-    /// With the names that it looks up.
+    /// A compiled template, and the names that it looks up.
     Mustache(mustache::Template, Vec<String>),
 }
 
@@ -22,7 +22,8 @@ impl Template {
         Ok(Template::Mustache(template, names))
     }
 
-    /// For an option with many templates, whose texts are all held at once.
+    /// Renders the template and charges the result to the document. For options with many templates, whose results are all in memory at
+    /// once.
     pub(super) fn render_charged(&self, document: &mut Document) -> Result<String> {
         let text = self.render(document)?;
         document.charge(text.len())?;
@@ -47,7 +48,7 @@ impl Template {
     }
 }
 
-/// Copies what `path` names in a map into the model, so that the rest of the document needs no conversion.
+/// Copies the value at `path` from a map into the model, so that the rest of the document needs no conversion.
 fn pick(map: &Value, path: &str, model: &mut Map<String, Json>) -> Result<()> {
     if let Some(value) = map.get(path) {
         return pick_below(&value, path, None, model);
@@ -86,7 +87,7 @@ impl ValueTemplate {
         })
     }
 
-    /// Makes a value that shares no container with another.
+    /// Renders a new value, which shares no list or map with any other value.
     pub(super) fn render(&self, document: &mut Document) -> Result<Value> {
         match self {
             ValueTemplate::Scalar(value) => Ok(value.clone()),

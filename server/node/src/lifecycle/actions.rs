@@ -1,4 +1,4 @@
-//! Carries out the actions of policies. Each first finds out whether it can and must run, so that it can be repeated.
+//! Executes the actions of policies. Each action first checks whether it can run and still needs to, which makes it idempotent.
 
 use super::policy::{Action, ActionKind};
 use super::submit;
@@ -27,11 +27,11 @@ const FORCE_MERGE_LIMIT: Duration = Duration::from_secs(12 * 3600);
 const SNAPSHOT_POLL: Duration = Duration::from_secs(1);
 const UPDATE_SETTINGS: &str = "indices:admin/settings/update";
 
-/// How an action stands. The texts are messages for the explain API.
+/// The status of an action. The strings are messages for the explain API.
 pub(super) enum Readiness {
     /// It can be performed now.
     Ready,
-    /// It waits with this `info`, if known for at most this long.
+    /// It is waiting. Holds the `info` to show, and the maximum wait if that is known.
     Waiting(Value, Option<Duration>),
     Done(String),
     /// It cannot succeed until somebody changes the index.
@@ -45,14 +45,14 @@ pub(super) struct Attempt<'a> {
     pub(super) context: Context,
     pub(super) index: &'a IndexMetadata,
     pub(super) action: &'a Action,
-    /// The action notes here what it must remember.
+    /// The state that the action must persist.
     pub(super) progress: Progress,
     pub(super) force_merges: &'a Semaphore,
     pub(super) permit: Option<SemaphorePermit<'a>>,
 }
 
 impl Attempt<'_> {
-    /// The replication, if the index is a follower.
+    /// Returns the replication entry of the index, if it is a follower.
     pub(super) fn leader(&self) -> Option<Arc<ReplicationEntry>> {
         self.services.cluster.state().replications.get(&self.index.name).filter(|entry| entry.follows(self.index)).cloned()
     }
@@ -61,7 +61,7 @@ impl Attempt<'_> {
         Readiness::Waiting(json!({"message": format!("{text} [index={}]", self.index.name)}), None)
     }
 
-    /// Changes nothing.
+    /// Checks whether the action can run, without changing the index.
     pub(super) async fn readiness(&mut self) -> Result<Readiness> {
         let (state, index, action) = (self.services.cluster.state(), self.index, self.action);
         let is_follower = self.leader().is_some();
@@ -118,14 +118,14 @@ impl Attempt<'_> {
     /// Checks the user's permission on the index, and returns the context to act in.
     fn permitted(&self, action: &str) -> Result<Context> {
         access::require_index(self.services, &self.context, &[action], &self.index.name)?;
-        // Most actions go by name, which another index may have taken.
+        // Most actions address the index by name, which may now belong to another index.
         if self.services.cluster.state().index_by_uuid(&self.index.uuid).is_none() {
             return Err(Error::IndexNotFound { index: self.index.name.clone() });
         }
         Ok(Context { subject: Subject::Node, ..self.context.clone() })
     }
 
-    /// The data stream whose write index this is.
+    /// Returns the data stream that has this index as its write index.
     fn written_stream(&self) -> Option<String> {
         let state = self.services.cluster.state();
         let stream = state.data_stream_of(&self.index.name).filter(|(_, stream)| stream.write_index() == Some(&self.index.name));
@@ -184,7 +184,7 @@ impl Attempt<'_> {
         self.progress.action.as_mut().map(|action| &mut action.snapshot_name)
     }
 
-    /// The name is recorded before the snapshot starts, so a new cluster manager finds it and takes no second one.
+    /// The name is recorded before the snapshot starts, so a new cluster manager finds the snapshot instead of taking a second one.
     async fn snapshot_readiness(&mut self, repository: &str, template: &str) -> Result<Readiness> {
         let Some(name) = self.snapshot_name().and_then(|name| name.clone()) else {
             let name = snapshot_name(template, self.index, clock::wall_millis())?;
@@ -215,8 +215,8 @@ impl Attempt<'_> {
     }
 }
 
-/// The rendered template and the time, as OpenSearch writes it. The index UUID is added, because one policy snapshots several indices in
-/// the same millisecond.
+/// Returns the rendered template followed by the time, as in OpenSearch. The index UUID is added, because one policy may snapshot several
+/// indices in the same millisecond.
 fn snapshot_name(template: &str, index: &IndexMetadata, now_millis: i64) -> Result<String> {
     let variables = Map::from_iter([("ctx".to_owned(), json!({"index": index.name, "indexUuid": index.uuid.as_str()}))]);
     let time = units::iso_time(now_millis).trim_end_matches('Z').replace('-', ".").replace('T', "-");

@@ -8,7 +8,7 @@ use tandem_cluster::IndexMetadata;
 use tandem_cluster::state::lifecycle::Progress;
 use tandem_common::{Context, units};
 
-/// What a condition looks at.
+/// The quantity that a condition tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Measure {
     IndexAge,
@@ -47,11 +47,11 @@ pub(super) struct Condition {
     pub(super) measure: Measure,
     /// Milliseconds, documents or bytes; for `no_alias`, 1 or 0.
     pub(super) threshold: u64,
-    /// The threshold as the policy spells it.
+    /// The threshold as written in the policy.
     pub(super) written: Value,
 }
 
-/// An index at one moment.
+/// The observed state of an index.
 pub(super) struct Observed<'a> {
     pub(super) index: &'a IndexMetadata,
     pub(super) now_millis: i64,
@@ -59,7 +59,7 @@ pub(super) struct Observed<'a> {
     pub(super) primaries: Primaries,
 }
 
-/// The statistics of the primaries that answered. A missing one can only delay a condition.
+/// The statistics of the primaries that responded. A missing primary can only delay a condition.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Primaries {
     pub(super) documents: u64,
@@ -103,7 +103,7 @@ impl Condition {
         self.current(observed).is_some_and(holds)
     }
 
-    /// How long until an age that is not reached yet will be.
+    /// Returns the time until an age condition will hold, if it does not yet.
     pub(super) fn due_in(&self, observed: &Observed<'_>) -> Option<Duration> {
         let missing = self.threshold.checked_sub(self.current(observed)?)?;
         (self.measure.is_age() && missing > 0).then(|| Duration::from_millis(missing))

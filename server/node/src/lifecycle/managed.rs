@@ -21,12 +21,12 @@ const CLOSED: &str = "This index is closed";
 pub struct Updated {
     /// The indices that it changed.
     pub updated: Vec<IndexUuid>,
-    /// The others, each with the reason.
+    /// The indices that it did not change, each with the reason.
     pub failed: Vec<(Arc<IndexMetadata>, String)>,
 }
 
 impl Updated {
-    /// Sorts the indices of an expression by `objection`.
+    /// Resolves an index expression, and partitions the indices into updated and failed. `objection` returns the reason for a failure.
     fn of(
         services: &Services,
         context: &Context,

@@ -3,9 +3,9 @@
 //! - *What it is*: the actions of `_plugins/_ism` ([`policies`], [`managed`]), and the loop on the cluster manager that runs the policies.
 //! - *Types to know*: `Policy` (parsed), `Plan` (what an index does next), and in the cluster state `ManagedIndex`.
 //! - **Invariants**: all progress is in the cluster state, and changes by compare-and-set. An action records its start before it changes
-//!   anything, and can be repeated, so a new cluster manager simply goes on.
-//! - *How it fails*: an action is retried as its policy says, and then its index waits for `_plugins/_ism/retry`.
-//! - *How it is tested*: parsing and plans by tables; the API by scenarios; followers and failover by process tests.
+//!   anything, and is idempotent, so a new cluster manager simply continues.
+//! - *How it fails*: an action is retried as its policy specifies, and then its index waits for `_plugins/_ism/retry`.
+//! - *How it is tested*: parsing and plans by table-driven tests; the API by scenarios; followers and failover by process tests.
 
 mod actions;
 mod conditions;
@@ -38,7 +38,7 @@ fn user_of(context: &Context) -> Option<User> {
     if let Subject::User(user) = &context.subject { Some(User::clone(user)) } else { None }
 }
 
-/// A background context with the permissions of a stored user, or without one, of the node.
+/// Returns a background context with the permissions of the stored user, or with those of the node if there is no user.
 fn context_of(user: Option<&User>) -> Context {
     Context { subject: user.map_or(Subject::Node, |user| Subject::User(Arc::new(user.clone()))), ..Context::background(MANAGE) }
 }

@@ -20,7 +20,7 @@ const TRANSITION_STEP: &str = "attempt_transition_step";
 pub(super) enum Plan<'a> {
     /// Nothing happens until somebody changes the entry.
     Idle,
-    /// The next retry is this far off.
+    /// Wait this long before the next retry.
     BackOff(Duration),
     /// Record this progress.
     Record(Progress),
@@ -32,7 +32,7 @@ pub(super) enum Plan<'a> {
     Transition(&'a State),
 }
 
-/// `change` is the requested policy, with the state to enter.
+/// Decides the next step. `change` is the requested new policy, with the state to enter.
 pub(super) fn plan<'a>(policy: &'a Policy, change: Option<(&Policy, Option<&str>)>, progress: &Progress, now: i64) -> Plan<'a> {
     let state = progress.state.as_ref().and_then(|(name, _)| policy.state(name));
     let position = next_position(progress);
@@ -62,7 +62,7 @@ pub(super) fn plan<'a>(policy: &'a Policy, change: Option<(&Policy, Option<&str>
         None => Plan::Transition(state),
         Some(action) => match current.filter(|current| current.position == position) {
             None => Plan::Record(begin(progress, action.name, action.step, position, now)),
-            Some(current) => go_on(action, current, progress, now),
+            Some(current) => continue_action(action, current, progress, now),
         },
     }
 }
@@ -79,7 +79,7 @@ pub(super) fn status(progress: &Progress) -> Option<StepStatus> {
     progress.step.as_ref().map(|step| step.step_status)
 }
 
-fn go_on<'a>(action: &'a Action, current: &ActionProgress, progress: &Progress, now: i64) -> Plan<'a> {
+fn continue_action<'a>(action: &'a Action, current: &ActionProgress, progress: &Progress, now: i64) -> Plan<'a> {
     let since = |then: i64| Duration::from_millis(u64::try_from(now.saturating_sub(then)).unwrap_or(0));
     if action.timeout.is_some_and(|timeout| since(current.start_time) > timeout) {
         let timed_out = with_status(progress, StepStatus::TimedOut, message("Action timed out"));
@@ -140,7 +140,7 @@ mod tests {
         Policy::parse(&json!({"description": "", "default_state": "hot", "states": states})).unwrap()
     }
 
-    /// Follows `Plan::Record` until something else is to be done.
+    /// Follows `Plan::Record` steps until the plan is of another kind.
     fn settle<'a>(policy: &'a Policy, progress: &mut Progress, now: i64) -> Plan<'a> {
         loop {
             match plan(policy, None, progress, now) {
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_policy_with_other_actions_takes_over_when_the_state_is_done() {
+    fn a_change_to_other_actions_waits_for_the_end_of_the_state() {
         let (old, mut progress) = (policy(json!([{"rollover": {"min_doc_count": 9}}])), Progress::default());
         let (alike, other) = (policy(json!([{"rollover": {"min_doc_count": 1}}])), policy(json!([])));
         settle(&old, &mut progress, 0);

@@ -12,7 +12,7 @@ use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{ISM_ALLOW_LIST, OLD_ISM_ALLOW_LIST};
 use tandem_common::{Context, Error, Result};
 
-/// Each managed index keeps a copy of its policy in the cluster state.
+/// The maximum size of a policy. Each managed index keeps a copy of its policy in the cluster state.
 const POLICY_BYTES_MAX: usize = 64 << 10;
 
 /// Stores a policy; `sent` is the value of `policy` in the request.

@@ -12,7 +12,8 @@ use tandem_common::Result;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{OLD_ROLLOVER_ALIAS, OLD_ROLLOVER_SKIP, ROLLOVER_ALIAS, ROLLOVER_SKIP};
 
-/// The data stream or alias to roll over. Without the setting, it is the only alias that the index is or was the write index of.
+/// Returns the data stream or alias to roll over. If no rollover alias is set, uses the alias that has or had this index as its write
+/// index, provided there is exactly one.
 fn target_of<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -> Option<&'a str> {
     let configured = ROLLOVER_ALIAS.explicit_text(&index.settings).or_else(|| OLD_ROLLOVER_ALIAS.explicit_text(&index.settings));
     let mut write_aliases =
@@ -21,8 +22,8 @@ fn target_of<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -> Option<&'
     state.data_stream_of(&index.name).map(|(stream, _)| stream.as_str()).or(configured.filter(|alias| !alias.is_empty())).or(only)
 }
 
-/// Whether a follower's leader was rolled over. A follower has neither rollover info nor write flags, so this looks for the next index: one
-/// with a higher number that has the rollover alias, or without that setting, every alias that may be the write alias.
+/// Returns whether a follower's leader was rolled over. A follower has neither rollover info nor write flags, so this looks for an index
+/// with a higher number that has the rollover alias. If no rollover alias is set, that index must have every possible write alias.
 fn has_successor(state: &ClusterState, index: &IndexMetadata) -> bool {
     if let Some((_, stream)) = state.data_stream_of(&index.name) {
         return stream.write_index() != Some(&index.name);

@@ -15,11 +15,11 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tokio::sync::Semaphore;
 
-/// A policy whose transitions form a cycle rests after this many steps.
+/// A run pauses after this many steps, in case the policy's transitions form a cycle.
 const STEPS_MAX: usize = 100;
-/// The current values of a waiting step are recorded at every third check, because each update is a Raft entry.
+/// The current values of a waiting step are recorded only at every third check, because each update is a Raft entry.
 const CHECKS_PER_UPDATE: u32 = 3;
-/// Force merges take long, and must leave room for other indices to run.
+/// The maximum number of concurrent force merges. They are slow, and must not keep other indices from running.
 const FORCE_MERGES_MAX: usize = 2;
 
 /// Why a run ended.
@@ -28,9 +28,9 @@ pub(super) struct Rest {
     /// The revision of the entry when it ended.
     pub(super) revision: u64,
     pub(super) since: Instant,
-    /// How long it may rest; `None` until the entry changes.
+    /// The maximum time until the next run; `None` to wait until the entry changes.
     pub(super) at_most: Option<Duration>,
-    /// The checks since its progress was last recorded.
+    /// The number of checks since the progress was last recorded.
     checks: u32,
 }
 
@@ -99,7 +99,7 @@ impl Turn<'_> {
         let (index, revision, changes_policy) = (self.index.uuid.clone(), self.rest.revision, effect == Effect::ChangesPolicy);
         let command = LifecycleCommand::Advance { index, revision, progress: progress.clone(), changes_policy };
         let after = submit(self.runner.services, &Context::background(MANAGE), command).await?;
-        // The state may already include a later change, which must not pass for this run's own.
+        // The state may already include a later change, which must not be mistaken for this run's update.
         let change = self.managed.change.as_ref().filter(|_| !changes_policy);
         let entry =
             after.lifecycle.managed.get(&self.index.uuid).filter(|entry| entry.progress == progress && entry.change.as_ref() == change);
@@ -123,7 +123,7 @@ impl Turn<'_> {
             Attempt { services: runner.services, context, index, action, progress, force_merges: &runner.force_merges, permit: None };
         let outcome = match attempt.readiness().await {
             Ok(Readiness::Ready) => {
-                // Fails if the policy was removed meanwhile, or if this node has missed that another is the cluster manager.
+                // Fails if the policy was removed meanwhile, or if this node is no longer the cluster manager and has not noticed.
                 self.record(with_status(&attempt.progress, StepStatus::Starting, attempt.progress.info.clone())).await?;
                 attempt.perform().await
             }

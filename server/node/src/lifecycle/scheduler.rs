@@ -17,7 +17,7 @@ use tandem_common::{Context, IndexUuid};
 
 /// How many indices run at a time.
 const RUNS_MAX: usize = 16;
-/// The least time between two passes over all indices.
+/// The minimum time between two passes over all indices.
 const PASS_PAUSE: Duration = Duration::from_millis(50);
 
 /// Starts the loop. It idles unless this node is the cluster manager.
@@ -62,7 +62,7 @@ async fn attach_while_active(services: &CcrServices) {
     }
 }
 
-/// One command for each policy whose template matches indices that have none.
+/// Returns one command for each policy whose template matches unmanaged indices.
 fn attachments(services: &CcrServices, state: &ClusterState) -> Vec<LifecycleCommand> {
     let (lifecycle, templates) = (&state.lifecycle, Templates::of(&state.lifecycle));
     let mut by_policy = BTreeMap::new();
@@ -119,7 +119,7 @@ async fn run_while_active(services: &CcrServices) {
     }
 }
 
-/// When a resting index runs again; `None` if it waits for a change of its entry.
+/// Returns when a waiting index runs again; `None` if it waits for its entry to change.
 fn due(rest: &Rest, revision: u64, interval: Duration) -> Option<Instant> {
     if rest.revision != revision { Some(rest.since) } else { rest.at_most.map(|wait| rest.since + wait.min(interval)) }
 }

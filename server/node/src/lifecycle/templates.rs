@@ -1,4 +1,4 @@
-//! Finds the policy that an `ism_template` gives an index.
+//! Finds the policy whose `ism_template` applies to an index.
 
 use super::policy::{Policy, Template};
 use std::sync::Arc;
@@ -21,7 +21,8 @@ impl Templates {
         Self(all)
     }
 
-    /// The policies whose patterns match the index, best first, each with whether its template is older than the index.
+    /// Returns the policies whose patterns match the index, highest priority first. The flag is whether the template is older than the
+    /// index.
     pub(super) fn matching<'a>(
         &'a self,
         state: &'a ClusterState,
@@ -36,7 +37,7 @@ impl Templates {
         matching.map(|(template, policy)| (&**policy, template.since.is_some_and(|since| since <= index.creation_date)))
     }
 
-    /// Rejects a policy that would compete with another at the same priority.
+    /// Rejects a policy whose template overlaps another one of the same priority.
     pub(super) fn check_overlap(&self, id: &str, policy: &Policy) -> Result<()> {
         let overlaps =
             |new: &&Template| self.0.iter().any(|(old, owner)| owner.id != id && old.priority == new.priority && old.overlaps(new));

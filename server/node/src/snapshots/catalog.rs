@@ -1,4 +1,4 @@
-//! Which snapshots a repository has, and the steps that add and remove one.
+//! The catalog of a repository's snapshots, and the steps that add and remove a snapshot.
 
 use super::Repository;
 use super::layout::{self, CATALOG, CATALOG_LIST, Manifest, Marker, PROBES};
@@ -13,13 +13,13 @@ use tandem_common::{Error, Result};
 
 /// How many small objects are read or removed at once.
 pub(super) const REQUESTS_MAX: usize = 8;
-/// A writer whose marker is older than this gives up, in milliseconds.
+/// A writer aborts if its marker is older than this many milliseconds.
 const WRITER_SILENCE_MAX: i64 = 3 * 3_600_000;
-/// A sweep removes a snapshot whose marker is older than this. The margin to [`WRITER_SILENCE_MAX`] covers clocks that differ.
+/// A sweep removes a snapshot whose marker is older than this. The margin over [`WRITER_SILENCE_MAX`] allows for clock skew.
 pub(super) const ABANDONED_AFTER: i64 = 2 * WRITER_SILENCE_MAX;
-/// The marker of another cluster reserves its name for this long after a renewal, in milliseconds.
+/// Another cluster's marker reserves its snapshot name for this many milliseconds after each renewal.
 const NAME_RESERVED: i64 = 5 * 60_000;
-/// How often the list for `url` repositories is rewritten when the catalog changes meanwhile.
+/// The maximum number of attempts to write the list for `url` repositories while the catalog keeps changing.
 const PUBLISH_ATTEMPTS: usize = 5;
 
 /// The snapshots of a repository, by UUID. A tombstone overrides a manifest, and a manifest overrides a marker.
@@ -27,9 +27,9 @@ const PUBLISH_ATTEMPTS: usize = 5;
 pub(crate) struct Catalog {
     pub(crate) finished: BTreeSet<String>,
     pub(crate) running: BTreeSet<String>,
-    /// With the time of the latest deletion.
+    /// The deleted snapshots, each with the time of its latest deletion.
     pub(super) deleted: BTreeMap<String, i64>,
-    /// All keys, the overridden ones too.
+    /// All keys, including overridden ones.
     pub(super) keys: Vec<String>,
 }
 
@@ -93,7 +93,7 @@ impl Repository {
         Ok(Some(manifest))
     }
 
-    /// Writes the marker of a new snapshot, and returns the catalog after that. The bases that it lists as finished are safe to reuse.
+    /// Writes the marker of a new snapshot, then lists the catalog. Base snapshots that this listing shows as finished are safe to reuse.
     pub(crate) async fn begin(&self, uuid: &str, marker: &Marker) -> Result<Catalog> {
         self.put(&layout::marker_key(uuid), layout::encode(marker)?).await?;
         self.catalog().await
@@ -104,7 +104,7 @@ impl Repository {
         self.remove(&layout::marker_key(uuid)).await
     }
 
-    /// Renews a marker. Fails if a sweep may have taken it for abandoned.
+    /// Renews a marker. Fails if a sweep may already have treated the snapshot as abandoned.
     pub(crate) async fn renew(&self, uuid: &str) -> Result<()> {
         let (key, now) = (layout::marker_key(uuid), clock::wall_millis());
         let marker = self.read::<Marker>(&key).await?.filter(|marker| now.saturating_sub(marker.renewed_millis) < WRITER_SILENCE_MAX);
@@ -112,7 +112,7 @@ impl Repository {
         self.put(&key, layout::encode(&Marker { renewed_millis: now, ..marker })?).await
     }
 
-    /// Whether another cluster is writing a snapshot of this name. Among those of `cluster_uuid`, the cluster state decides.
+    /// Returns whether another cluster is writing a snapshot with this name. Conflicts within `cluster_uuid` are left to the cluster state.
     pub(crate) async fn is_reserved(&self, catalog: &Catalog, name: &str, cluster_uuid: &str) -> Result<bool> {
         for uuid in &catalog.running {
             let marker = match self.read::<Marker>(&layout::marker_key(uuid)).await {
@@ -127,19 +127,20 @@ impl Repository {
         Ok(false)
     }
 
-    /// Writes a manifest, which makes its snapshot exist. Everything that the snapshot needs must be durable.
+    /// Commits a snapshot by writing its manifest. Everything that the snapshot needs must already be durable.
     pub(crate) async fn commit(&self, manifest: &Manifest) -> Result<()> {
         self.put(&layout::manifest_key(&manifest.header.uuid), layout::encode(manifest)?).await
     }
 
-    /// Deletes a snapshot, finished or not, except for its data. The tombstone outlives a manifest that a paused process writes later.
+    /// Deletes a finished or unfinished snapshot by writing a tombstone, and leaves its data. The tombstone also overrides a manifest that
+    /// a paused process writes later.
     pub(crate) async fn bury(&self, uuid: &str) -> Result<()> {
         self.put(&layout::tombstone_key(uuid, clock::wall_millis()), Bytes::new()).await?;
         self.remove(&layout::manifest_key(uuid)).await?;
         self.remove(&layout::marker_key(uuid)).await
     }
 
-    /// Rewrites the list of manifests that `url` repositories read. It checks afterwards, because another writer may have come between.
+    /// Rewrites the list of manifests that `url` repositories read. Lists the catalog again afterwards, to detect a concurrent writer.
     pub(crate) async fn publish(&self) -> Result<()> {
         let mut finished = self.catalog().await?.finished;
         for _ in 0..PUBLISH_ATTEMPTS {
@@ -199,7 +200,7 @@ impl Repository {
         self.store.remove(key).await.map_err(|error| self.failure(error))
     }
 
-    /// Lists the objects below a folder with their lengths, sorted by key. Files that others have put there are left out.
+    /// Lists the objects below a folder with their lengths, sorted by key. Foreign files are left out.
     pub(super) async fn list(&self, folder: &str) -> Result<Vec<(String, u64)>> {
         let mut objects = self.store.list(folder).await.map_err(|error| self.failure(error))?;
         objects.retain(|(key, _)| key.starts_with(folder) && layout::check_key(key).is_ok());

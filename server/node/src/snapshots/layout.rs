@@ -36,7 +36,7 @@ pub(super) const CATALOG_LIST: &str = "tandem/catalog.list";
 pub(super) const DATA: &str = "tandem/data/";
 pub(super) const PROBES: &str = "tandem/probes/";
 
-/// Says that a snapshot is being written, and protects what it writes and reuses from a sweep.
+/// Marks a snapshot as being written. It protects the objects that the snapshot writes or reuses from a sweep.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Marker {
     /// The name of the snapshot.
@@ -45,14 +45,14 @@ pub(crate) struct Marker {
     pub(crate) cluster_uuid: String,
     /// The UUIDs of the snapshots whose files it may reuse. They never change.
     pub(crate) bases: BTreeSet<String>,
-    /// When the writer last gave a sign of life, in epoch milliseconds.
+    /// When the writer last renewed the marker, in epoch milliseconds.
     pub(crate) renewed_millis: i64,
 }
 
 /// Describes a finished snapshot.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Manifest {
-    /// What was asked of it.
+    /// The parameters that it was requested with.
     pub header: SnapshotHeader,
     /// The cluster that wrote it.
     pub cluster_uuid: String,
@@ -105,7 +105,7 @@ pub(crate) struct IndexRecord {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct ShardRecord {
     pub(crate) files: Vec<StoredFile>,
-    /// The commit holds every operation up to here, and none above.
+    /// The commit holds every operation up to this sequence number, and none above.
     pub(crate) checkpoint: SeqNo,
     pub(crate) op_term: PrimaryTerm,
     pub(crate) lineage: Lineage,
@@ -137,7 +137,7 @@ pub(crate) fn data_key(uuid: &str, name: &str) -> String {
     format!("{DATA}{uuid}/{name}")
 }
 
-/// Returns the key of the list of all that a snapshot needs.
+/// Returns the key of the record that lists all keys that a snapshot needs.
 pub(crate) fn keys_key(uuid: &str) -> String {
     data_key(uuid, "keys")
 }
@@ -147,12 +147,12 @@ pub(crate) fn global_key(uuid: &str) -> String {
     data_key(uuid, "global")
 }
 
-/// Returns the UUID of the snapshot in whose folder an object lies.
+/// Returns the UUID of the snapshot whose folder contains an object.
 pub(crate) fn owner_of(key: &str) -> Option<&str> {
     Some(key.strip_prefix(DATA)?.split_once('/')?.0)
 }
 
-/// Refuses a key that could lead out of the repository. Keys are read from records, which anybody with access to the store can write.
+/// Rejects a key that could escape the repository. Keys are read from records, which anybody with access to the store can write.
 pub(super) fn check_key(key: &str) -> Result<()> {
     let plain = |part: &str| {
         !part.is_empty() && !part.starts_with('.') && part.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))

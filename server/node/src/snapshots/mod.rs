@@ -76,7 +76,7 @@ impl Repositories {
         let open = self.open(name, metadata).await?;
         let mut opened = self.opened.lock();
         opened.retain(|name, open| state.snapshots.repositories.get(name).is_some_and(|metadata| **metadata == open.metadata));
-        // Of two that were opened at once only one may be used, because each has its own rate limit.
+        // If it was opened twice concurrently, only one instance may be used, because each has its own rate limit.
         Ok(Arc::clone(opened.entry(name.to_owned()).or_insert(open)))
     }
 

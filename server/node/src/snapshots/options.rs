@@ -5,7 +5,7 @@ use tandem_common::settings::parse_bool;
 use tandem_common::units::parse_bytes;
 use tandem_common::{Error, Result, Settings};
 
-/// Settings with these endings would put a credential into the cluster state.
+/// Settings with these suffixes would put a credential into the cluster state.
 const SECRETS: [&str; 5] = ["access_key", "secret_key", "session_token", "password", "secret"];
 
 /// The parsed settings. Rates are bytes per second on each node; 0 is unlimited.

@@ -1,7 +1,7 @@
 //! Removes the objects that no snapshot needs. It takes no lock, and may run while this cluster or others write, delete and sweep.
 //!
-//! A sweep lists its candidates first, and then finds out what was needed at one instant after that. A snapshot that starts later can reuse
-//! only what was needed at that instant, and its own objects are not among the candidates.
+//! A sweep first lists its candidates for removal, and then determines which objects were needed at one later instant. This is safe because
+//! a snapshot that starts after that instant can reuse only those objects, and its own objects are not among the candidates.
 
 use super::Repository;
 use super::catalog::{ABANDONED_AFTER, Catalog, REQUESTS_MAX};
@@ -13,14 +13,14 @@ use tandem_cluster::state::snapshots::FileCount;
 use tandem_common::Result;
 use tandem_common::env::{clock, rng};
 
-/// How often a sweep starts over because the catalog changed under it.
+/// The maximum number of attempts when the catalog changes during a sweep.
 const ATTEMPTS_MAX: u32 = 10;
-/// The longest pause before it does, in milliseconds.
+/// The maximum pause between attempts, in milliseconds.
 const PAUSE_MAX: u64 = 200;
-/// How long tombstones and probes are kept, in milliseconds. No writer goes on after such a pause.
+/// How long tombstones and probes are kept, in milliseconds. A writer that was paused for this long does not continue.
 const KEPT_MILLIS: i64 = 24 * 3_600_000;
 
-/// What was needed at one instant.
+/// The objects that were needed at one instant.
 struct Needed {
     catalog: Catalog,
     keys: BTreeSet<String>,
@@ -36,7 +36,7 @@ impl Repository {
         let probes = self.list(PROBES).await?;
         let mut leftovers = overridden(&catalog, clock::wall_millis());
         leftovers.extend(probes.iter().map(|(key, _)| key.as_str()).filter(|key| is_old_probe(key, clock::wall_millis())));
-        // In order, so that a tombstone never goes before the manifest that it overrides.
+        // Remove them in order, so that a tombstone is never removed before the manifest that it overrides.
         for key in leftovers {
             self.remove(key).await?;
         }
@@ -64,7 +64,7 @@ impl Repository {
     async fn needed(&self) -> Result<Needed> {
         let mut obstacle = String::new();
         for _ in 0..ATTEMPTS_MAX {
-            // A listing is not atomic. Two equal ones in a row show the catalog of an instant between them.
+            // A listing is not atomic, but two equal listings in a row show the catalog at some instant between them.
             let catalog = self.catalog().await?;
             obstacle = if catalog == self.catalog().await? {
                 match self.keys_of(&catalog).await? {
@@ -93,7 +93,7 @@ impl Repository {
             for base in marker.bases.difference(&catalog.finished) {
                 match self.read::<Vec<String>>(&layout::keys_key(base)).await? {
                     Some(needed) => keys.extend(needed),
-                    // The base went before the marker came, so the writer does not use it.
+                    // The base was deleted before the marker was written, so the writer does not use it.
                     None if self.catalog().await?.running.contains(uuid) => {}
                     None => return Ok(Err(key)),
                 }
@@ -103,7 +103,7 @@ impl Repository {
     }
 }
 
-/// Returns the keys of the catalog that no longer say anything, tombstones last.
+/// Returns the obsolete keys of the catalog, tombstones last.
 fn overridden(catalog: &Catalog, now: i64) -> Vec<&str> {
     let (mut entries, mut tombstones) = (Vec::new(), Vec::new());
     for key in &catalog.keys {

@@ -79,7 +79,7 @@ async fn a_manifest_that_comes_after_its_tombstone_does_not_count() {
 }
 
 #[tokio::test]
-async fn a_writer_gives_up_before_a_sweep_takes_its_snapshot_for_abandoned() {
+async fn a_writer_aborts_before_a_sweep_treats_its_snapshot_as_abandoned() {
     let folder = tempfile::tempdir().unwrap();
     let repository = open(&folder).await;
     for (uuid, hours) in [("a", 2), ("b", 4), ("c", 7)] {

@@ -4,16 +4,16 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tokio::sync::Mutex;
 
-/// Time that was not used counts for this long, so that the time of reading and writing does not lower the rate.
+/// Unused time is credited up to this limit, so that the time spent reading and writing does not lower the rate.
 const BURST: Duration = Duration::from_millis(500);
-/// The least that is asked for at once.
+/// The minimum size of a step, in bytes.
 const STEP_MIN: u64 = 1 << 10;
 
 /// A rate limit.
 pub(super) struct Throttle {
     /// Bytes per second; 0 is unlimited.
     rate: u64,
-    /// The time up to which the rate has been used.
+    /// The time until which the admitted bytes use up the rate.
     used_until: Mutex<Instant>,
 }
 
@@ -22,7 +22,8 @@ impl Throttle {
         Self { rate, used_until: Mutex::new(clock::now()) }
     }
 
-    /// Waits until `bytes` more may pass, and calls `passed` with each step of about a tenth of a second.
+    /// Waits until the limit allows `bytes` more bytes. Admits them in steps of about a tenth of a second, and calls `passed` for each
+    /// step.
     ///
     /// # Cancel safety
     /// Only the steps that have passed count against the limit.

@@ -19,10 +19,10 @@ use tandem_engine::shard::{CommitFile, CommitLease};
 
 /// How many files of one shard are copied at once.
 const FILES_IN_FLIGHT: usize = 3;
-/// The bytes of one read from a repository.
+/// The size of each read from a repository, in bytes.
 const READ_BYTES: u64 = 8 << 20;
 
-/// The figures of a running copy into a repository.
+/// The statistics of a running copy into a repository.
 pub(crate) type Progress = Mutex<ShardSnapshotStats>;
 
 /// One file of a pinned commit, read at the repository's rate.
@@ -79,7 +79,7 @@ impl Repository {
         let uploads: Vec<_> = new.iter().map(|file| self.store_file(commit, file, progress)).collect();
         stream::iter(uploads).buffer_unordered(FILES_IN_FLIGHT).try_collect::<()>().await?;
         let record = ShardRecord { files, checkpoint: commit.checkpoint, op_term: commit.op_term, lineage: commit.lineage.clone() };
-        // The key is new for each attempt, because a deposed primary may still be at work on the same shard.
+        // Each attempt uses a new key, because a stale primary may still be copying the same shard.
         let list = layout::data_key(uuid, &format!("shard-{}", random_text_id()));
         self.put(&list, layout::encode(&record)?).await?;
         let mut stats = *progress.lock();
@@ -87,7 +87,8 @@ impl Repository {
         Ok(ShardOutcome::Done { list, op_term: commit.op_term, stats })
     }
 
-    /// Returns the key under which `base` has this file. An object that was lost or cut short is not reused, so a new snapshot heals it.
+    /// Returns the key under which `base` has this file. A missing or truncated object is not reused, so a new snapshot uploads the file
+    /// again.
     async fn reusable(&self, base: Option<&ShardRecord>, file: &CommitFile) -> Result<Option<String>> {
         let same = |stored: &&StoredFile| stored.name == file.name && stored.length == file.length && stored.crc32 == file.crc32;
         let Some(stored) = base.and_then(|base| base.files.iter().find(same)) else { return Ok(None) };
@@ -105,7 +106,7 @@ impl Repository {
         Ok(())
     }
 
-    /// Copies the files of a shard into `folder`, and reports what arrives. The caller verifies their checksums.
+    /// Copies the files of a shard into `folder`, and reports the progress. The caller verifies their checksums.
     pub(crate) async fn fetch_shard(&self, record: &ShardRecord, folder: &Path, arrived: &(dyn Fn(FileCount) + Sync)) -> Result<()> {
         let downloads: Vec<_> = record.files.iter().map(|file| self.fetch_file(file, folder, arrived)).collect();
         stream::iter(downloads).buffer_unordered(FILES_IN_FLIGHT).try_collect().await

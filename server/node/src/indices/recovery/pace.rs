@@ -13,18 +13,18 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// The throttle shared by all recoveries onto a node. It uses the current cluster settings.
 pub struct RecoveryThrottle {
     cluster: ClusterService,
-    last: Mutex<Turn>,
+    last: Mutex<Transfer>,
 }
 
 /// The time and size of the last admitted transfer.
-struct Turn {
+struct Transfer {
     began: Instant,
     bytes: u64,
 }
 
-impl Turn {
+impl Transfer {
     /// Returns the time that remains of this transfer at `rate` bytes per second.
-    fn rest(&self, now: Instant, rate: u64) -> Duration {
+    fn remaining(&self, now: Instant, rate: u64) -> Duration {
         let whole = Duration::from_micros(self.bytes.saturating_mul(1_000_000) / rate);
         whole.saturating_sub(now.saturating_duration_since(self.began))
     }
@@ -33,7 +33,7 @@ impl Turn {
 impl RecoveryThrottle {
     /// Creates the throttle. The rate is unlimited unless it is set explicitly.
     pub fn new(cluster: ClusterService) -> Self {
-        Self { cluster, last: Mutex::new(Turn { began: clock::now(), bytes: 0 }) }
+        Self { cluster, last: Mutex::new(Transfer { began: clock::now(), bytes: 0 }) }
     }
 
     /// Returns the file chunk size in bytes.
@@ -54,13 +54,13 @@ impl RecoveryThrottle {
     pub(super) async fn admit(&self, bytes: u64) {
         let mut last = self.last.lock().await;
         while let Some(rate) = self.bytes_per_second() {
-            let rest = last.rest(clock::now(), rate);
+            let rest = last.remaining(clock::now(), rate);
             if rest.is_zero() {
                 break;
             }
             clock::sleep(rest.min(LOOK_INTERVAL)).await;
         }
-        *last = Turn { began: clock::now(), bytes };
+        *last = Transfer { began: clock::now(), bytes };
     }
 
     /// Returns the current rate limit; `None` if unlimited.
@@ -76,11 +76,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_turn_takes_as_long_as_its_bytes_do() {
+    fn the_duration_of_a_transfer_follows_from_its_size() {
         let began = clock::now();
-        let turn = Turn { began, bytes: 500 };
-        let rests = [0, 200, 700].map(|millis| turn.rest(began + Duration::from_millis(millis), 1_000).as_millis());
+        let turn = Transfer { began, bytes: 500 };
+        let rests = [0, 200, 700].map(|millis| turn.remaining(began + Duration::from_millis(millis), 1_000).as_millis());
         assert_eq!(rests, [500, 300, 0]);
-        assert_eq!(turn.rest(began, 5_000).as_millis(), 100, "another rate");
+        assert_eq!(turn.remaining(began, 5_000).as_millis(), 100, "another rate");
     }
 }

@@ -66,12 +66,12 @@ pub struct Replica<'a> {
     pub pace: &'a RecoveryThrottle,
     /// The file for saving documents that the primary does not have.
     pub saved: PathBuf,
-    /// The file for saving operations that a promotion to an earlier moment gave up.
+    /// The file for saving the operations that a promotion to an earlier moment discards.
     pub cut_file: PathBuf,
 }
 
 /// The store left by an earlier copy on this node.
-struct Left {
+struct ExistingStore {
     shard: Arc<IndexShard>,
     /// The number of delta resyncs attempted on this store.
     deltas: u32,
@@ -100,8 +100,8 @@ pub async fn bring_up(cluster: &ClusterService, replica: &Replica<'_>) -> Result
     }
 }
 
-/// The store that an earlier copy on this node has left, if it can be opened.
-async fn open_own(replica: &Replica<'_>) -> Result<Option<Left>> {
+/// Opens the store that an earlier copy left on this node, if possible.
+async fn open_own(replica: &Replica<'_>) -> Result<Option<ExistingStore>> {
     let open = (replica.open)()?;
     let folder = open.path.clone();
     if !blocking::run(move || Ok(fs::exists(&folder))).await? {
@@ -114,7 +114,7 @@ async fn open_own(replica: &Replica<'_>) -> Result<Option<Left>> {
             }
             Ok(None)
         }
-        Ok(shard) => Ok(Some(Left { shard, deltas: 0 })),
+        Ok(shard) => Ok(Some(ExistingStore { shard, deltas: 0 })),
         Err(error) => {
             tracing::info!(index = replica.index.name, shard = replica.shard, %error, "what is left of an earlier copy is not used");
             Ok(None)
@@ -122,7 +122,7 @@ async fn open_own(replica: &Replica<'_>) -> Result<Option<Left>> {
     }
 }
 
-/// Whether a store is from before a snapshot was restored over its index. It may have fields that the restored mapping lacks.
+/// Returns whether a store is older than the snapshot restore of its index. Such a store may have fields that the restored mapping lacks.
 fn predates_restore(replica: &Replica<'_>, store: &IndexShard) -> bool {
     let index = replica.index;
     // The store of a follower has its leader's history.
@@ -132,7 +132,7 @@ fn predates_restore(replica: &Replica<'_>, store: &IndexShard) -> bool {
         && index.shards.get(replica.shard as usize).is_some_and(|shard| shard.history != store.history().history)
 }
 
-async fn attempt(cluster: &ClusterService, replica: &Replica<'_>, own: &mut Option<Left>) -> Result<Arc<IndexShard>> {
+async fn attempt(cluster: &ClusterService, replica: &Replica<'_>, own: &mut Option<ExistingStore>) -> Result<Arc<IndexShard>> {
     let state = cluster.state();
     let primary = state.primary(&replica.index.uuid, replica.shard);
     let node = primary.filter(|copy| copy.is_started()).and_then(|copy| copy.node.as_ref()).and_then(|node| state.nodes.get(node));
@@ -146,7 +146,7 @@ async fn attempt(cluster: &ClusterService, replica: &Replica<'_>, own: &mut Opti
         role: String::new(),
     };
     if let Some(left) = own {
-        // Otherwise the operations after the fork would count as acknowledged, and be applied.
+        // Truncate the operations after the fork. Otherwise they would count as acknowledged, and be applied.
         if let Some(place) = Limits::of(&state, replica.index, replica.shard).pending_cut(&left.shard) {
             left.shard.cut_back(place, replica.cut_file.clone()).await?;
         }

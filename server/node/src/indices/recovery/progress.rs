@@ -10,11 +10,11 @@ use tandem_common::env::clock;
 #[derive(Debug, Default)]
 pub struct RecoveryProgress {
     inner: Mutex<Numbers>,
-    /// The snapshot or index that the copy is filled from. The cluster state forgets it once the index is whole.
+    /// The snapshot or index that the copy recovers from. The cluster state drops it once the index has fully recovered.
     origin: Mutex<Option<IndexOrigin>>,
 }
 
-/// Its numbers.
+/// The counters of a recovery.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Numbers {
     /// Bytes to copy, as far as is known.
@@ -27,9 +27,9 @@ pub struct Numbers {
     pub files_recovered: u64,
     /// Operations that the primary sent before the copy had started.
     pub operations: u64,
-    /// When it began, epoch milliseconds; 0 before.
+    /// The start time in epoch milliseconds; 0 until it starts.
     pub start_time: i64,
-    /// When it ended; 0 before.
+    /// The end time in epoch milliseconds; 0 until it ends.
     pub end_time: i64,
     /// Whether it comes from another cluster.
     #[serde(default)]
@@ -40,13 +40,13 @@ pub struct Numbers {
 }
 
 impl Numbers {
-    /// How many bytes arrived in a second, on average; 0 before any time has passed.
+    /// Returns the average rate in bytes per second; 0 before any time has passed.
     pub fn bytes_per_second(&self) -> u64 {
         let end = if self.end_time == 0 { clock::wall_millis() } else { self.end_time };
         rate(self.bytes_recovered, end.saturating_sub(self.start_time))
     }
 
-    /// How long the rest takes at that rate; `None` while nothing has come.
+    /// Returns the estimated remaining time at that rate; `None` until data has arrived.
     pub fn time_left(&self) -> Option<Duration> {
         time_left(self.bytes_total.saturating_sub(self.bytes_recovered), self.bytes_per_second())
     }
@@ -63,18 +63,18 @@ pub fn time_left(bytes: u64, rate: u64) -> Option<Duration> {
 }
 
 impl RecoveryProgress {
-    /// The numbers now.
+    /// Returns the current counters.
     pub fn get(&self) -> Numbers {
         let has_origin = self.origin.lock().is_some();
         Numbers { has_origin, ..*self.inner.lock() }
     }
 
-    /// Returns the snapshot or index that the copy is filled from.
+    /// Returns the snapshot or index that the copy recovers from.
     pub fn origin(&self) -> Option<IndexOrigin> {
         self.origin.lock().clone()
     }
 
-    /// Records the snapshot or index that the copy is filled from.
+    /// Records the snapshot or index that the copy recovers from.
     pub fn comes_from(&self, origin: &IndexOrigin) {
         *self.origin.lock() = Some(origin.clone());
     }
@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_rest_takes_as_long_as_its_share_of_what_came() {
+    fn the_remaining_time_follows_from_the_rate_so_far() {
         let numbers = Numbers { bytes_total: 3_000, bytes_recovered: 1_000, start_time: 5_000, end_time: 7_000, ..Numbers::default() };
         assert_eq!((numbers.bytes_per_second(), numbers.time_left()), (500, Some(Duration::from_secs(4))));
         let not_yet = Numbers { bytes_recovered: 0, ..numbers };

@@ -1,7 +1,7 @@
 //! Fills a primary of a shrunk, split or cloned index from the primaries of its source.
 //!
-//! The files of a source shard are linked if its primary is on this node, and copied otherwise. So the target can be anywhere, and when a
-//! node dies the work starts again with whichever copies are primaries then.
+//! The files of a source shard are linked if its primary is on this node, and copied otherwise. The target can therefore be on any node. If
+//! a node dies, the recovery restarts from the new primaries.
 
 use super::copy::{CALL_LIMIT, Copying};
 use super::progress::RecoveryProgress;
@@ -23,16 +23,16 @@ const RETRY_FIRST: Duration = Duration::from_millis(50);
 const RETRY_MAX: Duration = Duration::from_secs(2);
 /// The maximum jitter added to each backoff.
 const RETRY_SPREAD: Duration = Duration::from_millis(50);
-/// The recovery fails after this many errors that are not transient. A primary that moves loses its pinned commit, which is one.
+/// The recovery fails after this many non-transient errors. One example is a source primary that relocates and so loses its pinned commit.
 const FAILURES_MAX: u32 = 3;
 
-/// The folder, inside that of the new copy, for the source shard that is being read.
+/// The subfolder of the new copy that holds the source shard being read.
 const SCRATCH: &str = "resize-source";
 
 /// Returns the parameters for opening a store.
 type Open<'a> = &'a (dyn Fn() -> Result<OpenShard> + Sync);
 
-/// Returns the source shards that hold the documents of a target shard. One number of shards is a multiple of the other.
+/// Returns the source shards that hold the documents of a target shard. One shard count is a multiple of the other.
 fn source_shards(shard: u32, targets: u32, sources: u32) -> Range<u32> {
     let first = shard * sources / targets.max(1);
     first..first + (sources / targets.max(1)).max(1)
@@ -55,7 +55,7 @@ pub(in crate::indices) async fn fill(
     let filling = Filling { indices, source, target, shard: key.1, progress: &progress };
     let without_tombstones = || -> Result<OpenShard> {
         let mut opened = open()?;
-        // Nobody asks this shard for the ids that a split deletes from it.
+        // The documents that a split deletes belong to other shards, so they need no tombstones here.
         Arc::make_mut(&mut opened.settings).set(GC_DELETES.key, "0s");
         Ok(opened)
     };
@@ -100,14 +100,14 @@ impl Filling<'_> {
         Ok(())
     }
 
-    /// Makes a store from the files of a source shard.
+    /// Builds a store from the files of a source shard.
     async fn fetch(&self, number: u32, open: Open<'_>) -> Result<Arc<IndexShard>> {
         let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
         let mut failures = 0;
         loop {
             remove(&open()?.path).await?;
             let local = self.indices.active_primary(&(self.source.uuid.clone(), number));
-            // After a failure the files are copied, which also works across file systems.
+            // If linking fails, the files are copied, which also works across file systems.
             let fetched = match local {
                 Ok((primary, _)) if failures == 0 => {
                     self.progress.begin(0, 0);

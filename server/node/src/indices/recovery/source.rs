@@ -21,7 +21,7 @@ pub async fn plan(indices: &IndicesService, context: &Context, request: wire::Pl
     let copy = AllocationId(request.allocation_id);
     let here = shard.history();
     let lowest_needed = shard.leases().iter().map(|lease| lease.retaining_seq_no).min();
-    let mut theirs = Theirs {
+    let mut theirs = ReplicaLog {
         lineage: &lineage,
         end: SeqNo(request.end),
         global_checkpoint: SeqNo(request.global_checkpoint),
@@ -31,7 +31,7 @@ pub async fn plan(indices: &IndicesService, context: &Context, request: wire::Pl
     if all_committed {
         theirs.global_checkpoint = theirs.end;
     }
-    if let Some(from) = goes_on_from(&here, &theirs, lowest_needed) {
+    if let Some(from) = replay_start(&here, &theirs, lowest_needed) {
         let id = lease_id(&copy);
         if shard.leases().iter().any(|lease| lease.id == id) {
             shard.remove_lease(&id).await?;
@@ -58,7 +58,7 @@ pub async fn plan(indices: &IndicesService, context: &Context, request: wire::Pl
 }
 
 /// The translog state that the recovering replica reported.
-struct Theirs<'a> {
+struct ReplicaLog<'a> {
     lineage: &'a Lineage,
     end: SeqNo,
     global_checkpoint: SeqNo,
@@ -67,7 +67,7 @@ struct Theirs<'a> {
 
 /// Returns whether an operator forced the primary's history to fork before the end of the replica's translog. The replica's operations
 /// after the fork may have been acknowledged, even those above its global checkpoint. Pure.
-fn was_cut_off(here: &HistoryState, theirs: &Theirs<'_>) -> bool {
+fn was_cut_off(here: &HistoryState, theirs: &ReplicaLog<'_>) -> bool {
     let shared = here.lineage.last_shared(here.max_seq_no, theirs.lineage, theirs.end);
     let parted = |shared: SeqNo| here.lineage.history_at(shared.next()) != theirs.lineage.history_at(shared.next());
     shared.is_some_and(|shared| shared < theirs.end && parted(shared))
@@ -75,7 +75,7 @@ fn was_cut_off(here: &HistoryState, theirs: &Theirs<'_>) -> bool {
 
 /// Returns the first sequence number to send, if the replica can recover by operations alone. The primary must have all of the replica's
 /// committed operations and retain the missing ones, and the replica's translog must cover all retention leases. Pure.
-fn goes_on_from(here: &HistoryState, theirs: &Theirs<'_>, lowest_needed: Option<SeqNo>) -> Option<SeqNo> {
+fn replay_start(here: &HistoryState, theirs: &ReplicaLog<'_>, lowest_needed: Option<SeqNo>) -> Option<SeqNo> {
     let shared = here.lineage.last_shared(here.max_seq_no, theirs.lineage, theirs.end)?;
     let from = shared.next();
     let holds_leases = lowest_needed.is_none_or(|lowest| theirs.lowest_retained <= lowest || lowest >= from);
@@ -84,7 +84,7 @@ fn goes_on_from(here: &HistoryState, theirs: &Theirs<'_>, lowest_needed: Option<
 
 /// Returns whether a delta resync is cheaper than a full copy: the operations after the last shared one, on both sides together, number
 /// less than half of the primary's documents. Pure.
-fn differs_little(here: &HistoryState, theirs: &Theirs<'_>, documents: u64) -> bool {
+fn differs_little(here: &HistoryState, theirs: &ReplicaLog<'_>, documents: u64) -> bool {
     let Some(shared) = here.lineage.last_shared(here.global_checkpoint, theirs.lineage, theirs.global_checkpoint) else { return false };
     // Saturate, because the replica's checkpoint is unvalidated input.
     let above = (here.max_seq_no.0.saturating_sub(shared.0)).saturating_add(theirs.global_checkpoint.0.saturating_sub(shared.0));
@@ -97,7 +97,7 @@ mod tests {
     use tandem_common::{HistoryId, PrimaryTerm};
 
     #[test]
-    fn operations_are_enough_while_nothing_is_lost_on_either_side() {
+    fn recovery_by_operations_needs_complete_history_on_both_sides() {
         let lineage = |terms: &[(i64, u64)]| {
             let mut lineage = Lineage::new(HistoryId("h".into()));
             terms.iter().for_each(|(seq_no, op_term)| lineage.note(SeqNo(*seq_no), PrimaryTerm(*op_term)));
@@ -123,8 +123,8 @@ mod tests {
             (0, &same, 15, 12, 16, Some(17), Some(16)),
         ];
         for (number, (lowest, lineage, end, global, retained, lease, expected)) in table.into_iter().enumerate() {
-            let theirs = Theirs { lineage, end: SeqNo(end), global_checkpoint: SeqNo(global), lowest_retained: SeqNo(retained) };
-            assert_eq!(goes_on_from(&here(lowest), &theirs, lease.map(SeqNo)), expected.map(SeqNo), "case {number}");
+            let theirs = ReplicaLog { lineage, end: SeqNo(end), global_checkpoint: SeqNo(global), lowest_retained: SeqNo(retained) };
+            assert_eq!(replay_start(&here(lowest), &theirs, lease.map(SeqNo)), expected.map(SeqNo), "case {number}");
         }
         // (primary's lineage, replica's lineage, replica's end, expected)
         let mut forked = same.clone();
@@ -138,7 +138,7 @@ mod tests {
         ];
         for (number, (lineage, theirs, end, expected)) in table.into_iter().enumerate() {
             let here = HistoryState { lineage: lineage.clone(), ..here(0) };
-            let theirs = Theirs { lineage: theirs, end: SeqNo(end), global_checkpoint: SeqNo(9), lowest_retained: SeqNo(0) };
+            let theirs = ReplicaLog { lineage: theirs, end: SeqNo(end), global_checkpoint: SeqNo(9), lowest_retained: SeqNo(0) };
             assert_eq!(was_cut_off(&here, &theirs), expected, "case {number}");
         }
         // (replica's lineage, replica's global checkpoint, primary's documents, expected)
@@ -155,7 +155,7 @@ mod tests {
         ];
         for (number, (lineage, global, documents, expected)) in table.into_iter().enumerate() {
             let end = SeqNo(global);
-            let theirs = Theirs { lineage, end, global_checkpoint: end, lowest_retained: SeqNo(0) };
+            let theirs = ReplicaLog { lineage, end, global_checkpoint: end, lowest_retained: SeqNo(0) };
             assert_eq!(differs_little(&here(11), &theirs, documents), expected, "case {number}");
         }
     }

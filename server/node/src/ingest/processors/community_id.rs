@@ -12,7 +12,7 @@ use tandem_engine::script::Value;
 const ICMP: u8 = 1;
 const ICMP_V6: u8 = 58;
 const PROTOCOLS: [(&str, u8); 5] = [("icmp", ICMP), ("tcp", 6), ("udp", 17), ("icmp_v6", ICMP_V6), ("sctp", 132)];
-/// The ICMP types that answer each other.
+/// The pairs of ICMP request and reply types.
 const PAIRS_V4: &[(u16, u16)] = &[(8, 0), (9, 10), (13, 14), (15, 16), (17, 18)];
 const PAIRS_V6: &[(u16, u16)] = &[(128, 129), (130, 131), (133, 134), (135, 136), (139, 140), (144, 145)];
 
@@ -43,7 +43,7 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
     change(move |document| flow.id(document)?.map_or(Ok(()), |id| document.set(&target, id.into())))
 }
 
-/// Returns a value, or leaves the function as [`Flow::missing`] says.
+/// Unwraps a value, or returns early with the result of [`Flow::missing`].
 macro_rules! present {
     ($flow:ident, $value:expr, $($reason:tt)*) => {
         match $value {
@@ -103,7 +103,7 @@ impl Flow {
         }
     }
 
-    /// Returns the ports, and that the flow has two directions.
+    /// Returns the ports, and `true` because the flow is bidirectional.
     fn ports(&self, document: &Document) -> Result<Option<([u16; 2], bool)>> {
         let (mut ports, both) = ([0; 2], "both source port and destination port");
         for (port, path) in ports.iter_mut().zip(&self.ports) {
@@ -116,7 +116,7 @@ impl Flow {
         Ok(Some((ports, true)))
     }
 
-    /// Returns the type and its answer, or, for a message without an answer, the type and the code.
+    /// Returns the ICMP type and its counterpart, or the type and the code for a one-way message. The flag is whether it is bidirectional.
     fn icmp(&self, document: &Document, protocol: u8) -> Result<Option<([u16; 2], bool)>> {
         let kind = present!(self, integer(document, &self.icmp_type)?, "icmp message type cannot be null");
         let Ok(kind) = u8::try_from(kind).map(u16::from) else { return fail(format!("invalid icmp message type [{kind}]")) };

@@ -1,4 +1,4 @@
-//! The processors that give a value another type or order: `convert`, `json` and `sort`.
+//! The processors that convert or sort a value: `convert`, `json` and `sort`.
 
 use super::{Change, Field, because, change, fail};
 use crate::ingest::config::Config;
@@ -16,14 +16,14 @@ pub(super) fn convert(config: &mut Config<'_>) -> Result<Change> {
     let (target, given) = (field.target(config)?, config.text("type")?);
     let name = given.to_lowercase();
     let conversion: Conversion = match name.as_str() {
-        "integer" => |value| number(value, "integer", |text| i32::try_from(whole(text)?).ok().map(Value::Int)),
-        "long" => |value| number(value, "long", |text| whole(text).map(Value::Long)),
+        "integer" => |value| number(value, "integer", |text| i32::try_from(parse_integer(text)?).ok().map(Value::Int)),
+        "long" => |value| number(value, "long", |text| parse_integer(text).map(Value::Long)),
         "float" => |value| number(value, "float", |text| float(text).map(Value::Float)),
         "double" => |value| number(value, "double", |text| double(text).map(Value::Double)),
         "boolean" => to_boolean,
         "string" => |value| value.to_hashed_text().map(Value::from),
         "ip" => to_address,
-        "auto" => |value| Ok(value.as_str().and_then(guess).unwrap_or_else(|| value.clone())),
+        "auto" => |value| Ok(value.as_str().and_then(auto_convert).unwrap_or_else(|| value.clone())),
         _ => return Err(config.refuse("type", &format!("type [{given}] not supported, cannot convert field."))),
     };
     change(move |document| {
@@ -45,8 +45,8 @@ fn number(value: &Value, name: &str, parse: fn(&str) -> Option<Value>) -> Result
     parse(&text).ok_or_else(|| because(format!("unable to convert [{text}] to {name}"), Error::NumberFormat { input: text.clone() }))
 }
 
-/// A decimal or hexadecimal integer.
-fn whole(text: &str) -> Option<i64> {
+/// Parses a decimal or hexadecimal integer.
+fn parse_integer(text: &str) -> Option<i64> {
     let (sign, digits) = text.strip_prefix('-').map_or(("", text), |digits| ("-", digits));
     match digits.strip_prefix("0x") {
         Some(digits) if digits.starts_with(['+', '-']) => None,
@@ -55,7 +55,8 @@ fn whole(text: &str) -> Option<i64> {
     }
 }
 
-/// The part of a text that Java reads as a decimal number. Rust knows more spellings of the special values, and no suffix.
+/// Returns the part of a text that Java would parse as a decimal number. Unlike Java, Rust accepts more spellings of infinity and NaN, and
+/// no type suffix.
 fn decimal(text: &str) -> Option<&str> {
     let text = text.trim_matches(|letter| letter <= ' ');
     let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
@@ -93,8 +94,8 @@ fn to_address(value: &Value) -> Result<Value> {
     fail(format!("[{}] is not a valid ipv4/ipv6 address", value.to_text()?))
 }
 
-fn guess(text: &str) -> Option<Value> {
-    let integer = || whole(text).map(|number| i32::try_from(number).map_or(Value::Long(number), Value::Int));
+fn auto_convert(text: &str) -> Option<Value> {
+    let integer = || parse_integer(text).map(|number| i32::try_from(number).map_or(Value::Long(number), Value::Int));
     boolean(text).or_else(integer).or_else(|| float(text).map(Value::Float))
 }
 

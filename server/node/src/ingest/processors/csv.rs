@@ -1,4 +1,4 @@
-//! `csv`: fields from one line of separated values.
+//! `csv`: extracts fields from one line of separated values.
 
 use super::{Change, Field, change, fail};
 use crate::ingest::config::Config;
@@ -38,7 +38,7 @@ fn character(config: &mut Config<'_>, name: &'static str, default: &str, rule: &
 }
 
 impl Dialect {
-    /// Reads the first `count` values. Nothing after a last separator is no value.
+    /// Parses the first `count` values. A trailing separator does not add an empty value.
     fn values(&self, line: &str, count: usize) -> Result<Vec<String>> {
         let is_blank = |letter: char| (letter == ' ' || letter == '\t') && letter != self.separator;
         let offset = |rest: &str| line[..line.len() - rest.len()].encode_utf16().count();
@@ -69,7 +69,7 @@ impl Dialect {
         Ok(values)
     }
 
-    /// Reads up to the closing quote, and returns what follows it. Two quotes are one.
+    /// Reads up to the closing quote, and also returns the text after it. A doubled quote is an escaped quote.
     fn quoted<'t>(&self, mut rest: &'t str) -> Result<(String, &'t str)> {
         let mut value = String::new();
         while let Some((part, after)) = rest.split_once(self.quote) {

@@ -1,11 +1,11 @@
-//! `dissect`: fields from a text, cut at the delimiters between the keys of a pattern.
+//! `dissect`: extracts fields by splitting a text at the delimiters between the keys of a pattern.
 
 use super::{Change, Field, change};
 use crate::ingest::config::Config;
 use indexmap::IndexMap;
 use tandem_common::{Error, Result};
 
-/// The most keys of a pattern.
+/// The maximum number of keys in a pattern.
 const KEYS_MAX: usize = 1_000;
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
@@ -71,7 +71,7 @@ impl Pattern {
             let advice = "Please ensure each '*<key>' is matched with a matching '&<key>";
             return Err(invalid(&format!("Found invalid key/reference associations: '{}' {advice}", key.name)));
         }
-        // A plain key is the first part of what is appended to its name.
+        // If other keys append to a plain key's name, the plain key supplies the first part.
         let appended: Vec<String> = keys.iter().filter(|key| matches!(key.role, Role::Append(_))).map(|key| key.name.clone()).collect();
         keys.iter_mut().filter(|key| key.role == Role::Plain && appended.contains(&key.name)).for_each(|key| key.role = Role::Append(0));
         Ok(Pattern { lead: lead.to_owned(), keys })
@@ -90,7 +90,7 @@ impl Pattern {
             let (value, after) = rest.split_once(delimiter)?;
             values.push(value);
             rest = after;
-            // As in OpenSearch, each repetition of the delimiter leaves a key empty, whatever the delimiter of that key is.
+            // As in OpenSearch, each repetition of the delimiter gives the next key an empty value, regardless of that key's own delimiter.
             while values.len() < self.keys.len()
                 && let Some(after) = rest.strip_prefix(delimiter)
             {

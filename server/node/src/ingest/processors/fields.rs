@@ -76,9 +76,9 @@ fn remove_one(document: &mut Document, field: &Template, ignore_missing: bool) -
     Ok(())
 }
 
-/// Removes top-level fields, but no metadata.
+/// Removes top-level fields, except metadata.
 fn remove_where(document: &Document, is_removed: &dyn Fn(&str) -> bool) {
-    // From the end, where a removal moves the fewest entries.
+    // Iterate backwards, so that each removal shifts the fewest entries.
     for key in document.fields.keys().iter().rev().filter(|key| !METADATA.contains(&key.as_str()) && is_removed(key)) {
         document.fields.remove_entry(key);
     }

@@ -1,4 +1,4 @@
-//! `kv`: fields from a text such as `a=1 b=2`.
+//! `kv`: extracts fields from a text such as `a=1 b=2`.
 
 use super::{Change, change, fail};
 use crate::ingest::config::Config;
@@ -48,7 +48,7 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
     })
 }
 
-/// An option that lists the characters to trim, as a character class does.
+/// Parses an option that lists the characters to trim, in the syntax of a regex character class.
 fn ends(config: &mut Config<'_>, name: &'static str) -> Result<Option<TextPattern>> {
     let Some(class) = config.optional_text(name)?.filter(|class| !class.is_empty()) else { return Ok(None) };
     let pattern = TextPattern::new(&format!("^[{class}]+|[{class}]+$"));

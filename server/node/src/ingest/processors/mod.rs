@@ -1,4 +1,4 @@
-//! The catalogue of processors that change a document. `drop`, `foreach` and `pipeline` steer the run, and are part of `execution`.
+//! The catalogue of processors that change a document. `drop`, `foreach` and `pipeline` are control flow, so they are in `execution`.
 
 mod community_id;
 mod convert;
@@ -90,7 +90,8 @@ impl Field {
         config.text_or("target_field", &self.path)
     }
 
-    /// Returns the value; `None` if it is missing or null and may be. `purpose` ends the sentence "… is null, cannot".
+    /// Returns the value; with `ignore_missing`, `None` if it is missing or null. `purpose` completes the error message "… is null,
+    /// cannot".
     fn value(&self, document: &Document, purpose: &str) -> Result<Option<Value>> {
         if self.ignore_missing {
             return Ok(document.find(&self.path).filter(|value| !value.is_null()));

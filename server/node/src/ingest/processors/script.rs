@@ -1,4 +1,4 @@
-//! Scripts in pipelines: the processor `script`, and conditions. `fail`, which needs a condition to be of use, is here too.
+//! Scripts in pipelines: the `script` processor and conditions. `fail` is here too, because it is only useful with a condition.
 
 use super::{Change, change};
 use crate::ingest::Document;
@@ -30,7 +30,7 @@ impl IngestScript {
         self.script.id.as_deref().or(self.script.source.as_deref()).unwrap_or_default()
     }
 
-    /// Each run has its own parameters, so nothing of one document reaches the next.
+    /// Each run gets its own parameters, so no state leaks from one document to the next.
     pub(in crate::ingest) fn runner(&self, stored: &StoredScripts) -> Result<Runner> {
         match &self.inline {
             Some(compiled) => Ok(compiled.runner()),

@@ -1,4 +1,4 @@
-//! SHA3-256 after FIPS 202, for fingerprints. It protects no secret, and is too short to be worth a library.
+//! SHA3-256 as in FIPS 202, for fingerprints. It protects no secret, and the code is too short to justify a dependency.
 
 const RATE_BYTES: usize = 136;
 
@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_hashes_are_those_of_the_standard() {
+    fn hashes_match_the_standard() {
         let hex = |bytes: &[u8]| sha3_256(bytes).iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
         assert_eq!(hex(b""), "a7ffc6f8bf1ed76651c14756a061d662f580ff4de43b49fa82d80a4b80f8434a");
         assert_eq!(hex(&[0xa3; 200]), "79f38adec5c20307a98ef76e8324afbfd46cfd81b22e3973c65fa1bd9de31787");

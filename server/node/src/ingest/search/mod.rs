@@ -19,9 +19,9 @@ use tandem_engine::search::{Fusion, Hit, HitFormat, RenderedHit, SearchSource};
 /// The hits of a response, each with its index.
 pub type Hits = Vec<(String, Hit)>;
 
-/// The most processors in one list. Any search may bring its own pipeline.
+/// The maximum number of processors in one list. It is needed because any search may define an inline pipeline.
 const PROCESSORS_MAX: usize = 100;
-/// What the processors of one search may add to its response.
+/// The total memory that the processors of one search may add to its response.
 const ADDED_BYTES_MAX: usize = 256 << 20;
 /// The estimated memory of a JSON value, per byte of its text.
 const VALUE_BYTES_PER_BYTE: usize = 8;
@@ -29,7 +29,7 @@ const VALUE_BYTES_PER_BYTE: usize = 8;
 type Step<T> = Box<dyn Fn(&mut T, &mut Shared) -> Result<()> + Send + Sync>;
 type Catalogue<T> = [(&'static str, fn(&mut Config<'_>) -> Result<Step<T>>)];
 
-/// What the processors of one search share.
+/// The state shared by the processors of one search.
 #[derive(Default)]
 struct Shared {
     /// `request_context`: values that one processor leaves for another.
@@ -71,7 +71,7 @@ impl SearchPipeline {
     /// Compiles a definition. The stored scripts that it names are checked if `scripts` is given.
     ///
     /// # Errors
-    /// What is wrong, with the processor that it is in.
+    /// The definition is invalid. The error names the processor.
     pub fn compile(id: &str, definition: &Value, scripts: Option<&StoredScripts>) -> Result<SearchPipeline> {
         let options = definition.as_object().ok_or_else(|| Error::parse(format!("pipeline [{id}] must be an object")))?;
         let mut config = Config::new(options, scripts);
@@ -136,7 +136,7 @@ impl Entry<SearchPipeline> {
 pub struct SearchRun {
     service: Arc<IngestService>,
     pipeline: Arc<SearchPipeline>,
-    /// Of its request and its response processors.
+    /// The metrics of the request processors and of the response processors.
     metrics: Arc<[Metric; 2]>,
     shared: Shared,
     /// What each processor did, with `verbose_pipeline`.
@@ -244,7 +244,7 @@ impl SearchRun {
     }
 }
 
-/// The name of the attribute in which `oversample` leaves the requested size.
+/// Returns the name of the attribute in which `oversample` stores the original size.
 fn original_size(config: &mut Config<'_>) -> Result<String> {
     Ok(config.optional_text("context_prefix")?.map_or_else(|| "original_size".to_owned(), |prefix| format!("{prefix}.original_size")))
 }

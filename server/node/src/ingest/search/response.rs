@@ -50,7 +50,7 @@ fn collapse(config: &mut Config<'_>) -> Result<Step<Hits>> {
 fn rename_field(config: &mut Config<'_>) -> Result<Step<Hits>> {
     let (field, target, ignore_missing) = (config.text("field")?, config.text("target_field")?, config.flag("ignore_missing")?);
     Ok(Box::new(move |hits: &mut Hits, shared: &mut Shared| {
-        // As in OpenSearch, only a field that no hit so far has had is missing.
+        // As in OpenSearch, the field counts as missing only if no earlier hit had it either.
         let mut is_found = ignore_missing;
         for (_, hit) in hits.iter_mut() {
             if let Some(fields) = &mut hit.fields

@@ -1,4 +1,4 @@
-//! An action of a policy, parsed.
+//! A parsed action of a policy.
 
 use super::conditions;
 use super::fields::Fields;
@@ -36,7 +36,7 @@ pub(in crate::lifecycle) struct Action {
     pub(in crate::lifecycle) name: &'static str,
     pub(in crate::lifecycle) step: &'static str,
     pub(in crate::lifecycle) kind: ActionKind,
-    /// Runs from the start of the action, also while it waits for a condition.
+    /// Counted from the start of the action, including time spent waiting for a condition.
     pub(in crate::lifecycle) timeout: Option<Duration>,
     pub(in crate::lifecycle) retry: Retry,
 }
@@ -54,7 +54,7 @@ pub(in crate::lifecycle) enum ActionKind {
         repository: String,
         name: String,
     },
-    /// The actions name no index yet.
+    /// The alias actions, with the index not yet filled in.
     Alias(Vec<AliasAction>),
     Open,
     Close,
@@ -63,7 +63,7 @@ pub(in crate::lifecycle) enum ActionKind {
 
 #[derive(Debug)]
 pub(in crate::lifecycle) struct Rollover {
-    /// It is due when all conditions of one group hold, or if there is no group.
+    /// The rollover is due when all conditions of any one group hold, or if there are no groups.
     pub(in crate::lifecycle) any_of: Vec<Vec<Condition>>,
     pub(in crate::lifecycle) copy_alias: bool,
     pub(in crate::lifecycle) prevent_empty: bool,
@@ -91,7 +91,7 @@ impl Action {
         Ok(Self { name, step, kind: ActionKind::parse(name, parameters)?, timeout: fields.time("timeout")?, retry })
     }
 
-    /// `sent`, which `self` was parsed from, with OpenSearch's defaults.
+    /// Returns `sent`, the JSON that `self` was parsed from, with OpenSearch's defaults filled in.
     pub(super) fn definition(&self, sent: &Value) -> Value {
         let mut definition = json!({});
         if !sent["timeout"].is_null() {
@@ -179,7 +179,7 @@ fn alias_action(value: &Value) -> Result<AliasAction> {
     aliases::read(aliases.first().ok_or_else(|| Error::illegal_argument("At least one alias needs to be specified."))?, body)?;
     Ok(match kind.as_str() {
         "add" => AliasAction::Add { indices: Vec::new(), aliases, body: body.clone() },
-        // A repeated step finds the alias gone.
+        // The alias is already gone when the step is retried, so it need not exist.
         _ => AliasAction::Remove { indices: Vec::new(), aliases, must_exist: Some(false) },
     })
 }
@@ -211,7 +211,7 @@ impl Retry {
         Ok(Self { count: fields.number("count")?.unwrap_or(3), backoff, delay: fields.time("delay")?.unwrap_or(Duration::from_secs(60)) })
     }
 
-    /// The wait before retry number `retry`, from 1.
+    /// Returns the delay before retry number `retry`, counted from 1.
     pub(in crate::lifecycle) fn delay_before(&self, retry: u32) -> Duration {
         self.delay.saturating_mul(match self.backoff.as_str() {
             "constant" => 1,

@@ -1,4 +1,4 @@
-//! A policy, parsed: its states with their actions and transitions, and its templates.
+//! A parsed policy: its states with their actions and transitions, and its templates.
 
 mod action;
 mod fields;
@@ -37,7 +37,7 @@ pub(super) struct State {
 #[derive(Debug)]
 pub(super) struct Transition {
     pub(super) to: String,
-    /// `None` always holds.
+    /// `None` for an unconditional transition.
     pub(super) condition: Option<Condition>,
 }
 
@@ -96,7 +96,8 @@ impl Policy {
         self.states.iter().find(|state| state.name == name)
     }
 
-    /// The definition to store: `sent`, which `self` was parsed from, with OpenSearch's defaults. Terraform compares them.
+    /// Returns the definition to store: `sent`, the JSON that `self` was parsed from, with OpenSearch's defaults filled in. Terraform
+    /// compares these defaults.
     pub(super) fn definition(&self, id: &str, sent: &Value, now_millis: i64) -> Value {
         let states = self.states.iter().zip(sent["states"].as_array().into_iter().flatten()).map(|(state, sent)| {
             let actions = state.actions.iter().zip(sent["actions"].as_array().into_iter().flatten());
@@ -161,7 +162,7 @@ impl Transition {
     }
 }
 
-/// Reads those of `measures` that are given.
+/// Parses the conditions that are present, out of `measures`.
 fn conditions(fields: Fields<'_>, measures: &[Measure]) -> Result<Vec<Condition>> {
     let mut found = Vec::new();
     for &measure in measures {

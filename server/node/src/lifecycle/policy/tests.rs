@@ -9,7 +9,7 @@ fn with_action(action: Value) -> Value {
 }
 
 #[test]
-fn an_invalid_policy_is_refused_with_its_fault() {
+fn an_invalid_policy_is_rejected_with_the_reason() {
     let with_conditions = |conditions| with_state(json!({"name": "a", "transitions": [{"state_name": "a", "conditions": conditions}]}));
     for (policy, reason) in [
         (json!({"x": 1}), "Invalid field: [x] found in Policy."),

@@ -1,6 +1,6 @@
 //! The store of an `fs` repository: a folder inside `path.repo` that all nodes share.
 //!
-//! Every access resolves links anew and refuses a path that leaves `path.repo`, so a link that appears later leads nowhere either.
+//! Every access resolves symlinks again and rejects a path outside `path.repo`, so a symlink that is created later cannot escape either.
 
 use super::{RECORD_BYTES_MAX, Source, Store};
 use bytes::Bytes;
@@ -13,12 +13,12 @@ use tandem_common::ids::random_text_id;
 use tandem_common::settings::catalogue::REPOSITORY_PATHS;
 use tandem_common::{Error, Result, Settings, blocking};
 
-/// The bytes of one write of an upload.
+/// The size of each write of an upload, in bytes.
 const WRITE_BYTES: u64 = 4 << 20;
 /// How many levels of folders a listing descends. The layout has one below `data`.
 const DEPTH_MAX: usize = 1;
 
-/// A folder inside one of the allowed ones.
+/// A folder inside one of the `path.repo` entries.
 #[derive(Clone)]
 pub(super) struct Folder {
     root: PathBuf,
@@ -67,7 +67,7 @@ fn resolved(path: &Path) -> Result<PathBuf> {
             Component::CurDir => {}
             other => found.push(other),
         }
-        // This fails for a link to nothing, through which a write could create a file anywhere.
+        // This fails for a dangling symlink, through which a write could create a file anywhere.
         if found.is_symlink() {
             found = fs::canonicalize(&found)?;
         }
@@ -102,7 +102,7 @@ fn walk(path: &Path, prefix: &str, depth: usize, found: &mut Vec<(String, u64)>)
     Ok(())
 }
 
-/// Writes a file under a name of its own and renames it, since two processes may write the same key at once.
+/// Writes a file under a unique temporary name and renames it, since two processes may write the same key at once.
 fn replace(path: &Path, bytes: &[u8]) -> Result<()> {
     fs::create_folders(parent_of(path))?;
     let temporary = path.with_added_extension(format!("part-{}", random_text_id()));
@@ -174,7 +174,7 @@ impl Store for Folder {
     }
 
     fn remove<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<()>> {
-        // Only the folder is resolved: a link is removed itself, not what it points to.
+        // Resolve only the parent folder, so that a symlink is removed rather than its target.
         let (folder, name) = key.rsplit_once('/').unwrap_or(("", key));
         let name = name.to_owned();
         self.at(folder, move |path| Ok(fs::remove_file_if_exists(&path.join(name))?))
@@ -191,7 +191,7 @@ mod tests {
     use std::os::unix::fs::symlink;
 
     #[test]
-    fn no_location_and_no_key_leads_out_of_the_allowed_folder() {
+    fn locations_and_keys_cannot_escape_the_allowed_folder() {
         let top = tempfile::tempdir().unwrap();
         let (allowed, outside) = (top.path().join("repo"), top.path().join("repository"));
         [&allowed, &outside].into_iter().for_each(|folder| fs::create_folders(folder).unwrap());

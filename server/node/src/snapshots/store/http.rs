@@ -11,16 +11,16 @@ use std::time::Duration;
 use tandem_common::env::{clock, http};
 use tandem_common::{Backoff, Error, Result};
 
-/// How often a request is sent before it fails. The pauses add up to about six seconds.
+/// The maximum number of attempts per request. The backoffs add up to about six seconds.
 const ATTEMPTS_MAX: u32 = 6;
 const RETRY_FIRST: Duration = Duration::from_millis(200);
 const RETRY_MAX: Duration = Duration::from_secs(4);
 const RETRY_SPREAD: Duration = Duration::from_millis(100);
-/// The time that every request has.
+/// The base timeout of a request.
 const REQUEST_LIMIT: Duration = Duration::from_secs(50);
-/// A request gets one more second for this many bytes that it moves.
+/// The timeout grows by one second for each multiple of this many bytes transferred.
 const SLOWEST_RATE: u64 = 64 << 10;
-/// The most that is read of an error response.
+/// The maximum number of bytes read from an error response.
 const ERROR_BYTES_MAX: u64 = 16 << 10;
 
 /// One request.
@@ -35,7 +35,7 @@ pub(super) struct Request<'a> {
     pub(super) range: Option<(u64, u64)>,
 }
 
-/// A response that is not worth a retry.
+/// A final response, which is not retried.
 pub(super) struct Response {
     pub(super) status: StatusCode,
     pub(super) etag: Option<String>,
@@ -81,7 +81,7 @@ impl<'a> Request<'a> {
         let mut attempts = 1;
         loop {
             let detail = match clock::timeout(limit, self.attempt(client)).await {
-                Some(Ok(response)) if may_pass(&response) => refusal(&response),
+                Some(Ok(response)) if is_retryable(&response) => refusal(&response),
                 Some(Ok(response)) => return Ok(response),
                 Some(Err(detail)) => detail,
                 None => format!("no response within [{}] seconds", limit.as_secs()),
@@ -131,7 +131,7 @@ impl<'a> Request<'a> {
     }
 }
 
-fn may_pass(response: &Response) -> bool {
+fn is_retryable(response: &Response) -> bool {
     let busy = [StatusCode::TOO_MANY_REQUESTS, StatusCode::REQUEST_TIMEOUT].contains(&response.status);
     let timed_out = response.status == StatusCode::BAD_REQUEST && code_of(&response.body) == Some("RequestTimeout");
     response.status.is_server_error() || busy || timed_out

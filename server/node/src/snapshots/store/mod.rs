@@ -1,6 +1,6 @@
-//! The places where a repository keeps its objects: a shared folder, an S3 bucket, or a web server that serves one of these.
+//! The object stores of repositories: a shared folder, an S3 bucket, or a web server that serves one of these.
 //!
-//! A store must show a finished write or removal to every later read and listing, from any node.
+//! A store must be strongly consistent: a finished write or removal is visible to every later read and listing, from any node.
 
 mod folder;
 mod http;
@@ -19,7 +19,7 @@ pub(super) const KINDS: [&str; 3] = ["fs", "s3", "url"];
 /// The largest record or listing that is read into memory.
 const RECORD_BYTES_MAX: u64 = 512 << 20;
 
-/// Objects by key. The caller has checked the keys.
+/// A store of objects, addressed by key. The caller has validated the keys.
 pub(super) trait Store: Send + Sync {
     /// Reads a whole object; `None` if there is none.
     fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>>;
@@ -56,7 +56,7 @@ pub(super) trait Store: Send + Sync {
     }
 }
 
-/// The bytes of an upload. Each is read once.
+/// The data source of an upload. Each byte is read once.
 pub(super) trait Source: Send + Sync {
     /// Reads exactly `length` bytes.
     fn read(&self, offset: u64, length: u64) -> BoxFuture<'_, Result<Bytes>>;

@@ -19,9 +19,9 @@ use tandem_common::{Error, Result, Settings};
 const SIGNED_FOR: Duration = Duration::from_secs(3_600);
 /// A larger file is uploaded in parts of this size.
 const PART_BYTES: u64 = 8 << 20;
-/// The most parts that S3 takes. The parts of a file beyond 80 GB are larger.
+/// S3's limit on the number of parts. A file beyond 80 GB uses larger parts.
 const PARTS_MAX: u64 = 10_000;
-/// The most objects in one listing.
+/// The maximum number of objects in one listing.
 const LISTED_MAX: usize = 20_000_000;
 
 /// The settings of a repository that become headers of each new object, sorted by header as the signature needs them.
@@ -118,7 +118,8 @@ impl S3 {
         };
         let request = Request { body, ..Request::new(Method::POST, url, key) };
         let completed = request.succeed(&self.http).await;
-        // The response settles nothing: S3 may report an error under status 200, and refuses the retry of a completion that succeeded.
+        // The response is inconclusive, so check the object. S3 may report an error with status 200, and rejects the retry of a completion
+        // that succeeded.
         if self.length(key).await? == Some(length) {
             return Ok(());
         }

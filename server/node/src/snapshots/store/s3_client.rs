@@ -1,7 +1,7 @@
-//! Where an `s3` repository sends its requests, and with which credentials.
+//! The endpoint and the credentials of an `s3` repository.
 //!
-//! Both come from the node: its settings `s3.client.<name>.*`, or the usual `AWS_*` variables. Whoever registers a repository chooses only
-//! the client, the bucket and the region. No instance metadata service is asked.
+//! Both come from the node: its settings `s3.client.<name>.*`, or the usual `AWS_*` variables. The user who registers a repository chooses
+//! only the client, the bucket and the region. The instance metadata service is never queried.
 
 use super::required;
 use crate::snapshots::options::flag;
@@ -48,7 +48,7 @@ impl S3Client {
             let key = S3_ENDPOINT.key_for(name);
             return Err(Error::illegal_argument(format!("the endpoint and its protocol are those of the node setting [{key}]")));
         }
-        // With a store of its own, the node decides: the other style would let the name of the bucket choose the host.
+        // With a custom endpoint, only the node may turn path style off: in virtual-hosted style the bucket name would choose the host.
         let in_path = match (S3_PATH_STYLE.explicit_for(name, node), flag(settings, "path_style_access")?) {
             (_, Some(true)) => true,
             (Some(of_node), None) => of_node,
@@ -59,7 +59,7 @@ impl S3Client {
                 )));
             }
             (_, Some(false)) => false,
-            // The certificate of Amazon S3 does not cover a bucket with a dot.
+            // The certificate of Amazon S3 does not cover a bucket name with a dot.
             (None, None) => own.is_some() || bucket.contains('.'),
         };
         let style = if in_path { UrlStyle::Path } else { UrlStyle::VirtualHost };

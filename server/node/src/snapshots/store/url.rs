@@ -44,8 +44,8 @@ pub(super) fn open(text: &str, node: &Settings) -> Result<Box<dyn Store>> {
     Ok(Box::new(Web { client: http::client(None)?, root }))
 }
 
-/// Matches scheme, authority and path each on its own, so that a wildcard of the host cannot stand for a part of the path, or the reverse. A
-/// pattern without a path allows every path.
+/// Matches scheme, authority and path separately, so that a wildcard in the host cannot match part of the path, or the reverse. A pattern
+/// without a path allows every path.
 fn allows(allowed: &str, url: &Url) -> bool {
     let Some((scheme, rest)) = allowed.split_once("://") else { return false };
     let (authority, path) = rest.split_once('/').unwrap_or((rest, "*"));
@@ -76,7 +76,7 @@ impl Store for Web {
         Box::pin(async move { Ok(Request { range: Some((offset, length)), ..self.request(key) }.succeed(&self.client).await?.body) })
     }
 
-    /// A web server cannot list, so this reads the list that the writers keep. It has only the manifests.
+    /// A web server cannot list objects, so this reads the list that the writers maintain. It has only the manifests.
     fn list<'a>(&'a self, _folder: &'a str) -> BoxFuture<'a, Result<Vec<(String, u64)>>> {
         Box::pin(async move {
             let Some(bytes) = self.get(CATALOG_LIST).await? else { return Ok(Vec::new()) };

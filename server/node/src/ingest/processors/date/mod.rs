@@ -1,4 +1,4 @@
-//! `date` and `date_index_name`: a date from a text in one of several formats.
+//! `date` and `date_index_name`: parse a date in one of several formats.
 
 mod names;
 
@@ -46,12 +46,12 @@ fn date_format(pattern: &str) -> Result<DateFormat> {
     if pattern.len() > PATTERN_BYTES_MAX {
         return fail(format!("a date pattern has at most [{PATTERN_BYTES_MAX}] bytes"));
     }
-    // A leading `8` once chose Java's patterns over Joda's.
+    // A leading `8` is a legacy prefix that selected Java's patterns instead of Joda's.
     DateFormat::new(pattern.strip_prefix('8').unwrap_or(pattern))
 }
 
 struct Parser {
-    /// As in OpenSearch, an invalid format fails the documents that reach it and not the definition.
+    /// As in OpenSearch, an invalid format does not fail the definition, only the documents for which it is tried.
     formats: Vec<Result<Format>>,
     zone: Template,
     locale: Template,
@@ -63,7 +63,7 @@ enum Format {
     Tai64n,
     Pattern {
         format: DateFormat,
-        /// For a pattern without a year: the same with a year in front, for the current one.
+        /// For a pattern without a year: the same pattern prefixed with a year, used to supply the current year.
         with_year: Option<DateFormat>,
         names: Names,
     },
@@ -133,7 +133,7 @@ impl Format {
     }
 }
 
-/// Seconds and nanoseconds in hexadecimal digits. TAI was ten seconds ahead in 1970.
+/// Parses TAI64N: seconds and nanoseconds in hexadecimal digits. TAI was ten seconds ahead of UTC in 1970.
 fn tai64n(text: &str) -> Option<i64> {
     let (seconds, nanos) = (i64::from_str_radix(text.get(1..16)?, 16).ok()?, i64::from_str_radix(text.get(16..24)?, 16).ok()?);
     seconds.checked_mul(1_000)?.checked_add(nanos / 1_000_000 - 10_000)

@@ -2,7 +2,7 @@
 
 use tandem_common::{Error, Result};
 
-/// By language: the short and the full names of months, then of weekdays. They are those of the Unicode CLDR.
+/// For each language: the short and the full names of months, then of weekdays. Taken from the Unicode CLDR.
 const LANGUAGES: [(&str, [&str; 4]); 7] = [
     (
         "en",
@@ -69,7 +69,7 @@ const LANGUAGES: [(&str, [&str; 4]); 7] = [
     ),
 ];
 
-/// The names that a pattern asks for, in its order, as positions in a row of [`LANGUAGES`].
+/// The kinds of names that a pattern uses, in pattern order, as positions in a row of [`LANGUAGES`].
 pub(super) struct Names(Vec<usize>);
 
 impl Names {
@@ -86,7 +86,7 @@ impl Names {
         Names(lists.collect())
     }
 
-    /// Replaces the names in a text. The empty locale is the root locale.
+    /// Translates the names in a text to those of the root locale. The empty locale is the root locale.
     pub(super) fn in_root_locale(&self, text: &str, locale: &str) -> Result<String> {
         let language = locale.split(['-', '_']).next().unwrap_or_default().to_lowercase();
         if self.0.is_empty() || language.is_empty() || language == "root" {

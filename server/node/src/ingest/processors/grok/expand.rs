@@ -1,4 +1,4 @@
-//! Expands `%{NAME:field:type}`, and translates Oniguruma's Ruby dialect where the regex library reads it otherwise.
+//! Expands `%{NAME:field:type}`, and translates the parts of Oniguruma's Ruby dialect that the regex library interprets differently.
 //!
 //! Fields become numbered groups, because their names may repeat and may hold any character.
 
@@ -45,7 +45,7 @@ struct Expander<'a> {
     open: Vec<&'a str>,
 }
 
-/// Expands patterns. Own definitions come before those of the library. The error is the bare reason.
+/// Expands patterns. Custom definitions override those of the library. The error is only the reason, without context.
 pub(super) fn expand<'a>(
     patterns: &'a [String],
     own: &'a BTreeMap<String, String>,
@@ -93,7 +93,7 @@ impl<'a> Expander<'a> {
     }
 
     fn text(&mut self, text: &'a str) -> Result<(), String> {
-        // Plain groups capture only if the text refers to them. `plain` has their numbers in the whole expression.
+        // Unnamed groups capture only if the text has backreferences. `plain` holds their numbers in the whole expression.
         let has_references = text.as_bytes().windows(2).any(|pair| matches!(pair, [b'\\', b'1'..=b'9']));
         let (mut rest, mut classes, mut plain) = (text, 0_usize, Vec::new());
         while let Some(letter) = rest.chars().next() {
@@ -104,7 +104,7 @@ impl<'a> Expander<'a> {
             rest = match letter {
                 '\\' => self.escape(after, classes, &plain)?,
                 '[' => {
-                    // A `]` that comes first is a member.
+                    // A `]` at the start of a character class is a literal.
                     let start = ["^]", "^", "]"].into_iter().find(|start| after.starts_with(start)).unwrap_or_default();
                     self.push(&format!("[{}", start.replace(']', r"\]")));
                     classes += 1;
@@ -159,7 +159,7 @@ impl<'a> Expander<'a> {
         Ok(())
     }
 
-    /// Handles what follows a `(` and begins with `?`.
+    /// Translates a group that starts with `(?`.
     fn special_group(&mut self, text: &'a str) -> &'a str {
         let body = &text[1..];
         let named = match body.chars().next() {
@@ -176,7 +176,7 @@ impl<'a> Expander<'a> {
         self.copied(&format!("(?{}", flags.replace('m', "s")), rest)
     }
 
-    /// Handles what follows a backslash. The classes of digits, words and spaces are those of ASCII.
+    /// Translates a backslash escape. The digit, word and space classes match only ASCII.
     fn escape(&mut self, text: &'a str, classes: usize, plain: &[usize]) -> Result<&'a str, String> {
         let letter = text.chars().next().ok_or("end pattern at escape")?;
         let mut rest = &text[letter.len_utf8()..];
@@ -200,7 +200,7 @@ impl<'a> Expander<'a> {
                 format!(r"(?:\{})", capture.ok_or_else(|| format!("undefined name <{name}> reference"))?.group)
             }
             _ if letter.is_ascii_alphanumeric() => format!(r"\{letter}"),
-            // `\<` and the like are the characters themselves.
+            // Escapes such as `\<` match the literal character.
             _ => format!(r"\x{{{:x}}}", u32::from(letter)),
         };
         Ok(self.copied(&translated, rest))
@@ -214,7 +214,7 @@ fn reference(text: &str) -> Option<(&str, Option<&str>, &str)> {
     (!name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')).then_some((name, field, rest))
 }
 
-/// Whether a text after a brace is such as `,3}`.
+/// Returns whether the text after a brace is a repetition with only an upper bound, such as `,3}`.
 fn is_upper_bound(text: &str) -> bool {
     let Some(digits) = text.strip_prefix(',') else { return false };
     let rest = digits.trim_start_matches(|letter: char| letter.is_ascii_digit());

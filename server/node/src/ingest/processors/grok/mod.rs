@@ -1,6 +1,6 @@
-//! `grok`: fields from a text, by regular expressions that are built from named patterns.
+//! `grok`: extracts fields from a text with regular expressions that are built from named patterns.
 //!
-//! The library is that of Logstash, from the crate `grok`, with the changes of OpenSearch in `patterns.txt`.
+//! The pattern library is Logstash's, from the crate `grok`. OpenSearch's changes to it are in `patterns.txt`.
 
 mod expand;
 
@@ -15,7 +15,7 @@ use tandem_common::{Error, Result};
 use tandem_engine::script::Value;
 use tandem_engine::script::watchdog::{SEARCH_TIME_MAX, watched_search};
 
-/// The watchdog usually ends a search first, but it does not see steps that read no text.
+/// The backtracking limit. The watchdog usually ends a search first, but it does not see steps that read no text.
 const BACKTRACK_STEPS_MAX: usize = 50_000_000;
 /// The largest compiled part of an expression, in bytes.
 const SIZE_BYTES_MAX: usize = 10 << 20;
@@ -51,7 +51,7 @@ struct Grok {
     regex: Regex,
     /// The group around each pattern.
     alternatives: Vec<usize>,
-    /// Each field with its groups. The first one that has matched counts.
+    /// Each field with its capture groups. The first group that matched supplies the value.
     fields: Vec<(String, Vec<(usize, Kind)>)>,
 }
 
@@ -75,7 +75,7 @@ impl Grok {
             return fail(format!("Provided Grok expressions do not match field value: [{text}]"));
         };
         let part_of = |group: usize| spans.get(group).copied().flatten().and_then(|(start, end)| text.get(start..end));
-        // Converted first, so that a failure leaves the document as it was.
+        // Convert all values first, so that a failure leaves the document unchanged.
         let mut values = Vec::with_capacity(self.fields.len());
         for (field, groups) in &self.fields {
             if let Some((part, kind)) = groups.iter().find_map(|(group, kind)| Some((part_of(*group)?, *kind))) {

@@ -15,15 +15,15 @@ use tandem_common::{Error, Result};
 use tandem_engine::script::Value;
 use ua_parser::{Extractor, Regexes};
 
-/// Those after the fifth are accepted and have no effect, as in OpenSearch.
+/// The valid properties. As in OpenSearch, those after the fifth are accepted but have no effect.
 const PROPERTIES: [&str; 12] =
     ["NAME", "OS", "DEVICE", "ORIGINAL", "VERSION", "MAJOR", "MINOR", "PATCH", "OS_NAME", "OS_MAJOR", "OS_MINOR", "BUILD"];
-/// The part of a header that is looked at.
+/// Only this many characters of a header are parsed.
 const HEADER_CHARACTERS_MAX: usize = 2_048;
 const CACHE_ENTRIES: NonZeroUsize = NonZeroUsize::new(1_000).expect("it is not zero");
 
 static RULES: LazyLock<Result<Extractor<'static>>> = LazyLock::new(rules);
-/// Few headers make most of the requests in a log.
+/// A cache of parsed headers. A few distinct headers account for most requests in a log.
 static CACHE: LazyLock<Mutex<LruCache<String, Json>>> = LazyLock::new(|| Mutex::new(LruCache::new(CACHE_ENTRIES)));
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
