@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn of_a_range_the_first_free_port_is_taken() {
+    async fn the_first_free_port_of_a_range_is_bound() {
         let taken = listen("127.0.0.1", PortRange { first: 0, last: 0 }).await.unwrap();
         let port = taken.local_addr().unwrap().port();
         assert!(listen("127.0.0.1", PortRange { first: port, last: port }).await.is_err());
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_address_that_stands_for_all_is_not_told_to_others() {
+    async fn a_wildcard_address_is_not_published() {
         let config = Config::of([("transport.publish_host", "10.1.2.3")]).unwrap();
         let bound = "0.0.0.0:9300".parse().unwrap();
         assert_eq!(published(bound, &config).await.unwrap(), "10.1.2.3:9300".parse().unwrap());

@@ -1,7 +1,7 @@
-//! Decides who calls on the transport port.
+//! Authenticates callers on the transport port.
 //!
-//! An open node takes a caller at its word. On a secured node the certificate decides: the headers may only choose which trusted cluster
-//! it is checked against, or make less of a node than it is.
+//! An open node (one without security) trusts the caller's headers. On a secured node the certificate decides. The headers can only select
+//! the trusted cluster to verify it against, or downgrade a node of this cluster to a remote cluster.
 
 use http::HeaderMap;
 use parking_lot::Mutex;
@@ -22,7 +22,7 @@ pub(crate) struct Peer {
 }
 
 enum Proof {
-    /// This node is open, and asks for none.
+    /// This node is open, and requires no proof.
     NotNeeded,
     Plain(Arc<Tls>),
     Anonymous,
@@ -45,14 +45,14 @@ struct Verdict {
     name: Option<String>,
 }
 
-/// Who a caller is.
+/// The identity of a caller.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Identity {
-    /// It may call every service: it has a node's certificate, or there is no TLS to tell.
+    /// It may call every service: it has a node's certificate, or the connection may go without TLS.
     Insider(Subject),
     /// A trusted cluster.
     Remote(Subject),
-    /// Nobody that is known, and why.
+    /// An unauthenticated caller, with the reason.
     Stranger(String),
 }
 
@@ -62,7 +62,7 @@ impl Peer {
         Self { address, proof: Proof::NotNeeded, attempts: AtomicUsize::new(0) }
     }
 
-    /// A peer that has shown `caller` in its handshake.
+    /// Creates a peer that presented `caller` in its handshake.
     pub(crate) fn new(address: IpAddr, tls: &Arc<Tls>, caller: Caller) -> Self {
         let proof = match caller {
             Caller::Plain => Proof::Plain(Arc::clone(tls)),
@@ -87,7 +87,7 @@ impl Peer {
         !matches!(self.proof, Proof::NotNeeded | Proof::Plain(_))
     }
 
-    /// Whether no call but those of `Enrolment` could succeed now.
+    /// Whether this peer can currently call only `Enrolment`.
     pub(crate) fn is_stranger(&self, state: &ClusterState) -> bool {
         match &self.proof {
             Proof::NotNeeded | Proof::Node => false,
@@ -100,7 +100,7 @@ impl Peer {
         }
     }
 
-    /// Returns who has sent a call with these headers.
+    /// Returns the identity of a call with these headers.
     pub(crate) fn identify(&self, state: &ClusterState, headers: &HeaderMap) -> Identity {
         let claimed = || claimed(&state.cluster_uuid, headers);
         match &self.proof {
@@ -108,7 +108,7 @@ impl Peer {
             Proof::Plain(tls) if tls.is_dual_mode() => Identity::Insider(claimed()),
             Proof::Plain(_) => Identity::Stranger("this node is secured, and the caller does not use TLS".to_owned()),
             Proof::Anonymous => Identity::Stranger("the caller has shown no certificate".to_owned()),
-            // Clusters that share their certificates are told apart by their word, as in OpenSearch.
+            // As in OpenSearch, clusters that share their certificates are distinguished by their headers.
             Proof::Node => match claimed() {
                 Subject::Node => Identity::Insider(Subject::Node),
                 remote => Identity::Remote(remote),
@@ -129,13 +129,13 @@ impl Outsider {
         self.tls.is_of_remote(&self.chain, certificates)
     }
 
-    /// Returns the name of the list of the route `nodesdn` that holds this certificate.
+    /// Returns the name of the `nodesdn` entry that lists this certificate.
     fn listed_in(&self, document: &SecurityDocument) -> Option<String> {
         let holds = |nodes_dn: &[String]| self.is_of(&RemoteCertificates { trusted_cas: String::new(), nodes_dn: nodes_dn.to_vec() });
         document.nodes_dn.iter().find(|(_, nodes_dn)| holds(nodes_dn)).map(|(name, _)| name.clone())
     }
 
-    /// Returns the name of the cluster `uuid`, if the certificate is one of its nodes'.
+    /// Returns the name of the cluster `uuid`, if the certificate belongs to one of its nodes.
     fn name_as(&self, document: &Arc<SecurityDocument>, uuid: &str) -> Option<String> {
         let mut last = self.last.lock();
         if let Some(verdict) = last.as_ref().filter(|verdict| Arc::ptr_eq(&verdict.document, document) && verdict.uuid == uuid) {
@@ -154,7 +154,7 @@ fn text<'a>(headers: &'a HeaderMap, key: &str) -> &'a str {
     headers.get(key).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
-/// Returns who the headers say that the caller is. `cluster_uuid` is empty before this node has joined a cluster.
+/// Returns the subject that the headers claim. `cluster_uuid` is empty before this node has joined a cluster.
 fn claimed(cluster_uuid: &str, headers: &HeaderMap) -> Subject {
     let uuid = text(headers, CLUSTER_UUID_KEY);
     if headers.contains_key(MEMBER_KEY) && !is_another_cluster(uuid, cluster_uuid) {

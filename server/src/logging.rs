@@ -1,7 +1,7 @@
 //! The log on standard error: its format, and its levels, which `TANDEM_LOG` and the settings `logger.*` choose.
 //!
-//! Settings reach only Tandem's own targets. Libraries log whole requests at their verbose levels, with passwords and documents, so only
-//! the environment of the process can raise those.
+//! Settings affect only Tandem's own targets. At verbose levels libraries log whole requests, including passwords and documents, so only
+//! the process environment can raise their levels.
 
 use std::io::IsTerminal as _;
 use std::sync::OnceLock;
@@ -12,18 +12,18 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _, Registry, reload};
 
-/// The default for `TANDEM_LOG`. openraft logs an error ten times a second for every unreachable voter; what matters of that is logged
-/// elsewhere.
+/// The default for `TANDEM_LOG`. openraft is off because it logs an error ten times a second for every unreachable voter. The relevant
+/// events are logged elsewhere.
 const DEFAULT_FILTER: &str = "info,openraft=off,h2=warn,hyper=warn,tantivy=warn";
 
-/// The slow logs have settings of their own that say what is written.
+/// The slow logs are not filtered here, because their own settings control what they write.
 const UNFILTERED: &str = "slowlog=trace";
 
-/// The start of the target of every module of Tandem.
+/// The common prefix of Tandem's log targets.
 const ROOT: &str = "tandem";
 
-/// OpenSearch's loggers, without `org.opensearch.`, and their targets. A name takes the first line that it lies below, and every line that
-/// lies below it.
+/// OpenSearch's loggers, without `org.opensearch.`, and their targets. A logger name selects the first entry that is the name itself or an
+/// ancestor of it, and every entry that is a descendant of it.
 const LOGGERS: &[(&str, &[&str])] = &[
     ("index.search.slowlog.query", &["slowlog::search::query"]),
     ("index.search.slowlog.fetch", &["slowlog::search::fetch"]),
@@ -74,7 +74,7 @@ pub fn start_configured(settings: &Settings) {
     warnings(settings).for_each(|warning| tracing::warn!("{warning}"));
 }
 
-/// Keeps the levels of this process as the cluster's settings say.
+/// Keeps the log levels of this process in sync with the cluster settings.
 pub fn follow(services: &Services) {
     let (mut states, own) = (services.cluster.watch(), services.settings.under(LOGGER.prefix()));
     services.tasks.spawn("log-levels", async move {
@@ -105,7 +105,7 @@ pub(crate) fn warnings(settings: &Settings) -> impl Iterator<Item = String> + us
     problems.into_iter().filter(|(found, _)| *found).map(|(_, why)| format!("setting [{LOGGER}] has no effect. {why}"))
 }
 
-/// Of two directives for one target, the later one counts.
+/// Builds the filter. If two directives have the same target, the later one wins.
 fn filter(directives: &[String]) -> EnvFilter {
     let base = std::env::var("TANDEM_LOG").ok().filter(|text| EnvFilter::try_new(text).is_ok());
     let parts = [UNFILTERED, base.as_deref().unwrap_or(DEFAULT_FILTER)].into_iter().chain(directives.iter().map(String::as_str));
@@ -141,7 +141,7 @@ fn targets(name: &str) -> Vec<String> {
     }
     let name = name.strip_prefix("org.opensearch.").unwrap_or(name);
     let is_below = |inner: &str, outer: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
-    // As in OpenSearch, the level of a package does not reach the slow logs in it.
+    // As in OpenSearch, the level of a package does not apply to the slow logs in it.
     let reaches = |logger: &str| is_below(logger, name) && logger.contains("slowlog") == name.contains("slowlog");
     let within = LOGGERS.iter().filter(|(logger, _)| *logger != name && reaches(logger));
     let around = LOGGERS.iter().find(|(logger, _)| is_below(name, logger) && logger.contains("slowlog") == name.contains("slowlog"));
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_understood_is_left_out_with_a_warning() {
+    fn invalid_logger_settings_are_ignored_with_a_warning() {
         let settings = Settings::from_json(&json!({"logger._root": "DEBUG", "logger.http": "loud", "logger.h2": "trace"})).unwrap();
         assert_eq!(directives(&settings), ["tandem=debug"]);
         assert_eq!(warnings(&settings).count(), 2);

@@ -1,8 +1,8 @@
-//! The binary. Everything it does is in the library, so that tests can be the same program.
+//! The binary. All logic is in the library, so that test binaries can run as the same program.
 
 use std::process::ExitCode;
 
-// Indexing allocates small things on many threads, where it clearly beats the system's allocator.
+// Indexing makes many small allocations on many threads, where mimalloc clearly beats the system allocator.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -16,7 +16,7 @@ const LEFTOVER_WAIT_MAX: Duration = Duration::from_millis(100);
 /// Runs the command that the arguments give, and returns its exit code.
 pub fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    // Before there are other threads.
+    // This must run before any other thread starts.
     memory::use_ordinary_pages();
     let runtime =
         match tokio::runtime::Builder::new_multi_thread().thread_stack_size(tandem_engine::search::STACK_BYTES).enable_all().build() {
@@ -51,7 +51,7 @@ async fn run(arguments: &Arguments) -> Result<()> {
     for warning in &config.warnings {
         tracing::warn!("{warning}");
     }
-    // Before anything is opened, so that a signal during the start is not lost.
+    // Install the handlers before anything is opened, so that a signal during startup is not lost.
     let watched = |kind| signal(kind).map_err(Error::from);
     let (mut terminate, mut interrupt) = (watched(SignalKind::terminate())?, watched(SignalKind::interrupt())?);
     let server = tokio::select! {
@@ -74,7 +74,7 @@ async fn run(arguments: &Arguments) -> Result<()> {
     Ok(())
 }
 
-/// Tells systemd, if it started this process.
+/// Notifies systemd, if it started this process.
 fn notify(state: NotifyState<'_>) {
     if let Err(error) = sd_notify::notify(&[state]) {
         tracing::warn!(%error, "systemd was not notified");

@@ -1,4 +1,4 @@
-//! Decides whether a node is open or secured, and gets a secured one its certificates.
+//! Decides whether a node is open or secured, and obtains the certificates of a secured node.
 
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use std::net::SocketAddr;
@@ -12,11 +12,11 @@ use tandem_common::settings::catalogue::{DUAL_MODE, HTTP_TLS, PUBLISH_HOST, SECU
 use tandem_common::tls::{Authority, Folder, JoinToken, Options, Tls};
 use tandem_common::{Error, Result, blocking};
 
-/// How long a node with a join token waits for the node that made it.
+/// How long a node with a join token waits for the node that issued the token.
 const ENROLMENT_WAIT: Duration = Duration::from_secs(60);
 const ENROLMENT_PAUSE: Duration = Duration::from_millis(500);
 
-/// What the decision depends on.
+/// The inputs of the decision.
 #[derive(Clone, Copy, Debug, Default)]
 struct Facts {
     /// `plugins.security.disabled`, if it is set.
@@ -35,7 +35,7 @@ struct Facts {
 enum Decision {
     Open,
     Secured,
-    /// Open, but beyond loopback without leave.
+    /// The node would be open beyond loopback without `--insecure`.
     Refused,
 }
 
@@ -44,14 +44,14 @@ fn decide(facts: Facts) -> Decision {
         Some(false) => Decision::Secured,
         None if facts.is_asked_for => Decision::Secured,
         _ if !facts.is_exposed || facts.may_be_open => Decision::Open,
-        // A used directory may belong to a cluster of open nodes, which nobody has asked to change.
+        // A used directory may belong to a cluster of open nodes, so only a new one is secured automatically.
         None if !facts.is_used => Decision::Secured,
         None | Some(true) => Decision::Refused,
     }
 }
 
-/// Returns the configuration with which to open the node: for a secured one with its TLS, and with sign-in required. `bound` and
-/// `published` hold the addresses of REST and of transport, in this order.
+/// Returns the configuration to open the node with. For a secured node it includes TLS and requires sign-in. `bound` and `published` hold
+/// the REST and the transport address, in this order.
 ///
 /// # Errors
 /// The node would be open beyond loopback without `--insecure`; its certificates are missing or invalid.
@@ -92,7 +92,7 @@ pub(crate) async fn prepare(mut config: Config, bound: [SocketAddr; 2], publishe
     let authority = if options.needs_authority() { Some(authority(&config, &folder).await?) } else { None };
     let is_alone = config.is_single_node();
     let tls = blocking::run(move || {
-        // First of all, so that a start that fails for its certificates leaves the directory as it was.
+        // This comes first, so that a start that fails on its certificates leaves the directory unchanged.
         Tls::open(options.clone(), folder.clone(), authority.clone())?;
         if is_alone {
             folder.secure_alone()?;
@@ -149,12 +149,12 @@ fn own_hosts<'a>(config: &Config, addresses: impl Iterator<Item = &'a SocketAddr
     hosts
 }
 
-/// Reads, fetches or makes the authority of the cluster.
+/// Reads, fetches or creates the certificate authority of the cluster.
 async fn authority(config: &Config, folder: &Folder) -> Result<Authority> {
     let reader = folder.clone();
     let stored = blocking::run(move || reader.authority()).await?;
     let token = config.join_token.as_ref();
-    // A token that is left in the environment has done its work.
+    // A token for the stored authority was already used, and is only left over in the environment.
     if let Some(stored) = stored.filter(|stored| token.is_none_or(|token| token.fingerprint == stored.fingerprint())) {
         return Ok(stored);
     }
@@ -175,7 +175,7 @@ async fn authority(config: &Config, folder: &Folder) -> Result<Authority> {
     Err(Error::IllegalState { reason })
 }
 
-/// Only the node that made the token takes it, so every seed host is tried.
+/// Only the node that issued the token accepts it, so every seed host is tried.
 async fn enrol(config: &Config, token: &JoinToken) -> Result<Authority> {
     let addresses: Vec<String> = config.seed_hosts().iter().map(|host| with_port(host)).collect();
     if addresses.is_empty() {
@@ -208,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_new_node_beyond_loopback_secures_itself_unasked() {
+    fn only_a_new_node_beyond_loopback_is_secured_by_default() {
         let exposed = Facts { is_exposed: true, ..Facts::default() };
         for (facts, expected) in [
             (Facts::default(), Decision::Open),

@@ -1,4 +1,4 @@
-//! Reads the JSON answers of a node. What is missing or of another type counts as empty, so that other releases can be read too.
+//! Reads the JSON responses of a node. A missing or mistyped value counts as empty, so that responses of other releases can be read too.
 
 use serde_json::Value;
 
@@ -7,7 +7,7 @@ pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// The number, or 0. `_cat` has its numbers in strings.
+/// The number, or 0. Also parses strings, because `_cat` returns its numbers as strings.
 pub(super) fn number(value: &Value) -> u64 {
     value.as_u64().or_else(|| value.as_str()?.parse().ok()).unwrap_or(0)
 }
@@ -27,11 +27,11 @@ pub(super) fn entries(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
     value.as_object().into_iter().flatten().map(|(name, value)| (name.as_str(), value))
 }
 
-/// The reason of an error object, with that of its cause where it adds something.
+/// Returns the reason of an error object, followed by the reason of its cause unless that is already included.
 pub(super) fn reason(error: &Value) -> String {
     let (own, cause) = (error.as_str().unwrap_or_else(|| text(&error["reason"])), text(&error["caused_by"]["reason"]));
     if error["type"] == "connect_transport_exception" && !cause.is_empty() {
-        // Its own reason is only the address and the name of a Java class.
+        // This error's own reason holds only the address and the name of a Java class, so use the cause.
         return cause.replace(": /", ": ");
     }
     if own.contains(cause) { own.to_owned() } else { format!("{own}: {cause}") }

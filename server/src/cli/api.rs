@@ -1,4 +1,4 @@
-//! The REST API of one node, in JSON. A status from 400 on is an error that keeps the server's type and status.
+//! A JSON client for the REST API of one node. A status of 400 or above becomes an error that keeps the server's type and status.
 
 use super::answer::{reason, text};
 use super::client::{Access, Request, Response, send};
@@ -12,11 +12,11 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 
-/// The longest wait for an answer, unless [`Api::within`] says otherwise.
+/// The default response timeout. [`Api::within`] overrides it.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(120);
-/// How long [`Api::poll`] bears with a node that does not answer, as during an election.
+/// How long [`Api::poll`] retries a node that does not respond, such as during an election.
 const OUTAGE_MAX: Duration = Duration::from_secs(30);
-/// What is escaped in a part of a path. Lists and wildcards pass.
+/// The characters that are escaped in a path segment. Commas and wildcards are not.
 const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'*').remove(b',');
 
 /// A node, and the credentials for it.
@@ -25,7 +25,7 @@ pub(super) struct Api {
     url: String,
     access: Arc<Access>,
     limit: Duration,
-    /// The options that reach the node, each after a space, for commands that are shown for copying.
+    /// The connection options, each preceded by a space, for the commands that are suggested to the user.
     options: String,
 }
 
@@ -34,12 +34,12 @@ impl Api {
         Self { url, access: Arc::new(access), limit: ANSWER_WAIT_MAX, options: String::new() }
     }
 
-    /// The same, reached by these options with their values.
+    /// Returns this client with the given connection options and their values, for suggested commands.
     pub(super) fn reached_by(self, options: &[(&str, String)]) -> Self {
         Self { options: options.iter().map(|(name, value)| format!(" {name} {}", quoted(value))).collect(), ..self }
     }
 
-    /// The same node, with another limit on the wait for each answer.
+    /// Returns a client for the same node with a different response timeout.
     pub(super) fn within(&self, limit: Duration) -> Self {
         Self { limit, ..self.clone() }
     }
@@ -49,7 +49,7 @@ impl Api {
         &self.url
     }
 
-    /// A command for this node, to be copied: `tandem WORDS --url URL`.
+    /// Formats a command for the user to run against this node: `tandem WORDS --url URL`.
     pub(super) fn command(&self, words: &str) -> String {
         format!("tandem {words}{}", self.options)
     }
@@ -64,7 +64,7 @@ impl Api {
             content_type: "application/json".to_owned(),
             ..Request::default()
         };
-        // A command may call two clusters, so these errors say which.
+        // A command may call two clusters, so these errors include the URL.
         let response = Box::pin(send(&request, &self.access, self.limit)).await.map_err(|error| match error {
             Error::Timeout { reason } => Error::Timeout { reason: format!("{}: {reason}", self.url) },
             other if other.to_string().starts_with("cannot connect to") => other,
@@ -77,7 +77,7 @@ impl Api {
         if response.status < 400 { Ok(response) } else { Err(refusal(response.status, &response.body)) }
     }
 
-    /// Sends JSON or no body, and returns the answer.
+    /// Sends a request with an optional JSON body, and returns the response.
     pub(super) async fn call(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Value> {
         let response = self.send(method, path, body.map(|body| body.to_string().into_bytes()).unwrap_or_default()).await?;
         serde_json::from_slice(&response.body).map_err(|_| Error::parse(format!("the answer of {} is not JSON; is it a node?", self.url)))
@@ -88,7 +88,7 @@ impl Api {
         self.call("GET", path, None).await
     }
 
-    /// `GET` for a loop that waits for something: it outlasts a short outage.
+    /// `GET` for polling loops. Retries during a short outage.
     pub(super) async fn poll(&self, path: &str) -> Result<Value> {
         let deadline = clock::now() + OUTAGE_MAX;
         loop {
@@ -100,13 +100,13 @@ impl Api {
     }
 }
 
-/// A name as a part of a path or of a query.
+/// Escapes a name for use in a path or a query.
 pub(super) fn segment(name: &str) -> String {
     utf8_percent_encode(name, SEGMENT).to_string()
 }
 
 fn refusal(status: u16, body: &[u8]) -> Error {
-    /// How much is shown of an answer that is not an error of ours, such as the page of a proxy.
+    /// The maximum length shown of an error response that is not from Tandem, such as a proxy's error page.
     const SHOWN_MAX: usize = 200;
     let answer: Value = serde_json::from_slice(body).unwrap_or_default();
     let why =
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_cannot_leave_its_place_in_a_path() {
+    fn a_name_cannot_escape_its_path_segment() {
         assert_eq!(segment("a-*,b/../c?d#%"), "a-*,b%2F..%2Fc%3Fd%23%25");
     }
 }

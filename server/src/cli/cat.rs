@@ -47,7 +47,7 @@ pub(super) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         return Ok(ExitCode::SUCCESS);
     };
     let unknown = |error: Error| match error.type_name() {
-        // The answer to an unknown route is the one error without a type.
+        // Only an unknown route gives an error without a type.
         "exception" if error.status() == 400 => Error::illegal_argument(format!("{error}; `tandem cat` lists the tables")),
         _ => error,
     };
@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_stand_to_the_right_and_no_cell_is_empty() {
+    fn numbers_are_right_aligned_and_no_cell_is_empty() {
         let rows = [json!({"index": "a", "size": "1.5kb", "ip": "10.0.0.1"}), json!({"index": "bb", "size": null, "ip": "10.0.0.2"})];
         assert_eq!(page(&rows).plain(), "index   size  ip\na      1.5kb  10.0.0.1\nbb         -  10.0.0.2\n");
     }

@@ -65,7 +65,7 @@ enum Used {
     Secure,
 }
 
-/// Runs the command. `config` is read only by those that work on a data directory.
+/// Runs the command. Only the subcommands that work on a data directory read `config`.
 pub(super) async fn run(arguments: &Arguments, config: &dyn Fn() -> Result<Config>, output: Output) -> Result<ExitCode> {
     match &arguments.verb {
         Verb::Init { folders, used } => init(&config()?, folders, *used, output)?,
@@ -97,7 +97,7 @@ fn init(config: &Config, paths: &[PathBuf], used: Used, output: Output) -> Resul
     let paths = if paths.is_empty() { vec![config.data_path()] } else { paths.to_vec() };
     paths.iter().try_for_each(|path| fs::create_folders(path))?;
     let folders: Vec<Folder> = paths.iter().map(|path| Folder::of(path)).collect();
-    // A new directory beside used ones is that of a new node of the open cluster.
+    // If any directory is in use, a new one belongs to a new node of that open cluster.
     let is_open = folders.iter().any(Folder::is_used) && !folders.iter().any(Folder::is_secured);
     match used {
         Used::Refuse if is_open => {

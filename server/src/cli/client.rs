@@ -1,4 +1,4 @@
-//! A client of our own: one HTTP/1.1 request on one connection.
+//! A minimal HTTP/1.1 client: one request per connection.
 
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use std::time::Duration;
@@ -7,17 +7,17 @@ use tandem_common::tls::{self, Issued, Stream};
 use tandem_common::{Error, Result};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-/// The largest answer that is taken; it is held in memory.
+/// The maximum size of a response, which is held in memory.
 const ANSWER_BYTES_MAX: u64 = 1 << 30;
 /// The characters that would end a request target.
 const ESCAPED: &AsciiSet = &CONTROLS.add(b' ');
 
-/// What to send.
+/// An HTTP request.
 #[derive(Debug, Default)]
 pub(super) struct Request {
     /// `GET` and so on.
     pub(super) method: String,
-    /// `http://host:port` or `https://host:port`, with or without a path before the request's own.
+    /// `http://host:port` or `https://host:port`, optionally with a path prefix.
     pub(super) url: String,
     /// The path with its query.
     pub(super) path: String,
@@ -29,7 +29,7 @@ pub(super) struct Request {
     pub(super) accepts_json: bool,
 }
 
-/// Whom the client trusts, and what it shows.
+/// The trusted certificate authorities and the credentials of the client.
 #[derive(Default)]
 pub(super) struct Access {
     /// The certificate authorities, in PEM; `None` for those of the system.
@@ -40,7 +40,7 @@ pub(super) struct Access {
     pub(super) authorization: Option<String>,
 }
 
-/// What came back.
+/// An HTTP response.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Response {
     /// The HTTP status.
@@ -62,10 +62,10 @@ impl Response {
     }
 }
 
-/// Sends `request` and waits for the whole answer.
+/// Sends `request` and waits for the whole response.
 ///
 /// # Errors
-/// No connection, no answer within `limit`, an answer that is no HTTP.
+/// The connection fails, no response arrives within `limit`, or the response is not HTTP.
 pub(super) async fn send(request: &Request, access: &Access, limit: Duration) -> Result<Response> {
     let exchange = async {
         let (authority, prefix) = split_url(&request.url)?;
@@ -95,7 +95,7 @@ pub(super) async fn send(request: &Request, access: &Access, limit: Duration) ->
         }
         head.push_str("\r\n");
         stream.write_all(head.as_bytes()).await.map_err(unreachable)?;
-        // A server may refuse a body before it has read it, and its answer counts more than the broken pipe.
+        // A server may reject a body before reading it. Its response then takes precedence over the broken pipe error.
         let sent = stream.write_all(&request.body).await.and(stream.flush().await);
         let mut bytes = Vec::new();
         let received = stream.take(ANSWER_BYTES_MAX).read_to_end(&mut bytes).await;
@@ -117,7 +117,7 @@ fn untrusted(error: std::io::Error) -> Error {
     Error::unreachable(format!("{error}{advice}"))
 }
 
-/// `http://host:port/prefix` as host and port, and the prefix without a slash at its end.
+/// Splits `http://host:port/prefix` into host and port, and the prefix without a trailing slash.
 pub(super) fn split_url(url: &str) -> Result<(String, String)> {
     let rest = match url.split_once("://") {
         Some(("http" | "https", rest)) => rest,
@@ -130,7 +130,7 @@ pub(super) fn split_url(url: &str) -> Result<(String, String)> {
     Ok((authority, prefix.trim_end_matches('/').to_owned()))
 }
 
-/// Parses a response that ends with the end of its connection.
+/// Parses a response that was read until the connection closed.
 fn parse(bytes: &[u8], is_head: bool) -> Result<Response> {
     let broken = || Error::illegal_argument("the answer is not HTTP");
     let end = bytes.windows(4).position(|window| window == b"\r\n\r\n").ok_or_else(broken)?;
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_are_read_by_length_by_chunks_and_to_the_end() {
+    fn responses_are_framed_by_length_chunks_or_connection_close() {
         assert_eq!(parse(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nokxx", false).unwrap().body, b"ok");
         assert_eq!(
             parse(b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n2\r\nok\r\n1\r\n!\r\n0\r\n\r\n", false).unwrap().body,

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_set_is_marked() {
+    fn explicit_settings_are_marked() {
         let text = table(&Config::of([("cluster.name", "mine")]).unwrap());
         assert!(text.contains("* cluster.name: mine\n      command line. A node joins only"), "{text}");
         assert!(text.contains("  http.port: 9200\n      default. "), "{text}");

@@ -1,4 +1,4 @@
-//! `tandem health`: how a cluster is, for people and for scripts that wait.
+//! `tandem health`: shows the cluster health, or waits for a status.
 
 use super::client::{Access, Request, send};
 use super::output::{Output, print_json};
@@ -11,12 +11,12 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result, units};
 
-/// The pause between two attempts while nothing answers.
+/// The retry interval while the node does not respond.
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// The longest time that one request waits at the server, so that a dead connection is noticed.
 const ONE_WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// The longest wait; longer ones are cut.
+/// Longer timeouts are capped to this.
 const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 3600);
 
 #[derive(Debug, clap::Args)]
@@ -58,10 +58,10 @@ impl Status {
     }
 }
 
-/// The status, if the node has told one, the line to print, and the body.
+/// The status (if the node reported one), the line to print, and the body.
 type Answer = (Option<Status>, String, Value);
 
-/// Asks, or waits until the answer is good enough or the time is up.
+/// Fetches the health, or waits until it reaches the requested status or the timeout expires.
 pub(super) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     let timeout =
         units::parse_time(&arguments.timeout, "--timeout")?.ok_or_else(|| Error::illegal_argument("--timeout takes a time such as 30s"))?;

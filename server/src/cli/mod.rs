@@ -1,9 +1,10 @@
 //! The command line.
 //!
 //! - *What it is*: the options of a node, and the client commands.
-//! - *Types to know*: [`Arguments`], [`Verb`]; inside, [`api::Api`] calls a node, [`output::Page`] is text, [`plan::Plan`] asks.
+//! - *Types to know*: [`Arguments`], [`Verb`]. Internally, [`api::Api`] calls a node, [`output::Page`] holds text output, and
+//!   [`plan::Plan`] asks for confirmation.
 //! - **Invariants**: a command reaches a running node only through the REST API. Results go to standard output, everything else to
-//!   standard error. Text from a node is escaped before a terminal gets it. What can lose data shows its plan and is confirmed first.
+//!   standard error. Text from a node is escaped before it is printed. A command that can lose data needs its plan confirmed first.
 //! - *How it fails*: a message on standard error and exit code 1; docs/cli.md has the other codes.
 //! - *How it is tested*: unit tests and process tests.
 
@@ -40,7 +41,7 @@ use tandem_common::config::{Config, ConfigSources};
 use tandem_common::tls::JoinToken;
 use tandem_common::{Error, Result};
 
-/// Where `--help` lists the options that most commands have no use for.
+/// The `--help` heading of the node options, which most commands do not use.
 const NODE_HEADING: &str = "Settings of a node";
 /// The end of `tandem --help`.
 const EXIT_CODES: &str = "\
@@ -126,7 +127,7 @@ pub enum Verb {
 }
 
 impl Arguments {
-    /// The configuration that the file, the environment and these arguments make.
+    /// Loads the configuration from the file, the environment and these arguments.
     ///
     /// # Errors
     /// As [`Config::load`].
@@ -157,7 +158,7 @@ impl Arguments {
     pub async fn run(&self, verb: &Verb) -> ExitCode {
         let output = if self.json { Output::Json } else { Output::Text };
         let config = || self.config();
-        // In boxes, so that this future is not as large as the largest of them.
+        // The futures are boxed, so that this one is not as large as the largest of them.
         let outcome = match verb {
             Verb::Cat(arguments) => Box::pin(cat::run(arguments, output)).await,
             Verb::Certs(arguments) => Box::pin(certs::run(arguments, &config, output)).await,
@@ -185,7 +186,7 @@ impl Arguments {
     }
 }
 
-/// An error in the form that the REST API has for it.
+/// Renders an error in the format of the REST API.
 fn error_json(error: &Error) -> serde_json::Value {
     serde_json::json!({"error": {"type": error.type_name(), "reason": error.to_string()}})
 }

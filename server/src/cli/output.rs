@@ -1,14 +1,14 @@
 //! What a command prints, as text or as JSON, and its exit code.
 //!
 //! Names and reasons come from the server, and may have been chosen by any of its users. Control characters in them are shown as escapes,
-//! so that they cannot move the cursor, forge a line or talk to the terminal.
+//! so that they cannot move the cursor, forge a line or send commands to the terminal.
 
 use comfy_table::{CellAlignment, presets};
 use serde_json::Value;
 use std::io::{IsTerminal as _, Write as _};
 use std::process::ExitCode;
 
-/// The exit code of a command that has looked, and has found something wrong.
+/// The exit code of a check that ran and found a problem.
 const TROUBLE: u8 = 3;
 /// The exit code of a command whose plan was not confirmed.
 pub(super) const NOT_CONFIRMED: u8 = 4;
@@ -23,7 +23,7 @@ pub(super) fn failure_if(has_failed: bool) -> ExitCode {
     if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
-/// Replaces control characters and those that reorder text by JSON's escapes, except those in `kept`.
+/// Replaces control characters and bidirectional formatting characters with JSON escapes, except those in `kept`.
 pub(super) fn escaped(text: &str, kept: &[char]) -> String {
     let mut shown = String::with_capacity(text.len());
     for letter in text.chars() {
@@ -37,13 +37,13 @@ pub(super) fn escaped(text: &str, kept: &[char]) -> String {
     shown
 }
 
-/// Writes to standard output as it is. Returns whether anybody still reads.
+/// Writes to standard output without escaping. Returns `false` if the reader has closed it.
 pub(super) fn write(bytes: &[u8]) -> bool {
     let mut out = std::io::stdout().lock();
     out.write_all(bytes).and_then(|()| out.flush()).is_ok()
 }
 
-/// The form of results.
+/// The output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Output {
     /// For people.
@@ -53,7 +53,7 @@ pub(super) enum Output {
 }
 
 impl Output {
-    /// Prints a result in this form.
+    /// Prints a result in this format.
     pub(super) fn print(self, json: &Value, page: &Page) {
         match self {
             Output::Text => page.print(),
@@ -68,7 +68,7 @@ impl Output {
         self.print(json, &page);
     }
 
-    /// Prints what precedes a result. JSON leaves it out.
+    /// Prints text that precedes a result. Nothing is printed in JSON format.
     pub(super) fn tell(self, page: &Page) {
         if self == Output::Text {
             page.print();
@@ -82,7 +82,7 @@ pub(super) fn print_json(json: &Value) {
     super::say(text.as_bytes());
 }
 
-/// The colour of a line. It only repeats what the words say.
+/// The colour of a line. It never carries information that the text lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Tone {
     Plain,
@@ -144,8 +144,8 @@ impl Page {
         self.lines.extend_from_slice(&other.lines);
     }
 
-    /// Adds a table as a paragraph, with one line for each row, so that `grep` and `awk` work on it. A heading that begins with `>` is
-    /// that of a column of figures. Without rows nothing is added.
+    /// Adds a table as a paragraph, with one line for each row, so that `grep` and `awk` work on it. A heading that begins with `>` marks a
+    /// right-aligned column. A table without rows adds nothing.
     pub(super) fn table(&mut self, headings: &[&str], rows: &[(Tone, Vec<String>)]) {
         if rows.is_empty() {
             return;
@@ -180,7 +180,7 @@ impl Page {
         write(text.as_bytes());
     }
 
-    /// The coloured lines that fit a screen without wrapping or scrolling, so that they can be drawn over.
+    /// Returns the coloured lines, truncated to fit the screen without wrapping or scrolling, so that they can be redrawn in place.
     pub(super) fn fitted(&self, height: usize, width: usize) -> Vec<String> {
         let mut lines = Vec::new();
         for (tone, line) in &self.lines {
@@ -203,13 +203,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_from_the_server_cannot_steer_a_terminal() {
+    fn text_from_the_server_cannot_control_a_terminal() {
         assert_eq!(escaped("a\u{1b}[2J\u{9b}\u{202e}é\n", &[]), "a\\u001b[2J\\u009b\\u202eé\\u000a");
         assert_eq!(escaped("a\r\n\tb", &['\n', '\t']), "a\\u000d\n\tb");
     }
 
     #[test]
-    fn a_row_is_one_line_with_its_figures_to_the_right() {
+    fn a_row_is_one_line_with_right_aligned_numbers() {
         let mut page = Page::default();
         let row = |name: &str, count: &str| (Tone::Plain, vec![name.to_owned(), count.to_owned()]);
         page.table(&["NAME", ">COUNT"], &[row("a\nb", "1"), row("", "20")]);

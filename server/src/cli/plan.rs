@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use std::io::{IsTerminal as _, Write as _};
 use tandem_common::{Error, Result};
 
-/// The type of the error of a plan that was not confirmed.
+/// The error type for a plan that was not confirmed.
 pub(super) const NOT_CONFIRMED: &str = "not_confirmed_exception";
 
 /// The options of a command that has a plan.
@@ -23,13 +23,13 @@ pub(super) struct Consent {
 /// The plan of a command.
 #[derive(Debug, Default)]
 pub(super) struct Plan {
-    /// What is acted on, for people.
+    /// What the command acts on, as text.
     pub(super) subject: Page,
-    /// The same for scripts: the fields of an object.
+    /// The same as the fields of a JSON object, for scripts.
     pub(super) fields: Value,
     /// What will be done, in order.
     pub(super) steps: Vec<String>,
-    /// What may be lost, and what has to be done before.
+    /// Warnings about possible data loss, and about what to do first.
     pub(super) warnings: Vec<String>,
 }
 
@@ -53,10 +53,10 @@ impl Plan {
 }
 
 impl Consent {
-    /// Shows the plan and has it confirmed. Returns `false` after a dry run.
+    /// Shows the plan and asks for confirmation. Returns `false` after a dry run.
     ///
     /// # Errors
-    /// [`NOT_CONFIRMED`]: the answer was no, or there was nobody to ask.
+    /// [`NOT_CONFIRMED`]: the answer was no, or there is no terminal to ask on.
     pub(super) fn is_given(&self, plan: &Plan, output: Output) -> Result<bool> {
         let mut page = plan.page();
         if self.dry_run {
@@ -76,7 +76,7 @@ impl Consent {
         if !std::io::stdin().is_terminal() {
             return Err(refusal("nothing was changed: there is no terminal to ask on; --yes confirms the plan"));
         }
-        // Whoever is asked has to see the plan, wherever standard output goes.
+        // The user must see the plan before confirming it, even if standard output is redirected.
         let unseen = if output == Output::Text && std::io::stdout().is_terminal() { String::new() } else { page.plain() };
         let _ = write!(std::io::stderr(), "{unseen}Go ahead? [y/N] ");
         let mut answer = String::new();

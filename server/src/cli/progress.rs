@@ -1,4 +1,4 @@
-//! The progress of what takes long, on standard error: a bar on a terminal, a line now and then elsewhere.
+//! Shows the progress of long operations on standard error: a bar on a terminal, otherwise a periodic line.
 
 use super::complain;
 use super::output::escaped;
@@ -9,27 +9,27 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::units::format_bytes;
 
-/// The pause between two looks at work in progress.
+/// The interval for polling the progress.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Work that is done within this time shows no bar.
 const BAR_DELAY: Duration = Duration::from_millis(300);
-/// The pause before each line, where there is no terminal.
+/// The interval between lines when there is no terminal.
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// What is counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Unit {
     Bytes,
-    /// Things, by their plural.
+    /// Items, with the plural noun for them.
     Things(&'static str),
 }
 
-/// One piece of work. Its bar goes when it is dropped.
+/// The progress of one operation. Dropping it removes the bar.
 pub(super) struct Progress {
     label: String,
     bar: ProgressBar,
     began: Instant,
-    /// The first figure of the present unit; the rate counts from it.
+    /// The first sample in the current unit, from which the rate is computed.
     first: Option<(Instant, Unit, u64)>,
     next_line: Instant,
 }
@@ -41,7 +41,7 @@ impl Progress {
         Self { label: escaped(label, &[]), bar: ProgressBar::new_spinner(), began, first: None, next_line: began + LINE_INTERVAL }
     }
 
-    /// Shows how far the work is. With a `total` of 0 that is not known, and the time is shown.
+    /// Updates the progress. A `total` of 0 means unknown, and shows the elapsed time instead.
     pub(super) fn update(&mut self, unit: Unit, done: u64, total: u64) {
         let now = clock::now();
         let (template, figures) = if total == 0 {
@@ -81,7 +81,7 @@ impl Drop for Progress {
     }
 }
 
-/// Waits for work that tells nothing until it is done.
+/// Shows the elapsed time while it waits for work that reports no progress.
 pub(super) async fn during<T>(label: &str, work: impl Future<Output = T>) -> T {
     let (mut progress, mut work) = (Progress::new(label), pin!(work));
     loop {

@@ -83,7 +83,7 @@ struct Add {
 pub(super) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     match &arguments.verb {
         Verb::Invite { valid_for, roles, target } => {
-            let body = json!({"valid_for": valid_for, "roles": given(roles)});
+            let body = json!({"valid_for": valid_for, "roles": roles_or_null(roles)});
             let answer = succeeded(target.json("POST", "/_plugins/_security/api/remote_clusters/_invite", Some(&body)).await?)?;
             complain(&format!("valid once, for {valid_for}. At the other cluster: tandem remote add ALIAS HOST:9300"));
             output.print_line(&answer, text(&answer["code"]));
@@ -103,7 +103,7 @@ pub(super) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     Ok(ExitCode::SUCCESS)
 }
 
-fn given(roles: &[String]) -> Value {
+fn roles_or_null(roles: &[String]) -> Value {
     if roles.is_empty() { Value::Null } else { json!(roles) }
 }
 
@@ -121,7 +121,8 @@ async fn add(arguments: &Add, output: Output) -> Result<()> {
 }
 
 async fn request(arguments: &Add, code: Option<&str>) -> Result<(u16, Value)> {
-    let mut body = json!({"alias": arguments.alias, "code": code, "server_name": arguments.server_name, "roles": given(&arguments.roles)});
+    let mut body =
+        json!({"alias": arguments.alias, "code": code, "server_name": arguments.server_name, "roles": roles_or_null(&arguments.roles)});
     if arguments.proxy {
         body["proxy_address"] = arguments.addresses.join(",").into();
     } else {
@@ -130,7 +131,7 @@ async fn request(arguments: &Add, code: Option<&str>) -> Result<(u16, Value)> {
     arguments.target.json("POST", "/_remote/_add", Some(&body)).await
 }
 
-/// The node calls each of the other clusters for this answer.
+/// Fetches `_remote/info`, which makes the node call each remote cluster.
 async fn info(api: &Api) -> Result<Value> {
     progress::during("calling the other clusters", api.get("/_remote/info")).await
 }
@@ -150,7 +151,7 @@ fn round_trip(remote: &Value) -> String {
     millis.map(|millis| format!("{millis:.1}ms")).unwrap_or_default()
 }
 
-/// Adds the table of the answer of `_remote/info`.
+/// Adds a table for the response of `_remote/info`.
 pub(super) fn add_table(page: &mut Page, remotes: &Value) {
     let row = |(alias, remote): (&str, &Value)| {
         let (tone, state) = if remote["connected"] == true { (Tone::Plain, "connected") } else { (Tone::Bad, "unreachable") };
@@ -159,7 +160,7 @@ pub(super) fn add_table(page: &mut Page, remotes: &Value) {
     page.table(&["REMOTE", "STATE", ">ROUND TRIP", "MODE", "ADDRESSES"], &entries(remotes).map(row).collect::<Vec<_>>());
 }
 
-/// The error for an alias that is not in the answer of `_remote/info`.
+/// Returns the error for an alias that is not in the response of `_remote/info`.
 pub(super) fn unknown(alias: &str, remotes: &Value) -> Error {
     let known: Vec<&str> = entries(remotes).map(|(alias, _)| alias).collect();
     let others = if known.is_empty() { "it has none".to_owned() } else { format!("it has {}", listed(&known)) };
@@ -217,7 +218,7 @@ async fn remove(api: &Api, alias: &str, consent: &Consent, output: Output) -> Re
     if !rules.is_empty() {
         plan.warnings.push(format!("These auto-follow rules use it, and will start nothing: {}.", listed(&rules)));
     }
-    // A connection that nothing uses is removed without a question.
+    // An unused connection is removed without confirmation.
     if (consent.dry_run || !plan.warnings.is_empty()) && !consent.is_given(&plan, output)? {
         return Ok(());
     }

@@ -1,4 +1,4 @@
-//! `tandem req`: one request, its answer on standard output.
+//! `tandem req`: sends one request, and prints the response on standard output.
 
 use super::client::Request;
 use super::output::Output;
@@ -12,11 +12,11 @@ use std::time::Duration;
 use tandem_common::env::{clock, fs};
 use tandem_common::{Error, Result, blocking};
 
-/// The longest wait for an answer.
+/// The response timeout.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(600);
-/// How long a pipe may be silent before it counts as inherited, as under `ssh`, and not as a body: for a PUT or POST …
+/// How long a PUT or POST waits for data on a pipe. After that the pipe counts as merely inherited, as under `ssh`, and not as a body.
 const PIPE_WAIT_WRITE: Duration = Duration::from_secs(5);
-/// … and for other methods.
+/// The same wait for other methods.
 const PIPE_WAIT_READ: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
@@ -95,7 +95,7 @@ pub(super) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     Ok(if succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Whether standard input holds the body although no argument says so.
+/// Returns whether the body is piped to standard input without an explicit argument.
 async fn is_piped(arguments: &Arguments) -> Result<bool> {
     if arguments.body_file.is_some() || arguments.gzip_file.is_some() {
         return Ok(false);

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tandem_common::Result;
 use tandem_common::units::format_bytes;
 
-/// The longest wait for each part. A node that hangs delays the figures of all nodes by 5 s.
+/// The timeout for each section. A node that hangs delays the statistics of all nodes by 5 s.
 const PART_WAIT_MAX: Duration = Duration::from_secs(15);
 const NODES: &str =
     "/_cat/nodes?format=json&bytes=b&s=name&h=name,http_address,node.role,cluster_manager,build,cpu,heap.current,disk.avail,uptime";
@@ -24,10 +24,10 @@ pub struct Arguments {
     target: Target,
 }
 
-/// Prints the status. A part that the user may not see, or that fails, is named and left out.
+/// Prints the status. A section that is not permitted or fails is left out, with a note.
 pub(super) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     let api = arguments.target.api()?.within(PART_WAIT_MAX);
-    // The node's own view, because a cluster without a manager has no other.
+    // Use the node's local view, which is available even without a cluster manager.
     let health = progress::during("asking the node", api.get("/_cluster/health?local=true")).await?;
     let mut page = Page::default();
     if health["discovered_cluster_manager"] != true {

@@ -1,4 +1,4 @@
-//! A look at standard input that consumes nothing: in `… | while read name; do tandem req …` it belongs to the loop.
+//! Peeks at standard input without consuming it, because in `… | while read name; do tandem req …` the input belongs to the loop.
 
 use nix::fcntl::{SpliceFFlags, tee};
 use std::fs::File;
@@ -8,7 +8,7 @@ use std::os::unix::fs::{FileExt as _, FileTypeExt as _};
 
 const PEEK_BYTES: usize = 512;
 
-/// The first bytes of a pipe or a redirected file; nothing of a terminal. Blocks until a pipe has data or is closed.
+/// Returns the first bytes of a pipe or a redirected file, and nothing for a terminal. Blocks until a pipe has data or is closed.
 pub(super) fn peek() -> io::Result<Vec<u8>> {
     let mut input = File::from(io::stdin().as_fd().try_clone_to_owned()?);
     let kind = input.metadata()?.file_type();

@@ -1,6 +1,6 @@
-//! The node that a client command calls, and what it shows there.
+//! The node that a client command calls, and the credentials for it.
 //!
-//! On the machine of a secured node nothing has to be typed: its data directory has the authority and the first password.
+//! On the machine of a secured node no options are needed: its data directory has the certificate authority and the initial password.
 
 use super::api::Api;
 use super::client::{Access, Request, Response, send, split_url};
@@ -16,7 +16,7 @@ use tandem_common::settings::catalogue::{HTTP_TLS, SECURITY_DISABLED};
 use tandem_common::tls::{Folder, Issued};
 use tandem_common::{Error, Result};
 
-/// The longest wait for the answer to [`Target::json`].
+/// The response timeout of [`Target::json`].
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(120);
 const HEADING: &str = "Connection";
 const LEADER_HEADING: &str = "Connection to the leader";
@@ -99,13 +99,13 @@ impl LeaderTarget {
 }
 
 impl Target {
-    /// Returns the URL to call, and how.
+    /// Returns the URL to call, and the TLS settings and credentials for it.
     ///
     /// # Errors
     /// A file cannot be read; a user has no password.
     pub(super) fn resolve(&self) -> Result<(String, Access)> {
         let config = Config::load(&ConfigSources { file: variable("TANDEM_CONFIG").map(PathBuf::from), ..super::environment() });
-        // A client works also where the settings of a node would be refused.
+        // A client command must work even if the node configuration is invalid.
         let config = config.unwrap_or_default();
         let folder = Folder::of(&self.data.clone().unwrap_or_else(|| config.data_path()));
         let is_plain = HTTP_TLS.explicit(&config) == Some(false) || SECURITY_DISABLED.explicit(&config) == Some(true);
@@ -119,7 +119,7 @@ impl Target {
             (Some(certificate), Some(key)) => Some(Issued { certificate: text(certificate)?, key: text(key)? }),
             _ => None,
         };
-        // The first password goes only to a server that has proved to be of the cluster that it belongs to.
+        // The initial password is sent only to a server that is verified to belong to the same cluster.
         let first_password = (is_own && certificate.is_none()).then(|| text(&folder.password_file()).ok()).flatten();
         Ok((url, Access { trusted, certificate, authorization: self.authorization(first_password)? }))
     }
@@ -134,7 +134,7 @@ impl Target {
         let options = [
             ("--url", self.url.clone()),
             ("--cacert", path(&self.cacert)),
-            // Never the password.
+            // The password is never included.
             ("--user", self.user.as_deref().and_then(|user| user.split(':').next()).map(str::to_owned)),
             ("--password-file", path(&self.password_file)),
             ("--cert", path(&self.cert)),
@@ -166,13 +166,13 @@ impl Target {
     /// Sends a request whose `url` this target fills in.
     ///
     /// # Errors
-    /// As [`Self::resolve`]; no answer within `limit`.
+    /// As [`Self::resolve`]; no response within `limit`.
     pub(super) async fn send(&self, request: Request, limit: Duration) -> Result<Response> {
         let (url, access) = self.resolve()?;
         send(&Request { url, ..request }, &access, limit).await
     }
 
-    /// Sends JSON or no body, and returns the status and the answer. An answer that is not JSON becomes a string.
+    /// Sends a request with an optional JSON body, and returns the status and the response. A response that is not JSON becomes a string.
     ///
     /// # Errors
     /// As [`Self::send`].
@@ -190,7 +190,7 @@ impl Target {
     }
 }
 
-/// Returns the answer of a request that has succeeded, or else the server's reason as an error.
+/// Returns the response of a successful request, or else the server's reason as an error.
 pub(super) fn succeeded((status, answer): (u16, Value)) -> Result<Value> {
     if status < 400 {
         return Ok(answer);
@@ -218,7 +218,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_to_copy_reaches_the_same_node_and_has_no_password() {
+    fn a_suggested_command_reaches_the_same_node_and_has_no_password() {
         let target = Target { url: Some("http://a:1".to_owned()), user: Some("joe:secret".to_owned()), ..Target::default() };
         assert_eq!(target.api().unwrap().command("doctor"), "tandem doctor --url http://a:1 --user joe");
     }

@@ -1,11 +1,11 @@
-//! Figures, lists and names as people read and type them.
+//! Formats and parses numbers, lists and names for the command line.
 
 use std::time::Duration;
 use tandem_common::units;
 
-/// How many names a list spells out.
+/// The maximum number of names shown in a list.
 const LISTED_MAX: usize = 5;
-/// The longest time that an option takes. It keeps deadlines from overflowing.
+/// The maximum duration that an option accepts. It keeps deadlines from overflowing.
 const TIME_MAX: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// `1,234,567`.
@@ -49,7 +49,7 @@ pub(super) fn seconds(seconds: f64) -> String {
     millis((seconds * 1e3) as u64)
 }
 
-/// A word of a command that is shown for copying. A name from the server must not become a second command there.
+/// Shell-quotes a word of a suggested command, so that a name from the server cannot inject a second command.
 pub(super) fn quoted(word: &str) -> String {
     if !word.is_empty() && word.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_./:=@+,".contains(letter)) {
         return word.to_owned();
@@ -63,7 +63,7 @@ pub(super) fn parse_time(text: &str) -> Result<Duration, String> {
     time.filter(|time| *time <= TIME_MAX).ok_or_else(|| "expected a time such as 500ms, 30s or 2h, of at most 365d".to_owned())
 }
 
-/// Parses a name that becomes a part of a path. An empty one would address what is above it.
+/// Parses a name that becomes a path segment. An empty name is rejected, because it would address the parent resource.
 pub(super) fn parse_name(text: &str) -> Result<String, String> {
     if text.trim_matches(['.', ',', ' ']).is_empty() { Err("expected a name".to_owned()) } else { Ok(text.to_owned()) }
 }
@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_and_lists_read_as_english() {
+    fn numbers_and_lists_are_formatted_in_english() {
         assert_eq!([grouped(0), grouped(999), grouped(1_000), grouped(1_234_567)], ["0", "999", "1,000", "1,234,567"]);
         assert_eq!([counted(1, "index"), counted(2, "follower index"), counted(0, "copy")], ["1 index", "2 follower indices", "0 copies"]);
         assert_eq!(listed(&["a", "b", "c", "d", "e"]), "a, b, c, d, e");

@@ -12,7 +12,7 @@ use tandem_proto::cluster as wire;
 use tandem_proto::cluster::enrolment_server::Enrolment;
 use tonic::{Request, Response, Status};
 
-/// The largest message of a caller that is not known yet.
+/// The maximum size of a message from an unauthenticated caller.
 pub(super) const MESSAGE_BYTES_MAX: usize = 64 << 10;
 
 /// Serves callers that have a secret instead of a certificate.

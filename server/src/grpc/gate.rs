@@ -1,6 +1,6 @@
-//! Lets a call through to a service only if the service is for its caller.
+//! Access control for the gRPC services: a gate admits a call only if its caller may use the service.
 //!
-//! Only a gate gives a call its [`Subject`], and no handler runs without one, so a service that lacks a gate refuses everybody.
+//! Only a gate gives a call its [`Subject`], and no handler runs without one, so a service that lacks a gate rejects every call.
 
 use crate::identity::{Identity, Peer};
 use std::sync::Arc;
@@ -11,19 +11,20 @@ use tandem_node::audit;
 use tonic::service::Interceptor;
 use tonic::{Request, Status};
 
-/// How many calls a connection may make with a token or a code. With the limit on such connections, it bounds the work for strangers.
+/// The maximum number of calls with a token or a code per connection. Together with the connection limit, it bounds the work that
+/// unauthenticated callers can cause.
 const ATTEMPTS_MAX: usize = 2;
 
-/// Whom a service is for.
+/// The callers that may use a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OpenTo {
     /// The nodes of this cluster, also before this process has joined it.
     Coordination,
     /// The nodes of this cluster.
     Nodes,
-    /// Those, and trusted clusters.
+    /// The nodes of this cluster, and trusted remote clusters.
     NodesAndRemotes,
-    /// Anybody who uses TLS. The handlers ask for a secret.
+    /// Any caller that uses TLS. The handlers require a secret.
     Strangers,
 }
 
@@ -45,7 +46,7 @@ impl Interceptor for Gate {
 
 impl Gate {
     pub(super) fn admit(&self, peer: &Peer, request: &Request<()>) -> Result<Subject, Error> {
-        // Before the join the cluster state may be stale: it may lack indices, and clusters that are trusted.
+        // Before the join the cluster state may be stale: it may lack indices and trusted clusters.
         let is_early = matches!(self.open_to, OpenTo::Nodes | OpenTo::NodesAndRemotes) && !self.cluster.is_member();
         if is_early {
             return Err(Error::ShardNotReady { reason: "the node has not joined its cluster yet".into() });

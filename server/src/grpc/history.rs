@@ -67,10 +67,10 @@ impl History for HistoryHandlers {
         let context = context_of(&request, Action("indices:data/read/plugins/replication/changes"))?;
         let (metadata, extensions, requests) = request.into_parts();
         let peer = extensions.get::<Arc<Peer>>().cloned().ok_or_else(|| Status::unauthenticated("the connection has no peer"))?;
-        // A broken stream ends like a finished one: nobody is left to tell.
+        // A broken stream is treated as finished, because there is no caller left to report the error to.
         let requests = futures::stream::unfold(requests, |mut requests| async move { Some((requests.message().await.ok()??, requests)) });
         let responses = stream::open(&self.services, context, requests.boxed(), self.stopping.clone());
-        // A stream outlasts a pairing, so each response passes the gate, as each call does.
+        // A pairing may be revoked while the stream is open, so the gate checks each response.
         let gate = Gate { cluster: self.services.cluster.clone(), open_to: OpenTo::NodesAndRemotes };
         let caller = Request::from_parts(metadata, Extensions::default(), ());
         let admitted = move |response: Result<wire::ReadOperationsResponse, Error>| {

@@ -2,8 +2,8 @@
 //!
 //! - *What it is*: one listener, and one file per service.
 //! - *Types to know*: [`serve`].
-//! - **Invariants**: each service stands behind a gate that says whom it is for. A handler unwraps the request,
-//!   makes one call and wraps the result. Errors keep their types.
+//! - **Invariants**: each service has a gate that decides which callers may use it. A handler unwraps the request, makes one call and wraps
+//!   the result. Errors keep their types.
 //! - *How it fails*: with a status that carries the error.
 //! - *How it is tested*: with two clusters in `cluster-tests`.
 
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_timeout_reads_as_grpc_writes_it() {
+    fn the_grpc_timeout_header_is_parsed() {
         assert_eq!(parse_timeout("100m"), Some(Duration::from_millis(100)));
         assert_eq!(parse_timeout("2S"), Some(Duration::from_secs(2)));
         assert_eq!(parse_timeout("99999999999999999999S"), None);

@@ -23,9 +23,9 @@ use tonic::transport::server::Connected;
 const UNSENT_MAX: u32 = 64 << 10;
 /// How many handshakes run at once. Further connections wait in the accept backlog.
 const HANDSHAKES_MAX: usize = 512;
-/// How many connections of callers that are not trusted are open at once. Further ones are closed.
+/// The maximum number of open connections from untrusted callers. Further ones are closed.
 const STRANGERS_MAX: usize = 128;
-/// How long each of them is kept: for one call of `Enrolment`.
+/// How long such a connection is kept open: enough for one `Enrolment` call.
 const STRANGER_LIFETIME: Duration = enrolment::LIMIT.saturating_add(Duration::from_secs(2));
 
 /// A connection of another node or cluster.
@@ -72,21 +72,21 @@ async fn secured(socket: TcpStream, from: SocketAddr, tls: Arc<Tls>, cluster: Cl
 }
 
 fn refused_handshake(from: SocketAddr, error: &io::Error) {
-    // A probe that only looks whether the port is open.
+    // An immediate EOF is only a probe that checks whether the port is open.
     if error.kind() != io::ErrorKind::UnexpectedEof {
         audit::refused_peer(Some(from.ip()), &error.to_string());
     }
 }
 
 fn configured(socket: TcpStream) -> io::Result<TcpStream> {
-    // tonic sets no options on sockets that it is given: without this, small answers wait 40 ms for an acknowledgement.
+    // tonic sets no options on sockets that it is given. Without this, small responses wait 40 ms for an acknowledgement.
     socket.set_nodelay(true)?;
     socket.set_unsent_max(UNSENT_MAX)?;
     Ok(socket.metered(Direction::Accepted))
 }
 
 impl Socket {
-    /// Returns the stream, unless the time of a stranger is up.
+    /// Returns the stream, unless the connection is untrusted and its lifetime has expired.
     fn alive(&mut self, context: &mut Context<'_>) -> io::Result<Pin<&mut Stream>> {
         if let Life::Until(end) = &mut self.life
             && end.as_mut().poll(context).is_ready()

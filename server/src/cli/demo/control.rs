@@ -1,7 +1,8 @@
 //! The control endpoint, by which the console stops and starts the demo's nodes and adds documents.
 //!
-//! Any web page can make a browser call a loopback port. So a request is refused if its `Origin` is not one of the demo's nodes, or its
-//! `Host` is not this endpoint, as after DNS rebinding. A request without an `Origin` is not a page's, or is a `GET` that it cannot read.
+//! Any web page can make a browser call a loopback port. So a request is rejected if its `Origin` is not one of the demo's nodes, or if its
+//! `Host` is not this endpoint (DNS rebinding). A request without an `Origin` is safe: either it does not come from a page, or it is a
+//! `GET` whose response the page cannot read.
 
 use super::orders::INDEX;
 use super::ports::{CLUSTERS, NODES, Ports, nodes_of};
@@ -18,15 +19,15 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 /// The connections that are served at once. Further ones wait in the accept backlog.
 const CONNECTIONS_MAX: usize = 64;
-/// The largest request head. Cookies of other programs on the same host come with it.
+/// The maximum size of a request head. It must fit the cookies of other programs on the same host.
 const HEAD_BYTES_MAX: usize = 32 << 10;
 const HEADERS_MAX: usize = 64;
-/// The longest wait for a client to send its request, or to take the answer.
+/// The timeout for a client to send its request, or to read the response.
 const CLIENT_WAIT_MAX: Duration = Duration::from_secs(10);
-/// What `POST /documents` adds.
+/// The number of documents that `POST /documents` adds.
 const DOCUMENTS: u64 = 1_000;
 
-/// What counts of a request. None has a body.
+/// The relevant parts of a request. Requests have no body.
 #[derive(Debug, Default)]
 struct Request {
     method: String,
@@ -38,7 +39,7 @@ struct Request {
 /// Serves for as long as it is polled.
 pub(super) async fn serve(listener: &TcpListener, demo: &Demo<'_>) {
     let connections = stream::repeat(()).then(|()| listener.next_connection());
-    // A client that has gone needs no answer.
+    // Errors are ignored: a client that has disconnected needs no response.
     connections.for_each_concurrent(CONNECTIONS_MAX, |(socket, _)| async move { _ = exchange(socket, demo).await }).await;
 }
 
@@ -71,7 +72,7 @@ async fn exchange(mut socket: TcpStream, demo: &Demo<'_>) -> io::Result<()> {
     let sent = async {
         socket.write_all(response.as_bytes()).await?;
         socket.shutdown().await?;
-        // Closing with unread bytes would reset the connection, and the answer might be lost.
+        // Closing with unread bytes would reset the connection, and the response might be lost.
         (&mut socket).take(HEAD_BYTES_MAX as u64).read_to_end(&mut Vec::new()).await.map(drop)
     };
     clock::timeout(CLIENT_WAIT_MAX, sent).await.unwrap_or(Ok(()))

@@ -1,8 +1,8 @@
-//! The folder of the demo: what is in it, and who runs in it.
+//! The folder of the demo: its contents and its lock.
 //!
-//! The lock file marks a folder as the demo's. The supervisor holds a POSIX lock on it, because the kernel tells who holds such a lock: a
-//! pid from a file may be another program's by now. A process loses that lock when it closes any handle of the file, so the supervisor
-//! opens it once.
+//! The lock file marks a folder as the demo's. The supervisor holds a POSIX lock on it, because the kernel reports which process holds such
+//! a lock, whereas a pid stored in a file may have been reused. A process loses the lock when it closes any handle of the file, so the
+//! supervisor opens the file only once.
 
 use super::ports::{FIRST_MAX, NODES, Ports};
 use nix::fcntl::{FcntlArg, fcntl};
@@ -16,9 +16,9 @@ use tandem_common::env::fs;
 use tandem_common::{Error, Result};
 
 const LOCK: &str = "tandem-demo.lock";
-/// What a start has to know of the one before.
+/// The file with the state that is kept between runs.
 const NOTES: &str = "tandem-demo.json";
-/// What a crash leaves of a change of the notes.
+/// The temporary file that a crash may leave while the notes are written.
 const NOTES_UNFINISHED: &str = "tandem-demo.tmp";
 /// The `path.repo` of the nodes.
 pub(super) const SNAPSHOTS: &str = "snapshots";
@@ -59,10 +59,10 @@ impl Folder {
         Ok(())
     }
 
-    /// Makes the folder this process's, until the file that is returned is closed.
+    /// Locks the folder for this process, until the returned file is closed.
     ///
     /// # Errors
-    /// It holds files and is not the demo's; another supervisor has it.
+    /// The folder holds files and is not the demo's; another supervisor has locked it.
     pub(super) fn claim(&self) -> Result<File> {
         let is_new = !fs::exists(&self.path);
         self.refuse_foreign()?;
@@ -76,7 +76,7 @@ impl Folder {
         Ok(file)
     }
 
-    /// The supervisor that runs in the folder. That one itself must not ask.
+    /// Returns the supervisor that runs in the folder. The supervisor itself must not call this, because it would lose its lock.
     pub(super) fn supervisor(&self) -> Result<Option<Pid>> {
         if !self.is_marked() {
             return Ok(None);
@@ -114,7 +114,7 @@ impl Folder {
         (self.notes()["started"]["pid"] == supervisor.as_raw()).then(|| self.ports())?
     }
 
-    /// Removes what the demo has made, and nothing else. Returns whether there was a demo.
+    /// Removes the files that the demo created, and nothing else. Returns whether there was a demo.
     pub(super) fn clean(&self) -> Result<bool> {
         if !self.is_marked() {
             return Ok(false);
@@ -125,7 +125,7 @@ impl Folder {
             fs::remove_file_if_exists(&self.log(node))?;
         }
         fs::remove_folder(&self.path.join(SNAPSHOTS))?;
-        // The mark goes last, so that an interrupted removal can be finished.
+        // The lock file is removed last, so that an interrupted removal can be finished.
         for name in [NOTES_UNFINISHED, NOTES, LOCK] {
             fs::remove_file_if_exists(&self.path.join(name))?;
         }
@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_the_demo_has_made_is_removed() {
+    fn only_files_created_by_the_demo_are_removed() {
         let root = tempfile::tempdir().unwrap();
         let folder = Folder::at(&root.path().join("demo")).unwrap();
         drop(folder.claim().unwrap());

@@ -1,7 +1,7 @@
 //! `tandem demo`: two clusters of three nodes on loopback, with sample data and replication.
 //!
-//! The process that this command starts is the supervisor. Each node is a child of it, which the kernel kills when the supervisor ends, in
-//! whatever way. Its work is done in one task on the main thread: that signal is tied to the thread that has started the child.
+//! The process that this command starts is the supervisor. Each node is its child, and a parent-death signal kills the nodes however the
+//! supervisor exits. That signal is tied to the thread that spawned the child, so the supervisor runs as one task on the main thread.
 
 mod control;
 mod folder;
@@ -36,7 +36,7 @@ const DEFAULT_FOLDER: &str = "tandem-demo";
 const START_MAX: Duration = Duration::from_secs(600);
 /// The longest wait for a supervisor to end. It kills its nodes well before that.
 const STOP_MAX: Duration = Duration::from_secs(60);
-/// The pause between two looks at processes that start or end.
+/// The polling interval for processes that are starting or stopping.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
 #[derive(Debug, clap::Args)]
@@ -101,7 +101,7 @@ pub(super) async fn run(arguments: &Arguments, node: &NodeArguments, output: Out
 }
 
 impl Arguments {
-    /// `tandem demo OPTION` for the same folder.
+    /// Formats the command `tandem demo OPTION` for the same folder.
     fn command(&self, option: &str) -> String {
         let folder = if self.data == Path::new(DEFAULT_FOLDER) {
             String::new()
@@ -130,7 +130,7 @@ impl Arguments {
     }
 }
 
-/// Opens `url` if there is a desktop, or `$BROWSER` is set. The URL has been printed, so a failure needs no word.
+/// Opens `url` if there is a desktop, or `$BROWSER` is set. The URL has been printed, so a failure is not reported.
 fn open_browser(url: &str) {
     let variable = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty());
     let desktop = || variable("DISPLAY").or_else(|| variable("WAYLAND_DISPLAY")).map(|_| "xdg-open".into());
@@ -184,7 +184,7 @@ async fn start_in_background(arguments: &Arguments, folder: &Folder, settings: &
     Err(Error::illegal_argument(state["error"]["reason"].as_str().unwrap_or("the demo has ended before it was ready")))
 }
 
-/// Catches Ctrl-C, SIGTERM and the loss of the terminal from now on, and resolves at the first of them.
+/// Installs handlers for Ctrl-C, SIGTERM and SIGHUP at once. The returned future resolves at the first of these signals.
 fn stop_signal() -> Result<impl Future<Output = ()>> {
     let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
     let mut hangup = signal(SignalKind::hangup())?;

@@ -17,9 +17,9 @@ use tandem_common::{Error, Result};
 
 /// How long nodes get to flush and stop before they are killed. They lose nothing either way.
 const ORDERLY_STOP_MAX: Duration = Duration::from_secs(5);
-/// The variables that nodes get. Any other might be a setting that is meant for another node.
+/// The environment variables that nodes inherit. Any other might be a setting that is meant for another node.
 const INHERITED: [&str; 5] = ["LD_LIBRARY_PATH", "RUST_BACKTRACE", "TANDEM_LOG", "TMPDIR", "TZ"];
-/// The beginnings of the settings that the demo depends on: who the nodes are, where they listen and write, and that they are open.
+/// The prefixes of the settings that the demo depends on: node identity, addresses, paths, and disabled security.
 const RESERVED: [&str; 14] = [
     "cluster.name",
     "cluster.initial_",
@@ -37,7 +37,7 @@ const RESERVED: [&str; 14] = [
     "transport.",
 ];
 
-/// Refuses settings of `-E` that no node would take, or that the demo sets itself.
+/// Rejects `-E` settings that are invalid for a node, or that the demo sets itself.
 pub(super) fn check_settings(settings: &[String]) -> Result<()> {
     if let Some(setting) = settings.iter().find(|setting| RESERVED.iter().any(|reserved| setting.trim_start().starts_with(reserved))) {
         let key = setting.split('=').next().unwrap_or_default();
@@ -48,7 +48,7 @@ pub(super) fn check_settings(settings: &[String]) -> Result<()> {
 
 /// Replaces this process by a node that the kernel kills when `supervisor` ends. Returns only if that fails.
 ///
-/// A child could ask for that signal between `fork` and `exec`, but only in unsafe code.
+/// A child could request the parent-death signal between `fork` and `exec`, but that needs unsafe code.
 pub(super) fn become_node(supervisor: Pid, settings: &[String]) -> Error {
     if let Err(error) = nix::sys::prctl::set_pdeathsig(Signal::SIGKILL) {
         return std::io::Error::from(error).into();
@@ -62,7 +62,7 @@ pub(super) fn become_node(supervisor: Pid, settings: &[String]) -> Error {
     }
 }
 
-/// The nodes, by their places in [`NODES`].
+/// The nodes, indexed as in [`NODES`].
 pub(super) struct Nodes<'a> {
     folder: &'a Folder,
     ports: Ports,
@@ -72,7 +72,7 @@ pub(super) struct Nodes<'a> {
 }
 
 impl<'a> Nodes<'a> {
-    /// Starts none yet.
+    /// Creates the set without starting any node.
     pub(super) fn new(folder: &'a Folder, ports: Ports, further_settings: &'a [String]) -> Result<Self> {
         Ok(Self { folder, ports, program: std::env::current_exe()?, further_settings, children: RefCell::default() })
     }
@@ -106,7 +106,7 @@ impl<'a> Nodes<'a> {
         own.into_iter().chain(self.further_settings.iter().cloned()).collect()
     }
 
-    /// Starts a node, unless it runs.
+    /// Starts a node, unless it is already running.
     pub(super) fn start(&self, node: usize) -> Result<()> {
         if self.pid(node).is_some() {
             return Ok(());
@@ -130,7 +130,7 @@ impl<'a> Nodes<'a> {
         children.iter_mut().for_each(|child| _ = child.wait());
     }
 
-    /// Forgets the nodes that have ended by themselves, and returns a sentence for each.
+    /// Reaps the nodes that have exited on their own, and returns a message for each.
     pub(super) fn reap(&self) -> Vec<String> {
         let mut ended = Vec::new();
         for (node, place) in self.children.borrow_mut().iter_mut().enumerate() {
@@ -145,7 +145,7 @@ impl<'a> Nodes<'a> {
         ended
     }
 
-    /// Stops all nodes in order.
+    /// Stops all nodes gracefully, and kills those that take too long.
     pub(super) async fn stop(&self) {
         let running = || (0..NODES.len()).filter_map(|node| i32::try_from(self.pid(node)?).ok());
         running().for_each(|pid| _ = kill(Pid::from_raw(pid), Signal::SIGTERM));

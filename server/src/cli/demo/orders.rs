@@ -6,11 +6,11 @@ use tandem_common::env::rng;
 use tandem_common::units::iso_time;
 
 pub(super) const INDEX: &str = "orders";
-/// The most orders that a first start loads.
+/// The maximum number of orders that the first start loads.
 pub(super) const SAMPLE_MAX: u64 = 1_000_000;
 const HOUR_MILLIS: i64 = 3_600_000;
 
-/// The name, the category and the price in cents. In all of these lists, what comes first is chosen more often.
+/// The name, the category and the price in cents. In all of these lists, earlier entries are chosen more often.
 const PRODUCTS: [(&str, &str, u64); 20] = [
     ("Espresso beans, dark roast", "pantry", 1_290),
     ("Dotted notebook with linen cover", "stationery", 1_450),
@@ -49,7 +49,7 @@ const NOTES: [&str; 8] = [
     "Needed before the weekend for a bicycle tour.",
     "Mind the dog. She is friendly, but she eats parcels.",
 ];
-/// How busy the shop is in each hour of the day, in tenths of its best hour.
+/// How busy the shop is in each hour of the day, in tenths of its peak.
 const BUSY: [u64; 24] = [2, 1, 1, 1, 1, 2, 3, 5, 6, 7, 7, 8, 9, 8, 7, 6, 6, 7, 9, 10, 10, 8, 5, 3];
 
 /// The body that creates the index.
@@ -65,14 +65,14 @@ pub(super) fn definition() -> Value {
     })
 }
 
-/// Bulk lines for orders of the last three days. They have ids, so that sending them twice adds nothing.
+/// Returns bulk lines for orders of the last three days. They have ids, so sending them is idempotent.
 pub(super) fn sample(ids: Range<u64>, now_millis: i64) -> String {
     let times = std::iter::repeat_with(|| now_millis - rng::below(72 * HOUR_MILLIS as u64) as i64);
     let times = times.filter(|millis| rng::below(10) < BUSY[(millis / HOUR_MILLIS).rem_euclid(24) as usize]);
     ids.zip(times).map(|(id, millis)| format!("{{\"index\":{{\"_id\":\"{id}\"}}}}\n{}\n", order(millis, pick(&STATUSES)))).collect()
 }
 
-/// Bulk lines for orders of this moment.
+/// Returns bulk lines for orders with the current time.
 pub(super) fn fresh(count: u64, now_millis: i64) -> String {
     (0..count).map(|_| format!("{{\"index\":{{}}}}\n{}\n", order(now_millis, "paid"))).collect()
 }
@@ -90,7 +90,7 @@ fn order(millis: i64, status: &str) -> Value {
     order
 }
 
-/// One of `all`, the first most often.
+/// Picks a random element of `all`, favouring earlier ones.
 fn pick<T: Copy>(all: &[T]) -> T {
     let place = || rng::below(all.len() as u64) as usize;
     all[place().min(place())]

@@ -13,12 +13,12 @@ pub(super) const FIRST_MAX: i64 = 65_430;
 const TRANSPORT_OFFSET: u16 = 100;
 const CONTROL_OFFSET: u16 = 6;
 
-/// The nodes of a cluster, by their places in [`NODES`].
+/// Returns the nodes of a cluster, as indices into [`NODES`].
 pub(super) fn nodes_of(cluster: usize) -> Range<usize> {
     3 * cluster..3 * cluster + 3
 }
 
-/// All ports, by the first.
+/// All ports of the demo, derived from the first one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Ports(pub(super) u16);
 
@@ -48,8 +48,8 @@ impl Ports {
         nodes_of(cluster).map(|node| format!("127.0.0.1:{}", self.transport(node))).collect()
     }
 
-    /// Finds free ports: those asked for; or else those of the last start, the usual ones, or the next. Returns them with the listener of
-    /// the control endpoint, which also keeps another demo from choosing the same.
+    /// Finds free ports. Uses the requested ones if given; otherwise tries those of the last start, then the defaults, then higher ones.
+    /// Also returns the listener of the control endpoint, which keeps another demo from choosing the same ports.
     pub(super) async fn choose(asked: Option<u16>, last: Option<Ports>) -> Result<(Ports, TcpListener)> {
         if let Some(ports) = asked.map(Ports) {
             let refusal = |error| Error::illegal_argument(format!("{error}; without --port the demo takes ports that are free"));

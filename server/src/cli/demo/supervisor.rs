@@ -1,4 +1,4 @@
-//! Brings the demo up, keeps it going, and takes it down.
+//! Starts, supervises and stops the demo.
 
 use super::folder::Folder;
 use super::nodes::Nodes;
@@ -16,7 +16,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 
-/// The sample orders in one request.
+/// The number of sample orders per bulk request.
 const BULK_ORDERS: u64 = 5_000;
 /// How long a second start waits for its indices. They may have been left red.
 const RECOVERY_WAIT: Duration = Duration::from_secs(10);
@@ -34,7 +34,7 @@ pub(super) struct Demo<'a> {
 pub(super) async fn run(folder: Folder, arguments: &Arguments, settings: &[String], announce: &dyn Fn(&Value)) -> Result<()> {
     let stopped = stop_signal()?;
     folder.refuse_foreign()?;
-    // Before the folder is made, so that a refusal leaves nothing.
+    // Choose the ports before creating the folder, so that a failure leaves nothing behind.
     let (ports, listener) = Ports::choose(arguments.port, folder.ports()).await?;
     let _lock = folder.claim()?;
     folder.note("started", json!({"pid": std::process::id(), "port": ports.0}))?;
@@ -63,7 +63,7 @@ pub(super) async fn run(folder: Folder, arguments: &Arguments, settings: &[Strin
 }
 
 impl Demo<'_> {
-    /// What `--json` prints, and the control endpoint answers.
+    /// Returns the state that `--json` prints and the control endpoint serves.
     pub(super) fn state(&self) -> Value {
         let node = |node: usize| {
             let pid = self.nodes.pid(node);
@@ -82,7 +82,7 @@ impl Demo<'_> {
         })
     }
 
-    /// Tells of nodes that end by themselves. During the start that is an error.
+    /// Reports nodes that exit on their own. During startup that is an error.
     async fn watch_nodes(&self) -> Error {
         loop {
             clock::sleep(POLL_INTERVAL).await;
@@ -99,8 +99,8 @@ impl Demo<'_> {
         Api::new(self.ports.url(nodes_of(cluster).start), Access::default())
     }
 
-    /// Waits for both clusters, and connects them. The first start also loads the sample data and starts the replication; a later one
-    /// leaves everything as it finds it, a promotion included.
+    /// Waits for both clusters, and connects them. The first start also loads the sample data and starts the replication. A later start
+    /// keeps the existing state, including any promotion.
     async fn prepare(&self, sample: u64) -> Result<()> {
         let is_first = self.folder.notes()["loaded"] != true;
         let (east, west) = (self.api(0), self.api(1));
@@ -109,7 +109,7 @@ impl Demo<'_> {
             if is_first { load(&east, sample).await } else { Ok(()) }
         };
         tokio::join!(leader, self.wait_for_nodes(1)).0?;
-        // Each time, because the ports may have changed.
+        // Connect on every start, because the ports may have changed.
         for (api, other) in [(&east, 1), (&west, 0)] {
             let seeds = json!({"persistent": {format!("cluster.remote.{}.seeds", CLUSTERS[other]): self.ports.seeds(other)}});
             match api.call("PUT", "/_cluster/settings", Some(&seeds)).await {

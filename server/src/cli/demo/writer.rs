@@ -1,7 +1,7 @@
-//! The shop of the demo: it writes orders to whichever cluster leads.
+//! The demo's background writer: it sends orders to the current leader cluster.
 //!
-//! After a failover both clusters may take writes for a while. As the runbook says, the writer then goes to the one that was promoted last,
-//! and stays there.
+//! After a failover both clusters may accept writes for a while. As the runbook recommends, the writer then switches to the cluster that
+//! was promoted last, and stays with it.
 
 use super::folder::Folder;
 use super::orders::{self, INDEX};
@@ -17,23 +17,23 @@ use std::time::Duration;
 use tandem_common::env::{clock, rng};
 use tandem_common::{Error, Result};
 
-/// The pause between two writes of the trickle.
+/// The interval between background writes.
 const TRICKLE_INTERVAL: Duration = Duration::from_millis(250);
-/// The trickle swells and ebbs within this time, between about 2 and 22 orders a second.
+/// The period over which the write rate rises and falls, between about 2 and 22 orders a second.
 const WAVE: Duration = Duration::from_secs(40);
-/// The trickle ends after this many orders, so that a demo that is forgotten does not fill the disk.
+/// Background writes stop after this many orders, so that a forgotten demo does not fill the disk.
 const TRICKLE_MAX: u64 = 1_000_000;
-/// The longest wait for a cluster to say whether it follows.
+/// The timeout for asking a cluster whether it is a follower.
 const LOOK_WAIT_MAX: Duration = Duration::from_secs(5);
 /// How long a write waits for a primary.
 const WRITE_QUERY: &str = "?timeout=5s";
 const FOLLOWS: &str = "index.plugins.replication.follower.leader_index";
 
-/// Where the writes go.
+/// Tracks which cluster receives the writes.
 #[derive(Debug)]
 pub(super) struct Writer {
     leader: Cell<usize>,
-    /// Whether each cluster followed when it last answered.
+    /// Whether each cluster was a follower when it last responded.
     follows: Cell<[bool; 2]>,
     /// Whether the last write has succeeded.
     is_writing: Cell<bool>,
@@ -41,7 +41,7 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    /// Goes on with the leader of the last run.
+    /// Creates a writer that starts with the leader of the last run.
     pub(super) fn new(folder: &Folder) -> Self {
         let leader = usize::from(folder.notes()["leader"] == CLUSTERS[1]);
         Self { leader: Cell::new(leader), follows: Cell::new([false; 2]), is_writing: Cell::new(true), written: Cell::new(0) }
@@ -51,13 +51,13 @@ impl Writer {
         json!({"cluster": self.is_writing.get().then_some(CLUSTERS[self.leader.get()]), "documents": self.written.get()})
     }
 
-    /// Writes a few orders at a time, until there are enough.
+    /// Writes a few orders at a time, until the limit is reached.
     pub(super) async fn trickle(&self, demo: &Demo<'_>) {
         let (began, mut offered) = (clock::now(), 0);
         while offered < TRICKLE_MAX {
             let phase = (clock::now() - began).as_secs_f64() / WAVE.as_secs_f64() * std::f64::consts::TAU;
             let count = (2.5 + 2.5 * phase.sin()).round() as u64 + rng::below(2);
-            // A cluster that is down is part of the show.
+            // Failures are expected: the demo lets the user take a cluster down.
             if count > 0 && self.write(demo, count).await.is_ok() {
                 offered += count;
             }
@@ -66,7 +66,7 @@ impl Writer {
         complain("the trickle of orders has ended; the next start writes again");
     }
 
-    /// Writes new orders. Returns the name of the cluster that has taken them.
+    /// Writes new orders. Returns the name of the cluster that accepted them.
     pub(super) async fn write(&self, demo: &Demo<'_>, count: u64) -> Result<&'static str> {
         let outcome = match self.find_leader(demo).await {
             Some((cluster, api)) => bulk(&api, WRITE_QUERY, orders::fresh(count, clock::wall_millis())).await.map(|()| CLUSTERS[cluster]),
@@ -98,7 +98,8 @@ impl Writer {
     }
 }
 
-/// Decides who leads from whether each cluster `followed` before, and whether it follows now, if it answers. Also returns the new `followed`.
+/// Picks the leader by comparing whether each cluster was a follower before (`followed`) with whether it is one now, if it responds. Also
+/// returns the new `followed`.
 fn next_leader(leader: usize, followed: [bool; 2], seen: [Option<bool>; 2]) -> (usize, [bool; 2]) {
     let other = 1 - leader;
     let has_changed = seen[other] == Some(false) && (followed[other] || seen[leader] == Some(true));
@@ -130,7 +131,7 @@ mod tests {
             // Failback.
             ([leads, leads], 0),
             ([leads, follows], 0),
-            // A whole switch between two looks.
+            // A complete switchover between two polls.
             ([follows, leads], 1),
         ];
         let (mut leader, mut followed) = (0, [false; 2]);

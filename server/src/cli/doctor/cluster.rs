@@ -1,4 +1,4 @@
-//! The checks of nodes: quorum, answers, disks, file limits, versions, certificates.
+//! The checks of nodes: quorum, responsiveness, disks, file limits, versions, certificates.
 
 use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
@@ -13,10 +13,10 @@ use tandem_node::action::monitor::disk_watch;
 
 /// A limit on open files below this is too low for more than a few shards and clients.
 const FILES_MIN: u64 = 4_096;
-/// The share of that limit in use from which it is a problem, in percent.
+/// Using this percentage of that limit, or more, is a problem.
 const FILES_USED_MAX: u64 = 80;
 const DAY_MILLIS: i64 = 24 * 3_600_000;
-/// A certificate that expires within this many days is a warning, as in `_cluster/health`, or a problem.
+/// The days before a certificate expires at which it becomes a warning (as in `_cluster/health`) and a problem.
 const CERTIFICATE_DAYS: (i64, i64) = (30, 7);
 
 pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
@@ -42,7 +42,7 @@ fn name_of<'a>(facts: &'a Facts, id: &'a str) -> &'a str {
 
 fn quorum(facts: &Facts, report: &mut Report<'_>) {
     let voters = texts(&facts.state["metadata"]["cluster_coordination"]["last_committed_config"]);
-    // Of a voter that has left the cluster no name is known, so those that answer are named.
+    // The name of a voter that has left the cluster is unknown, so list the voters that respond.
     let mut present: Vec<&str> = voters.iter().filter_map(|id| facts.node_stats["nodes"][*id]["name"].as_str()).collect();
     present.sort_unstable();
     let (all, needed, is_known) = (voters.len(), voters.len() / 2 + 1, !facts.node_stats.is_null() && !voters.is_empty());
@@ -70,7 +70,7 @@ fn quorum(facts: &Facts, report: &mut Report<'_>) {
 fn disks(facts: &Facts, report: &mut Report<'_>) {
     let mut watermarks = Settings::new();
     for setting in [DISK_LOW, DISK_HIGH, DISK_FLOOD] {
-        // A default has a cap on large disks, so it must not count as set.
+        // Default watermarks have a maximum headroom on large disks, so a default must not be treated as explicitly set.
         if let Some((value, _)) = facts.setting(setting.key).filter(|(value, kind)| *kind != "defaults" || *value != setting.default) {
             watermarks.set(setting.key, value);
         }
@@ -119,12 +119,12 @@ fn certificates(facts: &Facts, report: &mut Report<'_>) {
     // Times in this form compare as text.
     let in_days = |days: i64| iso_time(facts.now_millis + days * DAY_MILLIS);
     let (now, warning, problem) = (in_days(0), in_days(CERTIFICATE_DAYS.0), in_days(CERTIFICATE_DAYS.1));
-    // Nodes share their authority, so a certificate is named once.
+    // Nodes share their certificate authority, so each certificate is reported once.
     let mut expiring: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
     for (_, node) in entries(&facts.certificates["nodes"]) {
         for one in entries(&node["certificates"]).flat_map(|(_, chain)| items(chain)) {
             let (until, subject) = (text(&one["not_after"]), text(&one["subject_dn"]));
-            // A node renews what it has issued itself, however short its lifetime.
+            // A node renews self-issued certificates automatically, however short their lifetime.
             let renews_itself = one["has_private_key"] == true && text(&one["issuer_dn"]).contains("O=Tandem");
             if until < if renews_itself { now.as_str() } else { warning.as_str() } {
                 let names = expiring.entry((until, subject)).or_default();

@@ -1,4 +1,5 @@
-//! What the doctor asks a node. A question that fails leaves its answer empty and is noted, so that the other checks still run.
+//! The data that the doctor collects from a node. A failed request is recorded and leaves its field empty, so that the other checks still
+//! run.
 
 use crate::cli::answer::{entries, items, number, text};
 use crate::cli::api::{Api, segment};
@@ -9,16 +10,16 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 
-/// For how many indices the allocation is explained, the red ones first.
+/// The maximum number of indices whose allocation is explained. Red ones come first.
 const EXPLAINED_MAX: usize = 10;
-/// How long a node without a cluster manager gets to say why.
+/// How long to wait for a node without a cluster manager to report the reason.
 const WHY_WAIT: Duration = Duration::from_secs(1);
 
-/// The answers of one node.
+/// The responses of one node.
 #[derive(Debug, Default)]
 pub(super) struct Facts {
     pub(super) now_millis: i64,
-    /// Why the node does not answer at all.
+    /// The error, if the node does not respond at all.
     pub(super) silence: Option<String>,
     /// Why it has no cluster manager, if it has none.
     pub(super) no_manager: Option<String>,
@@ -28,7 +29,7 @@ pub(super) struct Facts {
     pub(super) state: Value,
     pub(super) node_stats: Value,
     pub(super) node_info: Value,
-    /// Flat, with the defaults.
+    /// The cluster settings, flat and including defaults.
     pub(super) settings: Value,
     /// The allocation explanation of one unassigned copy for each of some indices.
     pub(super) explanations: Vec<Value>,
@@ -38,13 +39,13 @@ pub(super) struct Facts {
     pub(super) remotes: Value,
     pub(super) replication: Overview,
     pub(super) rules: Value,
-    /// What could not be asked, and why.
+    /// The requests that failed, with their errors.
     pub(super) missing: Map<String, Value>,
 }
 
 impl Facts {
     /// # Errors
-    /// The node answers, but does not know the user.
+    /// The node responds, but rejects the credentials.
     pub(super) async fn of(api: &Api) -> Result<Facts> {
         let mut facts = Facts { now_millis: clock::wall_millis(), ..Facts::default() };
         match api.get("/_cluster/health?local=true&level=indices&expand_wildcards=all").await {

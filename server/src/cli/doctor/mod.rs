@@ -1,6 +1,6 @@
 //! `tandem doctor`: finds what is wrong with a cluster, and says what to do.
 //!
-//! [`facts`] asks and changes nothing. The checks are pure functions from its answers to findings.
+//! [`facts`] collects data with read-only requests. The checks are pure functions from that data to findings.
 
 mod cluster;
 mod facts;
@@ -38,12 +38,12 @@ pub struct Arguments {
     target: Target,
 }
 
-/// The worst comes first.
+/// The severity of a finding, worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Severity {
     /// Requests fail, or data is not being copied.
     Problem,
-    /// It will become a problem, or somebody may want it so.
+    /// It will become a problem, or it may be intentional.
     Warning,
 }
 
@@ -55,7 +55,7 @@ struct Finding {
     message: String,
     /// What to do.
     advice: Vec<String>,
-    /// Commands that do it, or that show more.
+    /// Commands that apply the advice, or that show more detail.
     commands: Vec<String>,
 }
 

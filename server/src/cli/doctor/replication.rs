@@ -14,7 +14,7 @@ use tandem_common::units::format_bytes;
 /// A follower renews its lease far more often than this.
 const RENEWAL_MILLIS_MAX: u64 = 10 * 60_000;
 
-/// What to do about a pause, by a part of its reason, and the options of the `resume` that follows. As in docs/failover.md.
+/// The remedies for a paused follower, from docs/failover.md: (substring of the pause reason, advice, options for the following `resume`).
 const REMEDIES: [(&str, &str, &str); 8] = [
     ("IndexNotFoundException", "The leader index is gone or was made anew. Keep this copy with `stop`, or take the new one:", " --force"),
     ("restored from a snapshot", "The leader index was restored. Keep the newer documents with `stop`, or take its state:", " --force"),
@@ -34,7 +34,7 @@ pub(super) fn check(facts: &Facts, lag_max: Duration, report: &mut Report<'_>) {
         if facts.replication.is_held_deletion(follower) {
             continue;
         }
-        // A cluster that does not answer is one finding, not one for each of its followers.
+        // An unreachable cluster is one finding, not one for each of its followers.
         if follower.is_halted() || facts.remotes[follower.alias()]["connected"] != false {
             one_follower(follower, lag_max, report);
         }
@@ -63,7 +63,7 @@ fn connections(facts: &Facts, report: &mut Report<'_>) {
     }
 }
 
-/// How a command names a follower.
+/// Returns the command-line arguments that select a follower.
 fn selection(follower: &Follower) -> String {
     follower.group().map_or_else(|| quoted(&follower.index), |group| format!("--group {}", quoted(group)))
 }

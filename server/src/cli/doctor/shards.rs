@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const ALLOCATION: &str = "cluster.routing.allocation.enable";
 
-/// Indices with the same trouble, and the allocation explanation of the first.
+/// Indices with the same problem, and the allocation explanation of the first.
 type Alike<'a> = (Vec<&'a str>, Option<&'a Value>);
 
 pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
@@ -25,17 +25,17 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
     snapshots(facts, report);
 }
 
-/// The body that takes a cluster setting back. One from the configuration of the nodes can only be overridden.
+/// Returns the request body that resets a cluster setting. A setting from the node configuration can only be overridden.
 fn reset(kind: &str, key: &str, default: Value) -> Value {
     if kind == "defaults" { json!({"persistent": {key: default}}) } else { json!({kind: {key: null}}) }
 }
 
-/// What keeps a copy unassigned, and the deciders that say no.
+/// Returns why a copy is unassigned, and the deciders that say no.
 fn obstacle(explanation: &Value) -> (String, BTreeSet<&str>) {
     let decisions = items(&explanation["node_allocation_decisions"]).iter().flat_map(|node| items(&node["deciders"]));
     let refusals: Vec<&Value> = decisions.filter(|decider| decider["decision"] == "NO").collect();
     let deciders: BTreeSet<&str> = refusals.iter().map(|decider| text(&decider["decider"])).collect();
-    // That a node has a copy already is true of some node in every case.
+    // Prefer other deciders to `same_shard`, which always rejects some node.
     let why = match refusals.iter().find(|decider| decider["decider"] != "same_shard") {
         _ if explanation["can_allocate"] == "allocation_delayed" => "its node has left, and is waited for",
         Some(decider) => text(&decider["explanation"]),
@@ -46,7 +46,7 @@ fn obstacle(explanation: &Value) -> (String, BTreeSet<&str>) {
 }
 
 fn health(facts: &Facts, report: &mut Report<'_>) {
-    // Indices with the same trouble are one finding.
+    // Indices with the same problem are one finding.
     let mut alike: BTreeMap<(&str, String), Alike<'_>> = BTreeMap::new();
     for (index, health) in entries(&facts.health["indices"]).filter(|(_, health)| health["status"] != "green") {
         let explanation = facts.explanations.iter().find(|explanation| explanation["index"] == index);
@@ -147,7 +147,7 @@ fn snapshots(facts: &Facts, report: &mut Report<'_>) {
         };
         let ended = || snapshots.iter().filter(|snapshot| snapshot["state"] != "IN_PROGRESS");
         let began = |snapshot: &&Value| number(&snapshot["start_time_in_millis"]);
-        // A failure that a later snapshot has made good is history.
+        // A failure no longer matters once a later snapshot has succeeded.
         let Some(last) = ended().max_by_key(began).filter(|last| last["state"] != "SUCCESS") else { continue };
         let why = [&last["reason"], &last["failures"][0]["reason"]].into_iter().find_map(Value::as_str).unwrap_or("no reason is recorded");
         let (name, state) = (text(&last["snapshot"]), text(&last["state"]));

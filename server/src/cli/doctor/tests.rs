@@ -1,4 +1,4 @@
-//! The checks, on answers as nodes give them.
+//! Tests of the checks, on responses in the format that nodes return.
 
 use super::*;
 use crate::cli::client::Access;
@@ -36,7 +36,7 @@ fn disks_are_judged_by_the_watermarks_of_the_cluster() {
 }
 
 #[test]
-fn nodes_that_are_silent_short_of_files_or_older_are_named() {
+fn unresponsive_nodes_low_file_limits_and_old_versions_are_reported() {
     let failures = json!([{"node_id": "3", "caused_by": {"reason": "timed out"}}]);
     let facts = Facts {
         state: json!({"nodes": {"3": {"name": "c"}}, "metadata": {"cluster_coordination": {"last_committed_config": ["1", "2", "3"]}}}),
@@ -112,7 +112,7 @@ fn a_leader_that_is_alone_and_a_lost_witness_are_problems() {
 }
 
 #[test]
-fn a_deletion_that_a_delay_holds_back_is_undone_and_not_resumed() {
+fn the_advice_for_a_delayed_deletion_is_to_undo_it_not_to_resume() {
     let member = json!({"status": "PAUSED", "reason": "AutoPaused: IndexNotFoundException", "tandem": {"group": {"name": "late"}}});
     let status = json!({"role": "follower", "indices": {"a": member}, "tandem": {"delay": {"held_deletions": ["a"]}}});
     let (followers, groups) = (Follower::list(&status), vec![Group { name: "late".to_owned(), status }]);

@@ -17,7 +17,7 @@ use tandem_common::{Error, Result};
 
 /// How many indices are changed at once.
 const AT_ONCE: usize = 8;
-/// What precedes the name of a group among the outcomes. No index has a space in its name.
+/// The prefix of a group's name among the outcomes. It cannot clash with an index, because index names have no spaces.
 const GROUP: &str = "group ";
 
 #[derive(Debug, clap::Args)]
@@ -64,7 +64,7 @@ impl Pause {
         let (mut outcomes, (followers, groups)) = (Outcomes::default(), self.selection.choose(api, self.group.as_deref()).await?);
         let running = outcomes.skip(&followers, |follower| follower.state() == "PAUSED", "was paused already");
         let body = self.reason.as_ref().map_or_else(|| json!({}), |reason| json!({"reason": reason}));
-        outcomes.call(api, "POST", "_pause", &same(&running, &body), "is paused").await;
+        outcomes.call(api, "POST", "_pause", &with_same_body(&running, &body), "is paused").await;
         for group in &groups {
             if group.state() == "PAUSED" {
                 outcomes.unchanged(&key_of(group), "was paused already");
@@ -109,7 +109,7 @@ impl Resume {
                 members.extend(group.followers().into_iter().filter(|member| !still_paused.contains(&member.index.as_str())));
             }
         }
-        let mut resumed = outcomes.call(api, "POST", "_resume", &same(&paused, &body), "is resumed").await;
+        let mut resumed = outcomes.call(api, "POST", "_resume", &with_same_body(&paused, &body), "is resumed").await;
         resumed.extend(super::names(&members));
         if !self.patience.no_wait {
             let followers = wait::until(api, &resumed, Goal::Syncing, self.patience.timeout).await?;
@@ -137,7 +137,7 @@ impl Stop {
             return Ok(ExitCode::SUCCESS);
         }
         let mut outcomes = Outcomes::default();
-        outcomes.call(api, "POST", "_stop", &same(&super::names(&followers), &json!({})), "follows no more and takes writes").await;
+        outcomes.call(api, "POST", "_stop", &with_same_body(&super::names(&followers), &json!({})), "follows no more and takes writes").await;
         Ok(outcomes.print(output))
     }
 }
@@ -146,15 +146,15 @@ fn key_of(group: &Group) -> String {
     format!("{GROUP}{}", group.name)
 }
 
-fn same<'a>(indices: &[&'a str], body: &Value) -> Vec<(&'a str, Value)> {
+fn with_same_body<'a>(indices: &[&'a str], body: &Value) -> Vec<(&'a str, Value)> {
     indices.iter().map(|index| (*index, body.clone())).collect()
 }
 
-/// What has become of each index: `{"changed": …, "result": …}` or `{"error": …}`.
+/// The outcome for each index: `{"changed": …, "result": …}` or `{"error": …}`.
 #[derive(Debug, Default)]
 pub(super) struct Outcomes {
     indices: BTreeMap<String, Value>,
-    /// What follows the lines of the indices.
+    /// Text to print after the lines of the indices.
     pub(super) notes: Page,
 }
 
@@ -171,7 +171,7 @@ impl Outcomes {
         self.indices.insert(index.to_owned(), json!({"error": reason}));
     }
 
-    /// Takes back the outcome of an index.
+    /// Removes the outcome of an index.
     pub(super) fn forget(&mut self, index: &str) {
         self.indices.remove(index);
     }
@@ -181,7 +181,7 @@ impl Outcomes {
         self.indices.get(index).is_some_and(|outcome| outcome["type"] == "index_not_found_exception")
     }
 
-    /// Notes the followers that need no change, and returns the others.
+    /// Records the followers that need no change, and returns the others.
     fn skip<'a>(&mut self, followers: &'a [Follower], is_done: fn(&Follower) -> bool, result: &str) -> Vec<&'a str> {
         followers.iter().filter(|follower| is_done(follower)).for_each(|follower| self.unchanged(&follower.index, result));
         followers.iter().filter(|follower| !is_done(follower)).map(|follower| follower.index.as_str()).collect()
@@ -209,7 +209,7 @@ impl Outcomes {
         succeeded
     }
 
-    /// Calls `verb` for a group. Returns the answer if that has succeeded.
+    /// Calls `verb` for a group. Returns the response on success.
     async fn call_group(&mut self, api: &Api, group: &Group, verb: &str, body: &Value, result: &str) -> Option<Value> {
         let answer = api.call("POST", &Group::path(&group.name, verb), Some(body)).await;
         match &answer {
@@ -219,7 +219,7 @@ impl Outcomes {
         answer.ok()
     }
 
-    /// Notes how the wait for followers has ended.
+    /// Records the result of waiting for the followers.
     pub(super) fn settle(&mut self, followers: &[Follower]) {
         for follower in followers {
             if follower.is_halted() {

@@ -1,7 +1,8 @@
-//! `tandem replication failback`: makes the cluster at `--url` the leader again, without losing a write of the present one.
+//! `tandem replication failback`: makes the cluster at `--url` the leader again, without losing any write of the current leader.
 //!
-//! The present leader is fenced by a write block before the promotion, so whatever it has acknowledged arrives first. The block is not
-//! replicated, and goes when its index becomes a follower. Until the promotion any failure lifts it again; after it, it has to stay.
+//! A write block fences the current leader before the promotion, so every write that it acknowledged is replicated first. The block is not
+//! replicated, and is removed when its index becomes a follower. A failure before the promotion lifts the block. After the promotion the
+//! block must stay.
 
 use super::change::Outcomes;
 use super::wait::{self, Goal};
@@ -19,9 +20,9 @@ use std::time::Duration;
 use tandem_common::{Error, Result};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Writes are blocked once no follower lacks more operations than this.
+/// Writes are blocked once every follower is at most this many operations behind.
 const BEHIND_MAX: u64 = 10_000;
-/// How long writes may be blocked while the followers take the rest.
+/// How long writes may be blocked while the followers catch up.
 const DRAIN_MAX: Duration = Duration::from_secs(60);
 const WRITE_BLOCK: &str = "index.blocks.write";
 
@@ -52,15 +53,15 @@ struct Side {
     api: Api,
     name: String,
     uuid: String,
-    /// What it calls the other.
+    /// Its alias for the other cluster.
     alias: String,
     followers: Vec<Follower>,
     indices: Vec<String>,
-    /// Its rules that follow the other.
+    /// Its auto-follow rules for the other cluster.
     rules: Vec<Rule>,
 }
 
-/// An index that changes hands.
+/// An index whose leader and follower swap roles.
 #[derive(Debug)]
 struct Pair {
     /// Its name in the cluster that is to lead.
@@ -114,7 +115,7 @@ impl Side {
         Ok(Side { api, name, uuid, alias: String::new(), followers, indices, rules })
     }
 
-    /// Finds the connection to the other cluster, which has to work.
+    /// Finds the connection to the other cluster, and checks that it works.
     async fn connect(&mut self, other: &Side, given: Option<&str>, option: &str) -> Result<()> {
         let remotes = self.api.get("/_remote/info").await?;
         let nodes = other.api.get("/_nodes/transport").await.unwrap_or_default();
@@ -143,7 +144,7 @@ impl Side {
         Ok(())
     }
 
-    /// Fails unless `follower` holds a retention lease on each of `indices`. That proves that its connection leads here.
+    /// Fails unless `follower` holds a retention lease on each of `indices`. That proves that its connection points to this cluster.
     async fn require_leases(&self, follower: &Side, indices: &[&str]) -> Result<()> {
         let leases = self.api.get(&format!("{API}/_followers")).await?;
         let is_held = |index: &str| items(&leases["indices"][index]).iter().any(|lease| lease["follower_cluster_uuid"] == follower.uuid);
@@ -157,11 +158,11 @@ impl Side {
     }
 }
 
-/// The indices that the present leader leads and that match. Empty if all that match are led here already.
+/// Returns the matching indices that the current leader leads. Empty if this cluster already leads all matching indices.
 fn pairs(patterns: &[String], here: &Side, there: &Side) -> Result<Vec<Pair>> {
     let (is_meant, mut pairs) = (|index: &str| patterns.iter().any(|pattern| matches(pattern, index)), Vec::new());
     for index in there.indices.iter().filter(|index| !there.followers.iter().any(|follower| follower.index == **index)) {
-        // Of several followers of one index, that of the same name goes first.
+        // If an index has several followers, prefer the one with the same name.
         let follower = here
             .followers
             .iter()
@@ -197,12 +198,12 @@ impl Switch<'_> {
         self.pairs.iter().map(|pair| pair.there.as_str()).collect()
     }
 
-    /// The command that makes the old leader follow, for a failback that has ended after the promotion.
-    fn way_on(&self) -> String {
+    /// Returns the command that makes the old leader a follower, for a failback that was interrupted after the promotion.
+    fn finish_command(&self) -> String {
         self.there.api.command(&format!("replication start INDEX --from {}", quoted(&self.there.alias)))
     }
 
-    /// The indices of a group change hands together, by the group's own verbs.
+    /// Rejects members of a group. They must fail back together, through the group's own API.
     async fn refuse_groups(&self) -> Result<()> {
         for (side, indices) in [(&self.here, self.names_here()), (&self.there, self.names_there())] {
             for group in Group::all(&side.api).await? {
@@ -218,7 +219,8 @@ impl Switch<'_> {
         Ok(())
     }
 
-    /// A write block may be left from a failback that got as far as the promotion. Following that index would drop the newer writes here.
+    /// Rejects a write-blocked index. The block may be left from a failback that was interrupted after the promotion, and following that
+    /// index would then drop the newer writes here.
     async fn refuse_blocked(&self) -> Result<()> {
         let settings = self.there.api.get(&format!("/*/_settings/{WRITE_BLOCK}?flat_settings=true&expand_wildcards=open,hidden")).await?;
         let Some(pair) = self.pairs.iter().find(|pair| settings[&pair.there]["settings"][WRITE_BLOCK] == "true" && !pair.is_following)
@@ -230,7 +232,7 @@ impl Switch<'_> {
             pair.there,
             self.there.name,
             self.here.name,
-            self.way_on()
+            self.finish_command()
         )))
     }
 
@@ -299,7 +301,7 @@ impl Switch<'_> {
         Ok(())
     }
 
-    /// Promotes, and makes the old leader follow what was promoted. Returns the answer of `_promote`.
+    /// Promotes the followers, and makes the old leader follow them. Returns the response of `_promote`.
     async fn hand_over(&self, blocked: &[&str], aliases: &[(&str, Value)]) -> Result<Value> {
         let (here, there) = (&self.here, &self.there);
         for rule in &here.rules {
@@ -341,7 +343,7 @@ impl Switch<'_> {
     }
 
     fn unfinished(&self, why: &str) -> Error {
-        let (here, there, way_on) = (&self.here.name, &self.there.name, self.way_on());
+        let (here, there, way_on) = (&self.here.name, &self.there.name, self.finish_command());
         Error::illegal_argument(format!(
             "{why}. Writes stay blocked in {there}. For indices that still follow in {here}, run this command again; for the others: {way_on}"
         ))
@@ -363,7 +365,7 @@ impl Switch<'_> {
         }
     }
 
-    /// The actions that give the aliases here the write indices of the present leader, each with its index.
+    /// Returns the alias actions that give the aliases here the same write indices as on the current leader, each with its index.
     async fn write_aliases(&self) -> Result<Vec<(&str, Value)>> {
         let (all, mut actions) = (self.there.api.get("/_alias?expand_wildcards=open,hidden").await?, Vec::new());
         for pair in &self.pairs {
@@ -378,7 +380,7 @@ impl Switch<'_> {
         Ok(actions)
     }
 
-    /// Blocks writes at the present leader. Notes in `blocked` the indices that had no block before.
+    /// Blocks writes on the current leader. Records in `blocked` the indices that had no block before.
     async fn block<'s>(&'s self, blocked: &mut Vec<&'s str>) -> Result<()> {
         for pair in &self.pairs {
             let index = segment(&pair.there);
@@ -408,7 +410,7 @@ impl Switch<'_> {
     }
 }
 
-/// Tells that `side` follows, and what it has dropped for that.
+/// Reports that `side` now follows, and what it had to drop to do so.
 fn following(side: &Side, leader: &Side, followers: &[Follower]) -> Page {
     let mut page = Page::default();
     page.line(&format!("{} follows {}", side.name, leader.name));

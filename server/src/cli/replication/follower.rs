@@ -1,4 +1,4 @@
-//! A follower index, as `_status` tells of it.
+//! A follower index, as `_status` reports it.
 
 use super::API;
 use crate::cli::answer::{entries, items, number, reason, text};
@@ -23,7 +23,7 @@ impl Follower {
         Ok(Self::list(&api.get(&format!("{API}/_status")).await?))
     }
 
-    /// The followers in an answer of `_status`.
+    /// Returns the followers in a response of `_status`.
     pub(in crate::cli) fn list(answer: &Value) -> Vec<Follower> {
         entries(&answer["indices"]).map(|(index, status)| Follower { index: index.to_owned(), status: status.clone() }).collect()
     }
@@ -51,22 +51,22 @@ impl Follower {
         text(&self.status["reason"])
     }
 
-    /// Whether it is paused or has failed, so that only a person gets it going again.
+    /// Whether it is paused or has failed, so that an operator must resume it.
     pub(in crate::cli) fn is_halted(&self) -> bool {
         matches!(self.state(), "PAUSED" | "FAILED")
     }
 
-    /// Whether its leader does not answer.
+    /// Whether its leader is unreachable.
     pub(in crate::cli) fn is_cut_off(&self) -> bool {
         self.status["tandem"]["leader"] == "unreachable"
     }
 
-    /// The error that interrupts it, or nothing.
+    /// The error that currently interrupts replication, or an empty string.
     pub(in crate::cli) fn failure(&self) -> String {
         reason(&self.status["tandem"]["last_failure"])
     }
 
-    /// The operations and the seconds that it is behind, if it is syncing.
+    /// Its lag in operations and in seconds, if it is syncing.
     pub(in crate::cli) fn lag(&self) -> Option<(u64, f64)> {
         let lag = &self.status["tandem"]["lag"];
         Some((lag["operations"].as_u64()?, lag["seconds"].as_f64()?))
@@ -77,7 +77,7 @@ impl Follower {
         self.status["syncing_details"]["follower_checkpoint"].as_i64()
     }
 
-    /// The bytes that its bootstrap has copied, and has to copy.
+    /// The copied and the total bytes of its bootstrap.
     pub(super) fn copied(&self) -> (u64, u64) {
         let details = &self.status["bootstrap_details"];
         (number(&details["bytes_recovered"]), number(&details["bytes_total"]))
@@ -100,7 +100,7 @@ impl Follower {
         }
     }
 
-    /// What does not fit in a row.
+    /// Returns the details that do not fit in a table row.
     fn note(&self) -> Option<String> {
         let (index, failure) = (&self.index, self.failure());
         let why = if failure.is_empty() { String::new() } else { format!(": {failure}") };
@@ -117,7 +117,7 @@ impl Follower {
         }
     }
 
-    /// Adds what its delta resync has given up, and where that is saved.
+    /// Adds a note on what its delta resync dropped, and where that is saved.
     pub(super) fn add_dropped(&self, page: &mut Page) {
         for shard in items(&self.status["tandem"]["delta"]["shards"]).iter().filter(|shard| shard["saved"].is_string()) {
             let [dropped, brought_back] = ["dropped", "brought_back"].map(|kind| number(&shard["documents"][kind]));

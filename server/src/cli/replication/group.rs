@@ -1,4 +1,4 @@
-//! A replication group, as its `_status` tells of it.
+//! A replication group, as its `_status` reports it.
 
 use super::{API, Follower};
 use crate::cli::answer::{entries, items, number, reason, text, texts};
@@ -59,12 +59,12 @@ impl Group {
         &self.status["tandem"]["lead"]
     }
 
-    /// The indices of the leader that it should follow and does not, each with the reason.
+    /// The leader indices that the group should follow but does not, each with the reason.
     pub(in crate::cli) fn not_followed(&self) -> Vec<(&str, String)> {
         entries(&self.status["tandem"]["group"]["not_followed"]).map(|(index, why)| (index, reason(why))).collect()
     }
 
-    /// The indices that the leader has deleted and that its delay still keeps. They are paused, which is no fault.
+    /// The indices that the leader has deleted but the delay still keeps. They are paused, which is expected.
     pub(in crate::cli) fn held_deletions(&self) -> Vec<&str> {
         texts(&self.status["tandem"]["delay"]["held_deletions"])
     }
@@ -95,7 +95,7 @@ impl Group {
         (if self.is_healthy() && own["synchronous"]["state"] != "alone" { Tone::Plain } else { Tone::Warning }, cells)
     }
 
-    /// What does not fit in a row.
+    /// Returns the details that do not fit in a table row.
     fn notes(&self) -> Vec<String> {
         let (name, delay, mut notes) = (&self.name, &self.status["tandem"]["delay"], Vec::new());
         notes.extend(self.not_followed().iter().map(|(index, why)| format!("{name} does not follow {index}: {why}")));

@@ -1,4 +1,4 @@
-//! `tandem replication`: the life of followers, and the runbook of docs/failover.md.
+//! `tandem replication`: manages followers, and automates the runbook of docs/failover.md.
 
 mod change;
 mod failback;
@@ -24,7 +24,7 @@ use std::process::ExitCode;
 use tandem_cluster::state::streams::split_backing_name;
 use tandem_common::{Error, Result, pattern};
 
-/// Where the replication API begins.
+/// The path prefix of the replication API.
 const API: &str = "/_plugins/_replication";
 /// The auto-follow rules.
 pub(super) const RULES: &str = "/_plugins/_replication/_autofollow";
@@ -85,7 +85,7 @@ impl Selection {
         if self.all { vec!["*".to_owned()] } else { self.indices.clone() }
     }
 
-    /// The followers that are meant and belong to no group, and the groups that are meant: that of `--group`, or all with `--all`.
+    /// Returns the selected followers that belong to no group, and the selected groups: the one in `--group`, or all with `--all`.
     ///
     /// # Errors
     /// A name or pattern matches no follower, or a member of a group; the group is not followed here.
@@ -148,7 +148,7 @@ fn path_of(index: &str, verb: &str) -> String {
     format!("{API}/{}/{verb}", segment(index))
 }
 
-/// The open indices and backing indices that `*` stands for.
+/// Returns the open indices and backing indices that `*` matches.
 async fn open_indices(api: &Api) -> Result<Vec<String>> {
     let found = api.get("/_resolve/index/*").await?;
     let backing = items(&found["data_streams"]).iter().flat_map(|stream| items(&stream["backing_indices"])).map(text);
@@ -168,13 +168,13 @@ struct Roles {
 }
 
 impl Roles {
-    /// What the bodies of `_start` and `_bulk_start` have in common.
+    /// Returns the fields that the bodies of `_start` and `_bulk_start` share.
     fn body(&self, alias: &str) -> Value {
         json!({"leader_alias": alias, "use_roles": {"leader_cluster_role": self.leader_role, "follower_cluster_role": self.follower_role}})
     }
 }
 
-/// An auto-follow rule, by what identifies it.
+/// The identity of an auto-follow rule.
 #[derive(Clone, Debug)]
 struct Rule {
     name: String,
@@ -183,7 +183,7 @@ struct Rule {
 }
 
 impl Rule {
-    /// The rules of a cluster. A user who may not see them has none to change.
+    /// Returns the rules of a cluster; none if the user may not list them.
     async fn all(api: &Api) -> Result<Vec<Rule>> {
         let listed = match api.get(RULES).await {
             Err(error) if error.status() == 403 => return Ok(Vec::new()),
@@ -197,7 +197,7 @@ impl Rule {
         Ok(items(&listed["rules"]).iter().map(rule).collect())
     }
 
-    /// `_pause` or `_resume`. A failure is told and ends nothing: the indices matter more.
+    /// Calls `_pause` or `_resume`. A failure is reported but does not abort the command, because the indices matter more.
     async fn change(&self, api: &Api, verb: &str) {
         let body = json!({"leader_alias": self.alias, "name": self.name});
         if let Err(error) = api.call("POST", &format!("{RULES}/{verb}"), Some(&body)).await {

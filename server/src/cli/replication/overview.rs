@@ -1,4 +1,4 @@
-//! Replication as one cluster sees it: what it follows, and who follows it.
+//! The replication state of one cluster: the indices that it follows, and its followers.
 
 use super::follower::{self, Follower};
 use super::group::{self, Group};
@@ -23,11 +23,11 @@ pub(in crate::cli) struct Overview {
 }
 
 impl Overview {
-    /// Asks about the indices that match `patterns`, or about all if there are none.
+    /// Fetches the state of the indices that match `patterns`, or of all indices if there are no patterns.
     pub(in crate::cli) async fn of(api: &Api, patterns: &[String]) -> Result<Self> {
         let path = format!("{API}/_followers");
         let (followers, followed, groups) = tokio::join!(Follower::all(api), api.get(&path), Box::pin(Group::all(api)));
-        // The built-in role of a follower cluster may not see the leader's side.
+        // The built-in role of a follower cluster has no permission for the leader-side API.
         let followed = followed.or_else(|error| if error.status() == 403 { Ok(Value::Null) } else { Err(error) })?;
         let is_meant = |index: &str| patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, index));
         let followed = entries(&followed["indices"]).filter(|(index, list)| is_meant(index) && !items(list).is_empty());
@@ -38,7 +38,7 @@ impl Overview {
         })
     }
 
-    /// Asks about one group and its indices.
+    /// Fetches the state of one group and its indices.
     pub(super) async fn of_group(api: &Api, name: &str) -> Result<Self> {
         let group = Group::named(api, name).await?;
         let mut followed = if group.is_followed() { Map::new() } else { Box::pin(Self::of(api, &[])).await?.followed };
@@ -50,7 +50,8 @@ impl Overview {
         self.followers.is_empty() && self.followed.is_empty() && self.groups.is_empty()
     }
 
-    /// Whether no follower is paused, has failed or is cut off, every group is whole and led, and no synchronous follower is away.
+    /// Whether replication is healthy: no follower is paused, failed or disconnected, every group is healthy, and no synchronous follower
+    /// is missing.
     pub(in crate::cli) fn is_healthy(&self) -> bool {
         !self.followers.iter().any(|follower| (follower.is_halted() || follower.is_cut_off()) && !self.is_held_deletion(follower))
             && self.groups.iter().all(Group::is_healthy)
@@ -62,7 +63,8 @@ impl Overview {
         self.groups.iter().any(|group| group.held_deletions().contains(&follower.index.as_str()))
     }
 
-    /// The synchronous state in a status or an entry of `_followers`, or `away` if writes are refused for want of that follower.
+    /// Returns the synchronous state in a status or an entry of `_followers`. It is `away` if writes are rejected because that follower is
+    /// disconnected.
     pub(in crate::cli) fn part(status: &Value) -> &str {
         let part = &status["tandem"]["synchronous"];
         let is_away = part["state"] == "complete" && part["connected"] == false && part["alone_after"] == "-1";
@@ -74,7 +76,7 @@ impl Overview {
         self.followed.iter().flat_map(|(index, list)| items(list).iter().map(move |follower| (index.as_str(), follower)))
     }
 
-    /// The milliseconds until the first retention lease of an entry of `_followers` expires, and since it was renewed.
+    /// For an entry of `_followers`: the milliseconds until its first retention lease expires, and since that lease was renewed.
     pub(in crate::cli) fn lease_times(follower: &Value) -> (u64, u64) {
         let times =
             items(&follower["shards"]).iter().map(|shard| (number(&shard["expires_in_millis"]), number(&shard["renewed_millis_ago"])));

@@ -14,7 +14,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 use tandem_common::{Result, units};
 
-/// The longest wait for the answer. The server promotes eight indices at a time, and each may use up its drain timeout.
+/// The response timeout. The server promotes eight indices at a time, and each may use up its drain timeout.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(24 * 3600);
 
 #[derive(Debug, clap::Args)]
@@ -102,7 +102,7 @@ impl Promote {
         page.line(&format!("    tandem replication failback {} --url OLD_LEADER --leader-url {}", chosen.join(" "), quoted(api.url())));
     }
 
-    /// The plan of a promotion to all that has arrived. `followers` includes the members of `groups`.
+    /// Returns the plan of a promotion that keeps all received operations. `followers` includes the members of `groups`.
     fn plan(&self, followers: &[Follower], groups: &[Group], rules: &[Rule]) -> Plan {
         let has_votes = |group: &&Group| group.lead()["mode"] == "automatic" && !self.accept_two_leaders;
         let voting: Vec<&str> = groups.iter().filter(has_votes).map(|group| group.name.as_str()).collect();
@@ -126,7 +126,7 @@ impl Promote {
     }
 }
 
-/// The plan of a promotion to an earlier moment, from the answer of its dry run.
+/// Returns the plan of a promotion to an earlier moment, built from the response of its dry run.
 fn way_back(dry_run: &Value, is_partial: bool) -> Plan {
     let (name, way_back) = (text(&dry_run["group"]), &dry_run["way_back"]);
     let mut plan = Plan { fields: json!({"group": name, "way_back": way_back}), ..Plan::default() };
@@ -147,7 +147,7 @@ fn way_back(dry_run: &Value, is_partial: bool) -> Plan {
     plan
 }
 
-/// Adds the answer of a group, or its error, to that of all indices.
+/// Merges the response or the error of a group into the response for all indices.
 fn merge(answer: &mut Value, group: &str, mut of_group: Value) {
     let failed = number(&answer["failed"]).saturating_add(number(&of_group["failed"]).max(u64::from(!of_group["error"].is_null())));
     answer["promoted"] = number(&answer["promoted"]).saturating_add(number(&of_group["promoted"])).into();
@@ -157,7 +157,7 @@ fn merge(answer: &mut Value, group: &str, mut of_group: Value) {
     answer["groups"][group] = of_group;
 }
 
-/// Calls `_promote`. The indices are named, so that none is promoted that the plan has not shown.
+/// Calls `_promote` with explicit index names, so that only the indices in the plan are promoted.
 pub(super) async fn call(api: &Api, indices: &[&str], drain_timeout: Duration) -> Result<Value> {
     let (path, body) = (format!("{API}/_promote?drain_timeout={}ms", drain_timeout.as_millis()), json!({"indices": indices}));
     progress::during("promoting", api.within(ANSWER_WAIT_MAX).call("POST", &path, Some(&body))).await
@@ -210,7 +210,7 @@ fn plan(followers: &[Follower], voting: &[&str], drain_timeout: Duration) -> Pla
     plan
 }
 
-/// Adds what the answer of `_promote` says.
+/// Adds a report of the `_promote` response.
 pub(super) fn add_report(page: &mut Page, answer: &Value) {
     let (mut rows, mut notes) = (Vec::new(), Vec::new());
     for (index, one) in entries(&answer["indices"]) {
@@ -266,7 +266,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_plan_says_what_a_silent_leader_may_take_along() {
+    fn the_plan_warns_of_data_loss_if_the_leader_is_unreachable() {
         let tandem = json!({"leader": "unreachable", "lag": {"operations": 3, "bytes": 9, "seconds": 12.0}});
         let status = json!({"indices": {"a": {"status": "SYNCING", "leader_alias": "east", "tandem": tandem}, "b": {"status": "PAUSED"}}});
         let plan = plan(&Follower::list(&status), &[], Duration::ZERO);

@@ -65,7 +65,7 @@ impl Start {
         let calls: Vec<(&str, Value)> =
             names.iter().filter(|name| !wanted.iter().any(|index| index == **name)).map(|name| (*name, self.body(name))).collect();
         wanted.extend(outcomes.call(api, "PUT", "_start", &calls, &result).await.into_iter().map(str::to_owned));
-        // The name of a data stream is known only to a pattern.
+        // A missing index may be a data stream, which can only be started by pattern.
         if self.leader_index.is_none() && self.settings.is_empty() {
             for name in names {
                 if outcomes.is_missing(name) {
@@ -112,7 +112,7 @@ impl Start {
         body
     }
 
-    /// Starts what matches in the leader cluster and is not followed yet. Returns the new followers.
+    /// Starts following the matching leader indices that are not followed yet. Returns the new followers.
     async fn start_matching(&self, api: &Api, pattern: &str, outcomes: &mut Outcomes) -> Result<Vec<String>> {
         let matching = async || -> Result<Vec<String>> {
             let followers = Follower::all(api).await?.into_iter();

@@ -1,4 +1,4 @@
-//! Waits for followers, and shows how far they are.
+//! Waits for followers, and shows their progress.
 
 use super::{API, Follower};
 use crate::cli::answer::{items, number};
@@ -28,12 +28,12 @@ pub(super) struct Patience {
 pub(super) enum Goal {
     /// The bootstrap or delta resync is complete.
     Syncing,
-    /// The leader answers, and has at most this many operations that a follower lacks.
+    /// The leader is reachable, and each follower is at most this many operations behind.
     Behind(u64),
 }
 
 impl Goal {
-    /// The status leaves out a shard that has no primary or does not answer, so the index's number of `shards` is needed.
+    /// The status omits a shard that has no primary or does not respond, so this needs `shards`, the shard count of the index.
     fn is_reached(self, follower: &Follower, shards: u64) -> bool {
         follower.is_syncing()
             && items(&follower.status["shard_replication_details"]).len() as u64 >= shards
@@ -47,13 +47,13 @@ impl Goal {
 /// Waits until each of `indices` has reached the goal, is paused, or has failed. Returns their last status.
 ///
 /// # Errors
-/// The time is up; an index does not follow any more.
+/// The timeout expires; an index is no longer a follower.
 pub(super) async fn until(api: &Api, indices: &[&str], goal: Goal, timeout: Duration) -> Result<Vec<Follower>> {
     let subject = if let [index] = indices { (*index).to_owned() } else { counted(indices.len() as u64, "index") };
     let mut progress = Progress::new(&format!("{} {subject}", if goal == Goal::Syncing { "copying" } else { "catching up on" }));
     let (deadline, mut backlog) = (clock::now() + timeout, 0);
     let settings = match api.poll(&format!("/*/_settings/{SHARDS}?flat_settings=true&expand_wildcards=all")).await {
-        // Nothing is decided on the end of a copy.
+        // No later step depends on the end of a bootstrap, so this wait can do without the shard counts.
         Err(_) if goal == Goal::Syncing => Value::Null,
         other => other?,
     };
@@ -92,7 +92,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_follower_has_not_caught_up_while_a_shard_is_silent() {
+    fn a_follower_has_not_caught_up_while_a_shard_does_not_respond() {
         let tandem = json!({"leader": "reachable", "lag": {"operations": 0, "seconds": 0.0}});
         let status = json!({"status": "SYNCING", "tandem": tandem, "shard_replication_details": [{"syncing_task_details": {}}]});
         let follower = Follower { index: "a".to_owned(), status };

@@ -1,4 +1,4 @@
-//! `tandem replication status`, once or again and again.
+//! `tandem replication status`, once or repeatedly.
 
 use super::{Follower, Overview};
 use crate::cli::api::Api;
@@ -11,9 +11,9 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result, units};
 
-/// The shortest pause between two looks.
+/// The minimum polling interval.
 const INTERVAL_MIN: Duration = Duration::from_millis(100);
-/// The longest wait for one look. Old figures must not stay on the screen as if they were new.
+/// The timeout of one poll. Stale numbers must not stay on the screen as if they were current.
 const LOOK_WAIT_MAX: Duration = Duration::from_secs(15);
 
 #[derive(Debug, clap::Args)]
@@ -38,7 +38,7 @@ impl Status {
             self.watch(&api.within(LOOK_WAIT_MAX), output).await?;
             return Ok(ExitCode::SUCCESS);
         }
-        let overview = self.look(api).await?;
+        let overview = self.fetch_overview(api).await?;
         if overview.is_empty() && !self.indices.is_empty() {
             return Err(Error::ResourceNotFound { reason: format!("[{}] neither follows nor is followed", self.indices.join(", ")) });
         }
@@ -46,19 +46,19 @@ impl Status {
         Ok(trouble_if(!overview.is_healthy()))
     }
 
-    async fn look(&self, api: &Api) -> Result<Overview> {
+    async fn fetch_overview(&self, api: &Api) -> Result<Overview> {
         match &self.group {
             Some(name) => Overview::of_group(api, name).await,
             None => Box::pin(Overview::of(api, &self.indices)).await,
         }
     }
 
-    /// Ends when nobody reads the output any more. Once the node has answered, an outage is shown and outlasted.
+    /// Polls until standard output is closed. After the first successful poll, errors are shown and polling continues.
     async fn watch(&self, api: &Api, output: Output) -> Result<()> {
         let (terminal, mut drawn) = (Term::stdout(), 0);
         let mut before: Option<(Instant, Vec<Follower>)> = None;
         loop {
-            let found = self.look(api).await;
+            let found = self.fetch_overview(api).await;
             let (now, time) = (clock::now(), units::iso_time(clock::wall_millis()));
             let mut screen = Page::default();
             screen.line(&format!("{time}  {}", api.url()));
@@ -105,7 +105,7 @@ fn page(overview: &Overview, rates: &[Option<f64>]) -> Page {
     page
 }
 
-/// The operations per second that a follower has applied since the look before.
+/// Returns the operations per second that a follower has applied since the previous poll.
 fn rate(follower: &Follower, now: Instant, (then, before): &(Instant, Vec<Follower>)) -> Option<f64> {
     let earlier = before.iter().find(|earlier| earlier.index == follower.index).filter(|earlier| earlier.is_syncing())?;
     Some(follower.checkpoint()?.saturating_sub(earlier.checkpoint()?).max(0) as f64 / (now - *then).as_secs_f64())

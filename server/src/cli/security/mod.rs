@@ -1,4 +1,4 @@
-//! `tandem security`: import and export of OpenSearch's security files, password hashes, and a lost password.
+//! `tandem security`: imports and exports OpenSearch's security files, hashes passwords, and resets the admin password.
 
 mod password;
 mod security_admin;

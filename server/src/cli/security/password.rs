@@ -14,7 +14,7 @@ use tandem_common::{Config, Error, Result};
 use tandem_node::action::security::reset::REQUEST_FILE;
 use tandem_node::authentication::passwords;
 
-/// How long the node has to take the new password.
+/// How long to wait for the node to apply the new password.
 const RESET_WAIT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -71,7 +71,7 @@ impl Reset {
         }
         let password = passwords::generate();
         write_secret(&request, passwords::hash(&password)?.as_bytes())?;
-        // The node may run as another user than this command. Its data directory is closed to everybody else.
+        // The node may run as a different user, so make the file readable. Other users cannot enter the data directory.
         if let Err(error) = set_mode(&request, 0o644)
             && fs::exists(&request)
         {

@@ -4,7 +4,8 @@ use super::transfer::{Export, Import};
 use clap::Parser;
 use tandem_common::{Error, Result};
 
-/// Options that are about OpenSearch's security index or its checks before an upload. `-nhnv` is among them: the host name is checked.
+/// The ignored options: those about OpenSearch's security index or its checks before an upload. `-nhnv` is ignored too, so the host name is
+/// always verified.
 const WITHOUT_EFFECT: [&str; 7] = ["-icl", "-nhnv", "-nrhn", "-arc", "-ff", "-dg", "-rev"];
 
 #[derive(Debug, Parser)]

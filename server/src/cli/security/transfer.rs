@@ -124,7 +124,7 @@ impl Export {
     }
 }
 
-/// Asks a person; a job has nobody to ask.
+/// Asks for confirmation on a terminal. Without a terminal, as in a deployment job, it does not ask.
 fn is_confirmed() -> Result<bool> {
     if !std::io::stdin().is_terminal() {
         return Ok(true);

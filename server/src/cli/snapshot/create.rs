@@ -72,12 +72,12 @@ impl Create {
     }
 }
 
-/// Waits for the end of the snapshot. Returns it, and its entry of `_status` if that can be had.
+/// Waits for the snapshot to finish. Returns it, and its entry of `_status` if available.
 async fn wait(api: &Api, path: &str, shown: &str) -> Result<(Value, Value)> {
     let (mut progress, deadline) = (Progress::new(shown), clock::now() + WORK_WAIT_MAX);
     while clock::now() < deadline {
         let snapshot = api.poll(path).await?["snapshots"][0].clone();
-        // It needs a permission of its own, and is refused for a snapshot of very many shards.
+        // `_status` may fail: it needs its own permission, and is rejected for a snapshot with very many shards.
         let status = api.get(&format!("{path}/_status")).await.unwrap_or_default()["snapshots"][0].clone();
         if snapshot["state"] != "IN_PROGRESS" {
             return Ok((snapshot, status));

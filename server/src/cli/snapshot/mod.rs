@@ -17,7 +17,7 @@ use std::time::Duration;
 use tandem_common::units::format_bytes;
 use tandem_common::{Error, Result};
 
-/// The longest wait for a snapshot, a restore or a deletion. Each goes on in the cluster after that.
+/// The timeout for a snapshot, a restore or a deletion. The operation continues in the cluster after the timeout.
 const WORK_WAIT_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
 
 #[derive(Debug, clap::Args)]
@@ -122,7 +122,7 @@ async fn list(api: &Api, repository: Option<&str>, output: Output) -> Result<()>
     Ok(())
 }
 
-/// The bytes that an entry of `_status` has copied, and has to copy.
+/// Returns the copied and the total bytes of an entry of `_status`.
 fn copied(status: &Value) -> (u64, u64) {
     let total = number(&status["stats"]["incremental"]["size_in_bytes"]);
     // `processed` is left out where it equals `incremental`.
@@ -167,9 +167,9 @@ async fn delete(api: &Api, repository: &str, patterns: &[String], consent: &Cons
     plan.steps.push(format!("Delete {count}, and the files that no other snapshot needs."));
     plan.warnings.push("This cannot be undone.".to_owned());
     if consent.is_given(&plan, output)? {
-        /// How many names a request has, so that its line is not too long.
+        /// The number of names per request, limited so that the request line is not too long.
         const AT_ONCE: usize = 10;
-        // By name, so that a snapshot that has come since the plan stays.
+        // Delete by name, so that a snapshot created after the plan was shown is kept.
         for some in texts(&names).chunks(AT_ONCE) {
             progress::during("deleting", api.within(WORK_WAIT_MAX).call("DELETE", &path_of(repository, &some.join(",")), None)).await?;
         }

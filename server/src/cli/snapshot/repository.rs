@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_location_tells_the_type() {
+    fn the_location_determines_the_type() {
         assert_eq!(definition("nightly", &[]), json!({"type": "fs", "settings": {"location": "nightly"}}));
         assert_eq!(definition("s3://b", &[]), json!({"type": "s3", "settings": {"bucket": "b"}}));
         let region = [("region".to_owned(), "r".to_owned())];

@@ -89,7 +89,7 @@ impl Restore {
         }
     }
 
-    /// The indices of the snapshot that are meant, each with the name that it gets. This follows the server's choice.
+    /// Returns the selected indices of the snapshot, each with its restored name. This mirrors the server's logic.
     fn targets(&self, indices: &[&str]) -> Result<Vec<(String, String)>> {
         let asked = self.indices.as_deref().unwrap_or("*").split(',').map(|part| if part == "_all" { "*" } else { part.trim() });
         let (excluded, mut included): (Vec<&str>, Vec<&str>) = asked.partition(|part| part.starts_with('-'));
@@ -155,7 +155,7 @@ impl Restore {
         body
     }
 
-    /// Shows the bytes that the primaries have recovered, for as long as it is polled. What cannot be had counts as unknown.
+    /// Shows the bytes that the primaries have recovered, until the future is dropped. Values that cannot be fetched count as unknown.
     async fn show_progress(&self, api: &Api, path: &str, targets: &[(String, String)]) -> std::convert::Infallible {
         let mut progress = Progress::new("restoring");
         let status = api.get(&format!("{path}/_status")).await.unwrap_or_default();
