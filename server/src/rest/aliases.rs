@@ -92,7 +92,8 @@ async fn update(app: App, call: Call) -> Result<Answer> {
     Answer::acknowledged(aliases::update(&app.services, &call.context, &actions).await?.acknowledged)
 }
 
-/// These requests take a number for a routing and a string for a flag. In the body of an index or a template OpenSearch ignores both.
+/// These requests accept a number as a routing and a string as a flag. In the body of an index or a template, OpenSearch ignores such
+/// values.
 fn coerced(key: &str, value: &Value) -> Value {
     let is_routing = aliases::property(key).is_some_and(|name| name.ends_with("routing"));
     match value {
@@ -189,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_say_where_they_are() {
+    fn parse_errors_name_their_location() {
         for (body, reason) in [
             (json!({"foo": []}), "[aliases] unknown field [foo]"),
             (json!({"actions": [{"foo": {}}]}), "[alias_action] unknown field [foo]"),

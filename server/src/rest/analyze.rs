@@ -1,4 +1,4 @@
-//! `_analyze`: the tokens of some texts.
+//! `_analyze`: returns the tokens that an analyzer produces for a text.
 
 use super::respond::Answer;
 use super::routes::Route;
@@ -35,12 +35,12 @@ async fn analyze(app: App, call: Call) -> Result<Answer> {
     })
 }
 
-/// A body as a request, and the attributes that `explain` is to show.
+/// Parses a body into a request and the attributes that `explain` should show.
 fn read(body: &Node<'_>) -> Result<(AnalyzeTextRequest, Vec<String>)> {
     let (mut request, mut attributes) = (AnalyzeTextRequest::default(), Vec::new());
     let NodeValue::Object(fields) = &body.value else {
         let ((line, column), kind) = (body.place, body.kind_name());
-        return Err(shape(format!("[{line}:{column}] [{PARSER}] Expected START_OBJECT but was: {kind}"), None));
+        return Err(parse_error(format!("[{line}:{column}] [{PARSER}] Expected START_OBJECT but was: {kind}"), None));
     };
     for (name, node) in fields {
         match &**name {
@@ -56,31 +56,31 @@ fn read(body: &Node<'_>) -> Result<(AnalyzeTextRequest, Vec<String>)> {
                 request.analyze.explain = match &node.value {
                     NodeValue::Bool(value) => *value,
                     NodeValue::Text(value) => {
-                        tandem_common::settings::parse_bool(value).map_err(|error| unread(name, node.place, error))?
+                        tandem_common::settings::parse_bool(value).map_err(|error| field_error(name, node.place, error))?
                     }
                     _ => return Err(wrong_kind(name, node)),
                 }
             }
             unknown => {
                 let (line, column) = node.key_place;
-                return Err(shape(format!("[{line}:{column}] [{PARSER}] unknown field [{unknown}]"), None));
+                return Err(parse_error(format!("[{line}:{column}] [{PARSER}] unknown field [{unknown}]"), None));
             }
         }
     }
     Ok((request, attributes))
 }
 
-fn shape(reason: String, cause: Option<Error>) -> Error {
+fn parse_error(reason: String, cause: Option<Error>) -> Error {
     Error::XContentParse { reason, cause: cause.map(Box::new) }
 }
 
 fn wrong_kind(name: &str, node: &Node<'_>) -> Error {
     let ((line, column), kind) = (node.place, node.kind_name());
-    shape(format!("[{line}:{column}] [{PARSER}] {name} doesn't support values of type: {kind}"), None)
+    parse_error(format!("[{line}:{column}] [{PARSER}] {name} doesn't support values of type: {kind}"), None)
 }
 
-fn unread(name: &str, (line, column): (u32, u32), cause: Error) -> Error {
-    shape(format!("[{line}:{column}] [{PARSER}] failed to parse field [{name}]"), Some(cause))
+fn field_error(name: &str, (line, column): (u32, u32), cause: Error) -> Error {
+    parse_error(format!("[{line}:{column}] [{PARSER}] failed to parse field [{name}]"), Some(cause))
 }
 
 fn text(name: &str, node: &Node<'_>) -> Result<String> {
@@ -90,7 +90,7 @@ fn text(name: &str, node: &Node<'_>) -> Result<String> {
     }
 }
 
-/// One text or a list of them; in a list numbers and booleans count as their text.
+/// Parses a string or a list of strings. In a list, numbers and booleans are converted to strings.
 fn texts(name: &str, node: &Node<'_>) -> Result<Vec<String>> {
     let items = match &node.value {
         NodeValue::Text(text) => return Ok(vec![text.to_string()]),
@@ -103,12 +103,12 @@ fn texts(name: &str, node: &Node<'_>) -> Result<Vec<String>> {
         NodeValue::Bool(value) => Ok(value.to_string()),
         NodeValue::Array(_) => {
             let cause = Error::IllegalState { reason: "expected value but got [START_ARRAY]".into() };
-            Err(unread(name, item.place, cause))
+            Err(field_error(name, item.place, cause))
         }
         NodeValue::Null | NodeValue::Object(_) | NodeValue::Broken(_) => {
             let ((line, column), kind) = (item.place, item.kind_name());
             let cause = Error::IllegalState { reason: format!("Can't get text on a {kind} at {line}:{column}") };
-            Err(unread(name, item.place, cause))
+            Err(field_error(name, item.place, cause))
         }
     };
     items.iter().map(one).collect()
@@ -130,8 +130,8 @@ fn components(name: &str, node: &Node<'_>) -> Result<Vec<ComponentRef>> {
     let one = |item: &Node<'_>| {
         component(item).ok_or_else(|| {
             let ((line, column), kind) = (item.place, item.kind_name());
-            let cause = shape(format!("[{line}:{column}] Expected [VALUE_STRING] or [START_OBJECT], got {kind}"), None);
-            unread(name, item.place, cause)
+            let cause = parse_error(format!("[{line}:{column}] Expected [VALUE_STRING] or [START_OBJECT], got {kind}"), None);
+            field_error(name, item.place, cause)
         })
     };
     items.iter().map(one).collect()
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn bodies_of_the_wrong_shape_are_refused_with_their_place() {
+    fn malformed_bodies_are_rejected_with_the_error_location() {
         for (body, reason) in [
             (r#"{"text": 5}"#, "[1:10] [analyze_request] text doesn't support values of type: VALUE_NUMBER"),
             (r#"{"text": ["a", 1, null]}"#, "[1:19] [analyze_request] failed to parse field [text]"),

@@ -97,7 +97,7 @@ pub(crate) async fn read(headers: &HeaderMap, raw: Bytes, params: &Params, bytes
         }
         Some(other) => return Err(Error::illegal_argument(format!("Content-Encoding header [{other}] is not supported"))),
     };
-    let json = if format == Format::Json { plain } else { turn(plain, permit, move |plain, permit| format.to_json(plain, permit)).await? };
+    let json = if format == Format::Json { plain } else { transform(plain, permit, move |plain, permit| format.to_json(plain, permit)).await? };
     Ok(Read::Body(json))
 }
 
@@ -120,7 +120,7 @@ async fn unpacked(
     unpack: impl FnOnce(Bytes, &mut Permit) -> Result<Bytes> + Send + 'static,
 ) -> Result<Bytes> {
     let packed = raw.len() as u64;
-    let plain = turn(raw, permit, unpack).await?;
+    let plain = transform(raw, permit, unpack).await?;
     permit.shrink(packed);
     Ok(plain)
 }
@@ -131,7 +131,7 @@ fn has_zlib_header(raw: &[u8]) -> bool {
 }
 
 /// Runs `work` on a body: inline if the body is small, otherwise on the blocking pool.
-async fn turn(body: Bytes, permit: &mut Permit, work: impl FnOnce(Bytes, &mut Permit) -> Result<Bytes> + Send + 'static) -> Result<Bytes> {
+async fn transform(body: Bytes, permit: &mut Permit, work: impl FnOnce(Bytes, &mut Permit) -> Result<Bytes> + Send + 'static) -> Result<Bytes> {
     if body.len() < ON_POOL_FROM_BYTES {
         return work(body, permit);
     }
@@ -335,14 +335,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_left_of_a_body_is_read_unless_it_is_long() {
+    async fn an_unread_body_is_drained_unless_it_is_long() {
         assert!(drain(&mut Full::new(Bytes::from_static(b"{}"))).await);
         assert!(drain(&mut Full::<Bytes>::default()).await);
         assert!(!drain(&mut Full::new(Bytes::from(vec![b' '; DRAIN_BYTES_MAX + 1]))).await);
     }
 
     #[tokio::test]
-    async fn a_body_needs_a_type_that_we_read() {
+    async fn a_body_needs_a_supported_content_type() {
         for kind in ["application/json", "application/json; charset=utf-8", "application/x-ndjson"] {
             assert!(matches!(read_with(&[("content-type", kind)], "{}", "").await, Ok(Read::Body(_))), "{kind}");
         }
@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_body_for_which_there_is_no_room_is_not_read() {
+    async fn a_body_over_the_memory_limit_is_not_read() {
         let headers = headers(&[("content-length", "600")]);
         let outcome = receive(&headers, Untouched(SizeHint::with_exact(600)), 1000, &mut permit("1kb")).await;
         assert!(matches!(outcome, Err(Error::CircuitBreaking { bytes_wanted: 1200, bytes_limit: 1024, .. })));

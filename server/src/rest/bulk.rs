@@ -398,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_lines_are_refused_in_opensearchs_words() {
+    fn malformed_lines_are_rejected_with_opensearchs_messages() {
         for (body, reason) in [
             ("{\"index\":{}}", "The bulk request must be terminated by a newline [\\n]"),
             ("{\"index\":{}}\n{}", "The bulk request must be terminated by a newline [\\n]"),
@@ -415,14 +415,14 @@ mod tests {
     }
 
     #[test]
-    fn what_stands_behind_the_action_is_not_looked_at() {
+    fn text_after_the_action_is_ignored() {
         for line in ["{\"index\":{\"_id\":\"1\"}", "{\"index\":{\"_id\":\"1\"},\"x\":1}"] {
             assert_eq!(parsed(&format!("{line}\n{{}}\n"), Some("i")).unwrap().len(), 1, "{line}");
         }
     }
 
     #[test]
-    fn plain_lines_are_read_as_all_others_are() {
+    fn the_fast_path_agrees_with_the_slow_path() {
         let lines = [
             r#"{"index":{}}"#,
             r#"{"index":{"_id":"1"}}"#,

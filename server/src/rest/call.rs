@@ -131,7 +131,7 @@ impl Call {
     }
 
     /// Returns the index expression of the path and its options. Request parameters override `defaults`. The wildcards of a read are
-    /// cut to what the user may read.
+    /// narrowed to the indices that the user may read.
     pub(crate) fn indices(&self, defaults: IndicesOptions) -> Result<IndexNames> {
         let names = IndexNames { names: index_parts(self.value("index")), options: self.indices_options(defaults)? };
         match &self.scope {

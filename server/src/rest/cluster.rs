@@ -1,4 +1,4 @@
-//! The cluster: health with its waits, settings, remote clusters.
+//! Cluster APIs: health, settings and remote clusters.
 
 mod zones;
 
@@ -41,7 +41,7 @@ const SETTINGS: &[&[&str]] = &[CLUSTER_MANAGER, &["flat_settings", "include_defa
 const PENDING: &[&[&str]] = &[CLUSTER_MANAGER, &["local"]];
 const EXCLUDE: &[&[&str]] = &[CLUSTER_MANAGER, &["node_ids", "node_names"]];
 
-/// A missing index is waited for; a wildcard that finds none is fine.
+/// A missing index is not an error, because health waits for it. Neither is a wildcard without matches.
 const LENIENT: IndicesOptions =
     IndicesOptions { ignore_unavailable: false, allow_no_indices: true, expand_open: true, expand_closed: true, expand_hidden: true };
 
@@ -74,7 +74,7 @@ pub(super) fn routes() -> Vec<Route> {
     routes
 }
 
-/// OpenSearch's default wait; other requests have twice that.
+/// OpenSearch's default timeout for health. Other requests have twice that.
 const HEALTH_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
 
 async fn health(app: App, call: Call) -> Result<Answer> {
@@ -162,7 +162,7 @@ enum Level {
     Attributes,
 }
 
-/// The share of the copies that are active, as OpenSearch counts it.
+/// Returns the percentage of shard copies that are active, as OpenSearch computes it.
 pub(super) fn active_percent(counts: &ShardCounts) -> f64 {
     // A relocating copy counts as active.
     let all = counts.active + counts.initializing + counts.unassigned;

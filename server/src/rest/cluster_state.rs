@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_without_a_node_says_why() {
+    fn an_unassigned_copy_shows_its_reason() {
         let copy = ShardRouting::unassigned(false, Unassigned::new(UnassignedReason::IndexCreated, 0));
         let shown = copy_json(&copy, &[], "i", 3);
         assert_eq!(

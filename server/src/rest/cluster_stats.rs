@@ -83,7 +83,7 @@ fn only(mut section: Value, metrics: &[&str]) -> Value {
 }
 
 /// Renders the minimum, maximum and average. With `whole`, the first two are integers.
-fn spread(values: &[f64], whole: bool) -> Value {
+fn min_max_avg(values: &[f64], whole: bool) -> Value {
     let number = |value: f64| if whole { json!(value as i64) } else { json!(value) };
     let (low, high) = (values.iter().copied().fold(f64::INFINITY, f64::min), values.iter().copied().fold(0.0, f64::max));
     json!({"min": number(low), "max": number(high), "avg": values.iter().sum::<f64>() / values.len() as f64})
@@ -115,7 +115,11 @@ fn shards_json(held: &[Vec<&ShardCopy>]) -> Value {
     json!({
         "total": all as i64, "primaries": primary as i64,
         "replication": if primary > 0.0 { (all - primary) / primary } else { 0.0 },
-        "index": {"shards": spread(&copies, true), "primaries": spread(&primaries, true), "replication": spread(&replication, false)},
+        "index": {
+            "shards": min_max_avg(&copies, true),
+            "primaries": min_max_avg(&primaries, true),
+            "replication": min_max_avg(&replication, false),
+        },
     })
 }
 
@@ -187,8 +191,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_spread_has_its_ends_and_its_middle() {
-        assert_eq!(spread(&[1.0, 2.0], true), json!({"min": 1, "max": 2, "avg": 1.5}));
+    fn minimum_maximum_and_average_are_rendered() {
+        assert_eq!(min_max_avg(&[1.0, 2.0], true), json!({"min": 1, "max": 2, "avg": 1.5}));
         assert_eq!(shards_json(&[]), json!({}));
     }
 }

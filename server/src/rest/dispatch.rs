@@ -222,20 +222,20 @@ mod tests {
     use tandem_common::config::Config;
     use tandem_node::{Addresses, Node};
 
-    async fn careless(_app: App, call: Call) -> Result<Answer> {
+    async fn panic_on_request(_app: App, call: Call) -> Result<Answer> {
         assert_ne!(call.value("what"), "panic", "asked for");
         Ok(Answer::text(call.value("what")))
     }
 
     #[tokio::test]
-    async fn a_panic_costs_one_request_and_no_other() {
+    async fn a_panic_fails_only_its_own_request() {
         let folder = tempfile::tempdir().unwrap();
         let config = Config::of([("path.data", folder.path().to_str().unwrap())]).unwrap();
         let addresses = Addresses { http: "127.0.0.1:1".parse().unwrap(), transport: "127.0.0.1:2".parse().unwrap() };
         let node = Node::open(config, addresses).await.unwrap();
         node.join().await;
         let app = App { services: node.services().clone(), content_bytes_max: 1 << 20, head_bytes_max: 16 << 10 };
-        let routes = vec![Route::new(&[Method::GET], "/do/{what}", Action("test"), &[], careless)];
+        let routes = vec![Route::new(&[Method::GET], "/do/{what}", Action("test"), &[], panic_on_request)];
         let door = Dispatcher { router: router(&app, routes), ..Dispatcher::new(app) };
         for (path, status, text) in [("/do/panic", 500, "the request failed unexpectedly"), ("/do/a%2Fb/", 200, "a/b")] {
             let response = door.handle(Request::get(path).body(Full::<Bytes>::default()).unwrap()).await;

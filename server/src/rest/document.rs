@@ -86,7 +86,8 @@ pub(super) async fn send(app: App, call: Call, action: DocumentAction) -> Result
     let routing = write.routing.clone();
     let request = SingleWriteRequest { write, refresh: call.refresh()?, wait_for_active_shards: call.active_shards()? };
     let written = match single::execute(&app.services, &call.context, request).await {
-        // Only an answer carries headers, and a conflict that was decided without a synchronous follower must say so.
+        // Return the error as an `Answer`, because only that carries headers. A conflict that was decided without a synchronous follower
+        // needs its warning header.
         Err(error) if error.status() < 500 && !call.context.warnings.is_empty() => {
             return Answer::json(error.status(), &super::errors::body(&error, call.params.bool("error_trace", false)?));
         }

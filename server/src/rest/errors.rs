@@ -1,4 +1,4 @@
-//! Errors as JSON, in the one place that knows their shape.
+//! Renders errors as JSON. No other module knows their format.
 
 use serde_json::{Map, Value, json};
 use tandem_common::error::ShardFailure;
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cause_that_is_the_root_of_a_failed_shard_is_shown_beside_it() {
+    fn the_root_cause_of_a_shard_failure_is_shown_with_it() {
         let of = |cause: Error| {
             let reason = Box::new(Error::QueryShard {
                 reason: "failed".into(),
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn what_else_is_wrong_stands_beside_the_first_error_and_its_root() {
+    fn further_errors_are_listed_with_the_first_error_and_its_root_cause() {
         let bad = Error::IllegalArgument { reason: "bad".into(), cause: boxed(Error::NumberFormat { input: "x".into() }) };
         let several = Error::all([Error::Settings { reason: "unknown".into() }, bad]).unwrap_err();
         let one = r#""type":"settings_exception","reason":"unknown","suppressed":[{"type":"illegal_argument_exception","reason":"bad""#;
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_without_a_server_is_named_with_why() {
+    fn a_connection_error_names_the_address_and_the_cause() {
         let body = body(&Error::no_connection("127.0.0.1:1", "Connection refused"), false);
         let cause = json!({
             "type": "annotated_connect_exception", "reason": "Connection refused: /127.0.0.1:1",

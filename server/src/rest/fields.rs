@@ -16,11 +16,11 @@ pub(crate) struct Field {
     pub(crate) name_at: (u32, u32),
     /// Line and column of the value, from 1.
     pub(crate) value_at: (u32, u32),
-    /// The byte of the body at which the value begins.
+    /// The byte offset of the value in the body.
     start: usize,
 }
 
-/// The fields of the object in `body`, in its order, for the parser called `parser`.
+/// Returns the fields of the object in `body`, in order. `parser` is the parser name for error messages.
 ///
 /// # Errors
 /// The text is not JSON, or the value is not an object.
@@ -35,15 +35,15 @@ pub(crate) fn of_object(body: &[u8], parser: &str) -> Result<Vec<Field>> {
     fields_at(body, start)
 }
 
-/// The fields of the object that begins at a byte of a body that is known to be JSON, so that every step finds what it looks for.
+/// Returns the fields of the object at a byte offset of a body. The body is known to be valid JSON, so no step can fail.
 fn fields_at(body: &[u8], start: usize) -> Result<Vec<Field>> {
     let mut fields = Vec::new();
     let mut at = start + 1;
     loop {
         at = skip(body, at, |byte| byte.is_ascii_whitespace() || byte == b',');
-        let Some((name, after)) = one::<String>(body, at) else { return Ok(fields) };
+        let Some((name, after)) = read_value::<String>(body, at) else { return Ok(fields) };
         let value_start = skip(body, after, |byte| byte.is_ascii_whitespace() || byte == b':');
-        let Some((raw, end)) = one::<&RawValue>(body, value_start) else { return Ok(fields) };
+        let Some((raw, end)) = read_value::<&RawValue>(body, value_start) else { return Ok(fields) };
         let value = json::parse(raw.get().as_bytes())?;
         fields.push(Field { name, value, name_at: place(body, at), value_at: place(body, value_start), start: value_start });
         at = end;
@@ -55,13 +55,13 @@ fn skip(body: &[u8], from: usize, unwanted: impl Fn(u8) -> bool) -> usize {
 }
 
 /// Reads one JSON value and returns it with its end offset.
-fn one<'a, T: serde::Deserialize<'a>>(body: &'a [u8], from: usize) -> Option<(T, usize)> {
+fn read_value<'a, T: serde::Deserialize<'a>>(body: &'a [u8], from: usize) -> Option<(T, usize)> {
     let mut values = serde_json::Deserializer::from_slice(body.get(from..)?).into_iter::<T>();
     let value = values.next()?.ok()?;
     Some((value, from + values.byte_offset()))
 }
 
-/// Line and column of a byte, from 1.
+/// Returns the line and column of a byte offset, counted from 1.
 fn place(body: &[u8], at: usize) -> (u32, u32) {
     let before = body.get(..at).unwrap_or(body);
     let line = before.iter().filter(|byte| **byte == b'\n').count();
@@ -70,7 +70,7 @@ fn place(body: &[u8], at: usize) -> (u32, u32) {
 }
 
 impl Field {
-    /// The fields of the value, which is an object of `body`.
+    /// Returns the fields of this value, which must be an object in `body`.
     ///
     /// # Errors
     /// Never for a value that was read from `body`.
@@ -84,23 +84,23 @@ impl Field {
         Error::XContentParse { reason, cause: Some(Box::new(cause)) }
     }
 
-    /// The refusal of a field that the parser does not know.
+    /// Returns the error for a field that the parser does not know.
     pub(crate) fn unknown(&self, parser: &str) -> Error {
         let (line, column) = self.name_at;
         Error::XContentParse { reason: format!("[{line}:{column}] [{parser}] unknown field [{}]", self.name), cause: None }
     }
 
-    /// The refusal of a value of the wrong kind.
+    /// Returns the error for a value of the wrong type.
     pub(crate) fn wrong_kind(&self, parser: &str) -> Error {
         let ((line, column), name, token) = (self.value_at, &self.name, token_name(&self.value));
         let reason = format!("[{line}:{column}] [{parser}] {name} doesn't support values of type: {token}");
         Error::XContentParse { reason, cause: None }
     }
 
-    /// The value as a text.
+    /// Returns the value as a string.
     ///
     /// # Errors
-    /// Another kind of value.
+    /// The value has another type.
     pub(crate) fn text(&self, parser: &str) -> Result<String> {
         self.value.as_str().map(str::to_owned).ok_or_else(|| self.wrong_kind(parser))
     }
@@ -108,7 +108,7 @@ impl Field {
     /// The value as a boolean, which may also be written as text.
     ///
     /// # Errors
-    /// Another kind of value.
+    /// The value has another type.
     pub(crate) fn bool(&self, parser: &str) -> Result<bool> {
         match &self.value {
             Value::Bool(value) => Ok(*value),
@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fields_know_where_they_stand() {
+    fn fields_have_their_line_and_column() {
         let fields = of_object(b" {\"a\": 5,\n  \"b\":{\"c\":[1]}, \"d\" : \"x\"}", "P").unwrap();
         let places: Vec<_> = fields.iter().map(|f| (f.name.as_str(), f.name_at, f.value_at)).collect();
         assert_eq!(places, [("a", (1, 3), (1, 8)), ("b", (2, 3), (2, 7)), ("d", (2, 18), (2, 24))]);
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_object_is_refused() {
+    fn a_body_that_is_not_an_object_is_rejected() {
         assert_eq!(of_object(b"[]", "P").unwrap_err().to_string(), "[1:1] [P] Expected START_OBJECT but was: START_ARRAY");
         assert!(matches!(of_object(b"{\"a\":", "P"), Err(Error::JsonEof { .. })));
         assert!(of_object(b"{}", "P").unwrap().is_empty());

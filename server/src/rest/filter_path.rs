@@ -1,4 +1,4 @@
-//! `filter_path`: which parts of an answer are sent. `*` matches within one name, `**` any depth, `-` excludes.
+//! `filter_path`: selects the parts of a response to send. `*` matches within one name, `**` any depth, `-` excludes.
 
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::pattern::matches;
@@ -14,7 +14,7 @@ pub(crate) struct FilterPath {
 }
 
 impl FilterPath {
-    /// Reads the comma-separated list; nothing in it means no filter.
+    /// Parses the comma-separated list. An empty list means no filter.
     pub(crate) fn parse(list: &str) -> Option<Self> {
         let mut filter = Self::default();
         for pattern in list.split(',').map(str::trim).filter(|pattern| !pattern.is_empty()) {
@@ -38,7 +38,7 @@ impl FilterPath {
     }
 }
 
-/// What remains of the patterns below the field `name`; `true` when one of them ends here.
+/// Returns the remainders of the patterns below the field `name`, and whether a pattern ends at this field.
 fn step<'a>(patterns: &[&'a [String]], name: &str) -> (Vec<&'a [String]>, bool) {
     let mut rest: Vec<&[String]> = Vec::new();
     let mut ends = false;
@@ -57,7 +57,7 @@ fn step<'a>(patterns: &[&'a [String]], name: &str) -> (Vec<&'a [String]>, bool) 
     (rest, ends)
 }
 
-/// Keeps what the patterns name; whether anything is left.
+/// Keeps the parts that the patterns match. Returns whether anything is left.
 fn include(node: &mut Node<'_>, patterns: &[&[String]]) -> bool {
     match &mut node.value {
         NodeValue::Object(fields) => {
@@ -75,8 +75,8 @@ fn include(node: &mut Node<'_>, patterns: &[&[String]]) -> bool {
     }
 }
 
-/// Removes what the patterns name; whether the value stays. As OpenSearch has it, an object or list that loses everything goes too,
-/// while one that was empty before stays.
+/// Removes the parts that the patterns match. Returns whether the value is kept. As in OpenSearch, an object or list that becomes empty is
+/// removed too, while one that was already empty is kept.
 fn exclude(node: &mut Node<'_>, patterns: &[&[String]]) -> bool {
     match &mut node.value {
         NodeValue::Object(fields) if !fields.is_empty() => {
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_are_looked_through() {
+    fn patterns_apply_to_the_items_of_lists() {
         let hits = json!({"hits": {"total": {"value": 1}, "hits": [{"_id": "1", "_source": {"a": 1}}, {"_source": {"a": 2}}]}});
         assert_eq!(
             filtered("hits.hits._id,hits.total.value", hits.clone()),

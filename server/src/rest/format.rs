@@ -15,7 +15,7 @@ const CBOR_MARK: &[u8] = &[0xd9, 0xd9, 0xf7];
 /// The maximum memory that the decoded values take per byte of a body.
 const VALUE_BYTES: u64 = 32;
 
-/// How a body is written.
+/// The format of a body.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Format {
     /// JSON, or lines of it.
@@ -30,7 +30,7 @@ pub(crate) enum Format {
 }
 
 impl Format {
-    /// The format of a media type; `None` for one that we do not read.
+    /// Returns the format of a media type; `None` if it is unsupported.
     pub(crate) fn of_type(kind: &str) -> Option<Self> {
         let name = kind.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
         Some(match name.as_str() {
@@ -51,7 +51,7 @@ impl Format {
         Self::of_type(&format!("application/{name}"))
     }
 
-    /// The media type of an answer.
+    /// The media type of a response.
     pub(crate) fn content_type(self) -> &'static str {
         match self {
             Self::Json => "application/json; charset=UTF-8",
@@ -61,7 +61,7 @@ impl Format {
         }
     }
 
-    /// The same body as JSON. `permit` must have room for its values meanwhile.
+    /// Converts a body to JSON. The decoded values are charged to `permit` during the conversion.
     ///
     /// # Errors
     /// The body is malformed or has a value that JSON cannot represent, or the in-flight memory limit is exceeded.
@@ -79,7 +79,7 @@ impl Format {
         Ok(json)
     }
 
-    /// Writes an answer.
+    /// Serializes a response.
     ///
     /// # Errors
     /// Never for a value that came from JSON.
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_in_any_format_is_read_back() {
+    fn every_format_round_trips() {
         let wide = format!("[{},{},{}]", u64::MAX, i128::MIN, u128::MAX);
         let text = format!(r#"{{"a":[1,-2,2.5,"x: \"é\"\n",null,true,{{"b":{wide}}}],"c":{{}},"d":[]}}"#);
         let root = tandem_common::json::parse_tree(text.as_bytes()).unwrap();
@@ -151,11 +151,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_json_is_refused() {
+    fn bodies_that_cannot_become_json_are_rejected() {
         assert_eq!(read(Format::Cbor, [CBOR_MARK, b"\xa1\x61a\x01"].concat()).unwrap(), json!({"a": 1}));
         assert!(read(Format::Cbor, "\u{1}\u{1}").is_err() && read(Format::Cbor, &b"\xa1\x61a\x41\x01"[..]).is_err());
         assert!(read(Format::Yaml, "a: [").is_err() && read(Format::Smile, "{}").is_err());
-        // Each level is one byte, and none may cost a call frame without bound.
+        // Each nesting level takes only one byte, so the recursion depth must be bounded.
         let deep = |start: &[u8], level: u8| [start, &[level; 1_000_000]].concat();
         assert!(read(Format::Cbor, deep(b"", 0x81)).is_err() && read(Format::Smile, deep(b":)\n\0", 0xf8)).is_err());
         assert!(matches!(read(Format::Yaml, deep(b"", b'[')), Err(Error::StreamConstraints { .. })));

@@ -266,7 +266,7 @@ mod tests {
     use tandem_node::action::read::get::FoundDocument;
 
     #[test]
-    fn a_source_goes_out_as_it_came_in() {
+    fn the_source_is_returned_unchanged() {
         let found = FoundDocument {
             version: 1,
             seq_no: SeqNo(0),

@@ -171,14 +171,14 @@ async fn change_mapping(app: App, call: Call) -> Result<Answer> {
 }
 
 async fn refresh_indices(app: App, call: Call) -> Result<Answer> {
-    order(app, call, BroadcastAction::Refresh).await
+    run_broadcast(app, call, BroadcastAction::Refresh).await
 }
 
 async fn flush_indices(app: App, call: Call) -> Result<Answer> {
     if call.params.bool("force", false)? && !call.params.bool("wait_if_ongoing", true)? {
         return Err(Error::invalid_request("wait_if_ongoing must be true for a force flush"));
     }
-    order(app, call, BroadcastAction::Flush).await
+    run_broadcast(app, call, BroadcastAction::Flush).await
 }
 
 async fn force_merge(app: App, call: Call) -> Result<Answer> {
@@ -196,7 +196,7 @@ async fn force_merge(app: App, call: Call) -> Result<Answer> {
     );
     if call.params.bool("wait_for_completion", true)? {
         app.services.task_manager.describe(call.context.task, || description);
-        return order(app, call, order_to_merge).await;
+        return run_broadcast(app, call, order_to_merge).await;
     }
     let indices = call.indices(IndicesOptions::default())?;
     detached(&app, &call, description, move |services, context| async move {
@@ -219,7 +219,7 @@ pub(super) fn detached<F: Future<Output = Result<Value>> + Send + 'static>(
     Answer::ok(&json!({"task": format!("{}:{id}", app.services.cluster.local_node().id)}))
 }
 
-async fn order(app: App, call: Call, order: BroadcastAction) -> Result<Answer> {
+async fn run_broadcast(app: App, call: Call, order: BroadcastAction) -> Result<Answer> {
     let indices = call.indices(IndicesOptions::default())?;
     let shards = broadcast::execute(&app.services, &call.context, indices, order).await?;
     Answer::ok(&json!({"_shards": CopiesJson(&shards)}))

@@ -76,7 +76,7 @@ impl Client {
         let Some(tls) = tls else { return Some(Self { stream: Stream::plain(socket), address, certificate: None }) };
         match tls.accept_http(socket).await {
             Ok((stream, certificate)) => Some(Self { stream, address, certificate }),
-            // A probe that only looks whether the port is open.
+            // An immediate EOF is only a probe that checks whether the port is open.
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => None,
             Err(error) => {
                 audit::refused_peer(Some(address.ip()), &error.to_string());
@@ -305,7 +305,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slow_head_is_told_from_an_idle_connection() {
+    fn slow_headers_are_distinguished_from_an_idle_connection() {
         let mut activity = Activity::new();
         let start = clock::now();
         let after = |seconds| start + Duration::from_secs(seconds);
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_of_http2_are_no_heads() {
+    fn http2_frames_do_not_start_the_header_timeout() {
         let mut activity = Activity::new();
         activity.read(b"PRI * HTTP/2.0\r\n", clock::now());
         activity.read(b"\0\0\0\x04", clock::now());

@@ -399,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn shares_of_nothing_are_zero() {
+    fn a_percentage_of_zero_is_zero() {
         assert_eq!((percent(1, 0), percent(5, 10), percent(20, 10)), (0, 50, 100));
         assert_eq!(memory_json(0, 0)["free_percent"], 0);
     }

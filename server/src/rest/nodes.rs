@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_asked_for_is_shown() {
+    fn only_the_requested_metrics_are_shown() {
         let shown = info_json(&node(), &NodeFigures::default(), 100, false, &|metric| metric == "http");
         assert_eq!(
             shown["http"],
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_does_not_answer_is_a_failure_in_the_answer() {
+    fn an_unresponsive_node_is_listed_as_a_failure() {
         let answers = [(node(), Ok(NodeFigures::default())), (node(), Err(Error::unreachable("gone")))];
         let header = header_json(&answers);
         assert_eq!((&header["total"], &header["successful"], &header["failed"]), (&json!(2), &json!(1), &json!(1)));

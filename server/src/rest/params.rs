@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_parameter_is_named_with_what_was_probably_meant() {
+    fn an_unknown_parameter_is_rejected_with_suggestions() {
         assert_eq!(refusal("foo=1", &[]), "request [/_x] contains unrecognized parameter: [foo]");
         assert_eq!(refusal("prety", &[]), "request [/_x] contains unrecognized parameter: [prety] -> did you mean [pretty]?");
         assert_eq!(refusal("foo2=1&foo=2", &[]), "request [/_x] contains unrecognized parameters: [foo], [foo2]");
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_that_is_none_says_so() {
+    fn an_invalid_number_is_rejected() {
         let error = Params::parse("if_seq_no=x").unwrap().long("if_seq_no").unwrap_err();
         assert_eq!(error.to_string(), "Failed to parse long parameter [if_seq_no] with value [x]");
         assert_eq!(error.cause().unwrap().to_string(), "For input string: \"x\"");

@@ -59,7 +59,7 @@ pub(super) fn stage(recovery: &ShardRecovery) -> &'static str {
     }
 }
 
-/// How long it took, or takes so far, in milliseconds.
+/// Returns the duration of a recovery in milliseconds, or the elapsed time if it is still running.
 pub(super) fn took(recovery: &ShardRecovery) -> i64 {
     let end = if recovery.numbers.end_time > 0 { recovery.numbers.end_time } else { tandem_common::env::clock::wall_millis() };
     end.saturating_sub(recovery.numbers.start_time).max(0)
@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shares_have_one_digit_after_the_point() {
+    fn percentages_have_one_decimal_place() {
         for (part, whole, text) in [(0, 0, "0.0%"), (1, 3, "33.3%"), (5, 5, "100.0%")] {
             assert_eq!(percent_text(part, whole), text);
         }

@@ -101,7 +101,7 @@ pub(crate) fn compact(value: &Value) -> Vec<u8> {
     json(value).expect("a JSON value serializes into memory")
 }
 
-/// JSON for people, with a newline at its end.
+/// Renders pretty-printed JSON with a trailing newline.
 ///
 /// # Errors
 /// The tree was parsed from malformed JSON.
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_with_a_point_are_written_as_java_does_it() {
+    fn floats_are_written_as_in_java() {
         let value = json!([1.0, 0.5, 1e20, -1.5e-7, 12_345_678.0, 100]);
         assert_eq!(String::from_utf8(compact(&value)).unwrap(), "[1.0,0.5,1.0E20,-1.5E-7,1.2345678E7,100]");
     }
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn figures_get_a_twin_for_people() {
+    fn sizes_and_times_get_a_human_readable_field() {
         let value = with_human_twins(json!({"size_in_bytes": 2048, "took_in_millis": 1500, "index": {"creation_date": "1795500523400"}}));
         assert_eq!(
             value.to_string(),

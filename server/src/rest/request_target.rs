@@ -1,8 +1,9 @@
-//! Repairs the request targets of HTTP/1 that OpenSearch takes and hyper refuses: without a leading slash, or with `"`, `<`, `>` unescaped.
+//! Repairs HTTP/1 request targets that OpenSearch accepts but hyper rejects: those without a leading slash, or with unescaped `"`, `<`,
+//! `>`.
 //!
-//! hyper answers these with an empty 400 before any service sees them, so they are repaired in the byte stream. That means following
-//! the framing of a connection, because a body must never change. At anything unusual (HTTP/2, a malformed head, two lengths, trailers)
-//! the rest of the connection passes untouched, and hyper judges it.
+//! hyper responds to these with an empty 400 before any service sees them, so they are repaired in the byte stream. That requires tracking
+//! the message framing, because a body must never change. After anything unusual (HTTP/2, a malformed head, two lengths, trailers), the
+//! rest of the connection is passed to hyper unchanged.
 
 use bytes::{Buf as _, BytesMut};
 use http::Uri;
@@ -20,7 +21,7 @@ const HEADERS_MAX: usize = 100;
 const READ_BYTES: usize = 8 << 10;
 /// An incomplete head is held back up to this size.
 const HELD_BYTES_MAX: usize = 64 << 10;
-/// As a number of bytes to pass: the rest of the connection.
+/// The value of `passing` that means the rest of the connection.
 const ALL: u64 = u64::MAX;
 
 /// The framing state of a connection.
@@ -112,7 +113,7 @@ enum Body {
 }
 
 impl Body {
-    /// `None` unless the headers leave no doubt.
+    /// Returns the body framing that the headers declare; `None` if it is ambiguous.
     fn announced_by(headers: &[Header<'_>]) -> Option<Self> {
         let is_length = |header: &Header<'_>| header.name.eq_ignore_ascii_case("content-length");
         let mut framing = headers.iter().filter(|header| is_length(header) || header.name.eq_ignore_ascii_case("transfer-encoding"));
@@ -139,7 +140,7 @@ mod tests {
     use super::*;
     use tokio::io::AsyncWriteExt as _;
 
-    /// `sent` arrives as `expected`, in pieces of whatever size it travels.
+    /// Asserts that `sent` is repaired to `expected`, however it is split into reads.
     async fn assert_arrives(sent: &str, expected: &str) {
         for piece in 1..=sent.len() {
             let (mut client, mut server) = tokio::io::duplex(piece);

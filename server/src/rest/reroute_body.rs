@@ -8,14 +8,14 @@ use tandem_node::action::monitor::allocation_explain::CopySelector;
 const REROUTE: &str = "cluster_reroute";
 const EXPLAIN: &str = "cluster/allocation/explain";
 
-fn shape((line, column): (u32, u32), parser: &str, what: &str, cause: Option<Error>) -> Error {
+fn parse_error((line, column): (u32, u32), parser: &str, what: &str, cause: Option<Error>) -> Error {
     Error::XContentParse { reason: format!("[{line}:{column}] [{parser}] {what}"), cause: cause.map(Box::new) }
 }
 
 fn fields<'a, 'b>(node: &'b Node<'a>, parser: &str) -> Result<impl Iterator<Item = (&'b str, &'b Node<'a>)>> {
     match &node.value {
         NodeValue::Object(fields) => Ok(fields.iter().map(|(name, value)| (&**name, value))),
-        _ => Err(shape(node.place, parser, &format!("Expected START_OBJECT but was: {}", node.kind_name()), None)),
+        _ => Err(parse_error(node.place, parser, &format!("Expected START_OBJECT but was: {}", node.kind_name()), None)),
     }
 }
 
@@ -24,13 +24,13 @@ pub(super) fn meant(body: &[u8]) -> Result<CopySelector> {
     let (mut index, mut shard, mut primary, mut current_node) = (None, None, None, None);
     let tree = parse_tree(body)?;
     for (name, node) in fields(&tree, EXPLAIN)? {
-        let wrong = || shape(node.place, EXPLAIN, &format!("{name} doesn't support values of type: {}", node.kind_name()), None);
+        let wrong = || parse_error(node.place, EXPLAIN, &format!("{name} doesn't support values of type: {}", node.kind_name()), None);
         match name {
             "index" => index = Some(text(node).ok_or_else(wrong)?),
             "shard" => shard = Some(number(node).ok_or_else(wrong)?),
             "primary" => primary = Some(flag(node).ok_or_else(wrong)?),
             "current_node" => current_node = Some(text(node).ok_or_else(wrong)?),
-            unknown => return Err(shape(node.key_place, EXPLAIN, &format!("unknown field [{unknown}]"), None)),
+            unknown => return Err(parse_error(node.key_place, EXPLAIN, &format!("unknown field [{unknown}]"), None)),
         }
     }
     match (index, shard, primary) {
@@ -49,7 +49,7 @@ pub(super) fn commands(body: &[u8]) -> Result<Vec<RerouteCommand>> {
     let tree = parse_tree(body)?;
     for (name, node) in fields(&tree, REROUTE)? {
         if name != "commands" {
-            return Err(shape(node.key_place, REROUTE, &format!("unknown field [{name}]"), None));
+            return Err(parse_error(node.key_place, REROUTE, &format!("unknown field [{name}]"), None));
         }
         match &node.value {
             NodeValue::Array(items) => {
@@ -63,7 +63,7 @@ pub(super) fn commands(body: &[u8]) -> Result<Vec<RerouteCommand>> {
             }
             _ => {
                 let what = format!("commands doesn't support values of type: {}", node.kind_name());
-                return Err(shape(node.place, REROUTE, &what, None));
+                return Err(parse_error(node.place, REROUTE, &what, None));
             }
         }
     }
@@ -71,7 +71,7 @@ pub(super) fn commands(body: &[u8]) -> Result<Vec<RerouteCommand>> {
 }
 
 fn in_commands(place: (u32, u32), cause: Error) -> Error {
-    shape(place, REROUTE, "failed to parse field [commands]", Some(cause))
+    parse_error(place, REROUTE, "failed to parse field [commands]", Some(cause))
 }
 
 fn command(item: &Node<'_>) -> Result<RerouteCommand> {
@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_are_read_and_their_mistakes_told_as_opensearch_does() {
+    fn commands_are_parsed_with_opensearchs_errors() {
         let read = |text: &str| commands(text.as_bytes());
         let found = read(r#"{"commands": [{"cancel": {"index": "i", "shard": 0, "node": "n"}}]}"#).unwrap();
         assert_eq!(found, [RerouteCommand::Cancel { index: "i".into(), shard: 0, node: "n".into(), allow_primary: false }]);
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_to_explain_is_named_whole() {
+    fn a_copy_to_explain_must_be_fully_specified() {
         let error = meant(br#"{"index": "i"}"#).unwrap_err().to_string();
         assert_eq!(error, "Validation Failed: 1: shard must be specified;2: primary must be specified;");
         let unknown = meant(br#"{"index": "a1", "shard": 0, "primary": true, "x": 1}"#).unwrap_err().to_string();

@@ -174,7 +174,7 @@ impl View {
         Ok(())
     }
 
-    /// Whether the client says that it has the version of `answer` that its `ETag` names.
+    /// Returns whether the client's `If-None-Match` matches the `ETag` of `answer`.
     fn has_cached(&self, answer: &Answer) -> bool {
         let Some(Ok(cached)) = self.if_none_match.as_ref().map(HeaderValue::to_str) else { return false };
         let Some((_, tag)) = answer.headers.iter().find(|(name, _)| *name == ETAG) else { return false };

@@ -8,11 +8,11 @@ use serde_json::json;
 use tandem_common::{Action, Result};
 use tandem_node::action::monitor::nodes;
 
-/// The version of OpenSearch whose behaviour we have; clients decide by it what they may send.
+/// The OpenSearch version that Tandem is compatible with. Clients use it to decide which requests they may send.
 pub const VERSION: &str = "3.1.0";
 /// The Lucene version that OpenSearch of that version reports.
 pub(super) const LUCENE_VERSION: &str = "10.2.1";
-/// The same as the header that OpenSearch sends with every answer.
+/// The value of the version header that OpenSearch sends with every response.
 pub(crate) const VERSION_HEADER: &str = "OpenSearch/3.1.0 (opensearch)";
 /// The value of `build_hash`: the version of Tandem itself.
 pub(crate) const BUILD_HASH: &str = env!("CARGO_PKG_VERSION");

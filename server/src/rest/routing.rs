@@ -60,7 +60,7 @@ fn search_shards_json(found: &SearchShardsResponse) -> Value {
     json!({"nodes": nodes, "indices": indices, "shards": shards})
 }
 
-/// A filter as OpenSearch prints it back: the short form of `term` in full, and a `bool` with its defaults.
+/// Expands a filter as OpenSearch prints it: `term` in its long form, and `bool` with its defaults.
 fn written_out(filter: &Value) -> Value {
     let short = |fields: &Map<String, Value>| fields.len() == 1 && fields.values().all(|value| !value.is_object());
     if let Some(fields) = filter.get("term").and_then(Value::as_object).filter(|fields| short(fields)) {

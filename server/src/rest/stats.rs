@@ -76,8 +76,8 @@ fn asked(call: &Call) -> Result<Asked> {
     asked_among(&split_list(call.value("metric")), call, &path_of(call), "metric")
 }
 
-/// The metrics among `known` that a request names, in the order of `known`; all when it names none. `kind` is what the request at
-/// `path` calls them.
+/// Returns the metrics among `known` that a request names, in the order of `known`, or all if it names none. `path` and `kind`, the
+/// request's term for a metric, are for error messages.
 ///
 /// # Errors
 /// A name is unknown, or `_all` is combined with other metrics.
@@ -158,7 +158,7 @@ fn figures(stats: &ShardStats, asked: &Asked) -> Map<String, Value> {
     asked.metrics.iter().map(|at| (METRICS[*at].1.to_owned(), figure(METRICS[*at].0, stats, asked))).collect()
 }
 
-/// Renders one metric in OpenSearch's shape. Figures of things that Tandem does not have are zero.
+/// Renders one metric in OpenSearch's format. Statistics of features that Tandem lacks are zero.
 fn figure(metric: &str, stats: &ShardStats, asked: &Asked) -> Value {
     match metric {
         "docs" => json!({"count": stats.docs, "deleted": stats.deleted_docs}),

@@ -165,7 +165,7 @@ fn parts_json(parts: &TemplateParts) -> Value {
     Value::Object(fields)
 }
 
-/// As it is shown.
+/// Renders a component template.
 pub(super) fn component_json(template: &ComponentTemplate) -> Value {
     let mut fields = Map::new();
     fields.insert("template".into(), parts_json(&template.template));
@@ -174,7 +174,7 @@ pub(super) fn component_json(template: &ComponentTemplate) -> Value {
     Value::Object(fields)
 }
 
-/// As it is shown.
+/// Renders a composable index template.
 pub(super) fn composable_json(template: &IndexTemplate) -> Value {
     let mut fields = Map::new();
     fields.insert("index_patterns".into(), template.index_patterns.clone().into());
@@ -189,7 +189,7 @@ pub(super) fn composable_json(template: &IndexTemplate) -> Value {
     Value::Object(fields)
 }
 
-/// As it is shown.
+/// Renders a legacy template.
 pub(super) fn legacy_json(template: &LegacyTemplate, flat: bool) -> Value {
     let mut fields = Map::new();
     fields.insert("order".into(), template.order.into());
@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_template_does_not_say_is_not_shown() {
+    fn unset_fields_of_a_template_are_omitted() {
         let template = IndexTemplate { index_patterns: vec!["a*".into()], ..IndexTemplate::default() };
         assert_eq!(composable_json(&template), json!({"index_patterns": ["a*"]}));
         let parts = TemplateParts { aliases: Some(BTreeMap::new()), ..TemplateParts::default() };

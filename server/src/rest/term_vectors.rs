@@ -160,7 +160,7 @@ fn read_option(request: &mut TermVectorsRequest, key: &str, value: &Value) -> Re
         "_index" => get.index = text(value),
         "_id" => get.id = text(value),
         "routing" => get.routing = Some(text(value)),
-        "version" => get.version = Some(whole(value)?),
+        "version" => get.version = Some(integer(value)?),
         // All version types behave the same for reads.
         "version_type" => VersionType::parse(Some(&text(value))).map(|_| ())?,
         "doc" => *artificial = Some(value.clone()),
@@ -196,7 +196,7 @@ fn read_filter(value: &Value) -> Result<TermFilter> {
             "max_word_length" => &mut filter.word_length.1,
             _ => return Err(malformed(&format!("the field [{key}] is not valid for filter parameter for term vector request"))),
         };
-        *limit = usize::try_from(whole(value)?).unwrap_or(0);
+        *limit = usize::try_from(integer(value)?).unwrap_or(0);
     }
     Ok(filter)
 }
@@ -209,7 +209,7 @@ fn text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-fn whole(value: &Value) -> Result<i64> {
+fn integer(value: &Value) -> Result<i64> {
     text(value).parse().map_err(|_| Error::NumberFormat { input: text(value) })
 }
 

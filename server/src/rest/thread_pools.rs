@@ -1,7 +1,7 @@
 //! OpenSearch's thread pools, as reported to clients.
 //!
 //! Tandem has one runtime and one pool for blocking work, both sized by the number of processors. OpenSearch's pools are listed with empty
-//! queues. The requests that a node coordinates count in the pool of their kind, and those refused for lack of memory as rejected.
+//! queues. A request that a node coordinates is counted in the pool of its kind, and as rejected if it is refused for lack of memory.
 //! Only history reads for other clusters have a configured concurrency and a real queue.
 
 use serde_json::{Map, Value, json};
@@ -174,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pools_stand_in_the_order_of_their_names_and_refused_writes_are_rejected() {
+    fn pools_are_sorted_by_name_and_refused_writes_count_as_rejected() {
         assert!(POOLS.windows(2).all(|pair| pair[0].name < pair[1].name));
         let mut figures = NodeFigures::default();
         figures.writes.refused = 3;

@@ -8,7 +8,7 @@ use serde_json::json;
 use std::io::{Read as _, Write as _};
 
 #[tokio::test]
-async fn what_no_route_takes_is_refused_as_opensearch_does() {
+async fn unmatched_requests_are_rejected_as_in_opensearch() {
     let door = TestDoor::open().await;
     let got = door.get("/nosuch/path/x?a=b").await;
     assert_eq!((got.status, got.text().as_str()), (400, r#"{"error":"no handler found for uri [/nosuch/path/x] and method [GET]"}"#));
@@ -30,7 +30,7 @@ async fn what_no_route_takes_is_refused_as_opensearch_does() {
 }
 
 #[tokio::test]
-async fn a_literal_segment_goes_before_a_named_one() {
+async fn a_literal_segment_takes_precedence_over_a_placeholder() {
     let door = TestDoor::open().await;
     door.with("PUT", "/routed", json!({"settings": {"number_of_replicas": 0}})).await;
     // The index in the error shows which route matched. A literal prefix without a matching route falls back to a placeholder.
@@ -47,7 +47,7 @@ async fn a_literal_segment_goes_before_a_named_one() {
 }
 
 #[tokio::test]
-async fn a_request_that_cannot_be_read_is_refused_before_a_route_is_sought() {
+async fn a_malformed_request_is_rejected_before_routing() {
     let door = TestDoor::open().await;
     assert_eq!(door.get("/nosuch/a/%zz").await.text(), r#"{"error":"invalid uri has been requested"}"#);
     for uri in ["/nosuch/a/b?x=%zz", "/nosuch/a/b?pretty=x"] {
@@ -74,7 +74,7 @@ async fn head_has_the_headers_of_get_and_no_body() {
 }
 
 #[tokio::test]
-async fn answers_take_the_shape_that_is_asked_for() {
+async fn responses_have_the_requested_format() {
     let door = TestDoor::open().await;
     let root = door.get("/?pretty=false&filter_path=version.number").await;
     assert_eq!(root.text(), r#"{"version":{"number":"3.1.0"}}"#);
@@ -134,7 +134,7 @@ async fn a_document_is_written_read_changed_and_deleted() {
 }
 
 #[tokio::test]
-async fn a_bulk_answers_each_item_in_its_place() {
+async fn bulk_items_are_returned_in_request_order() {
     let door = TestDoor::open().await;
     door.with("PUT", "/bulk", json!({"settings": {"number_of_replicas": 0}})).await;
     let body = "{\"index\":{\"_id\":1}}\r\n{\"a\":1}\r\n{\"create\":{\"_id\":\"1\"}}\n{\"a\":2}\n{\"delete\":{\"_id\":\"none\"}}\n";
@@ -158,7 +158,7 @@ async fn a_bulk_answers_each_item_in_its_place() {
 }
 
 #[tokio::test]
-async fn a_search_finds_the_same_however_long_others_of_its_kind_took() {
+async fn search_results_do_not_depend_on_the_predicted_cost() {
     const DOCUMENTS: u32 = 4_000;
     let door = TestDoor::open().await;
     let fields = json!({"few": {"type": "keyword"}, "many": {"type": "keyword"}});
@@ -182,7 +182,7 @@ async fn a_search_finds_the_same_however_long_others_of_its_kind_took() {
 }
 
 #[tokio::test]
-async fn tables_and_health_tell_of_an_index() {
+async fn cat_tables_and_health_report_an_index() {
     let door = TestDoor::open().await;
     door.with("PUT", "/tab", json!({})).await;
     assert_eq!(door.get("/_cluster/health/tab").await.json()["status"], "yellow");
@@ -201,7 +201,7 @@ async fn tables_and_health_tell_of_an_index() {
 }
 
 #[tokio::test]
-async fn what_would_change_the_answer_is_refused_where_it_cannot_be_done() {
+async fn unsupported_options_that_affect_the_response_are_rejected() {
     let door = TestDoor::open().await;
     door.with("PUT", "/plain", json!({"settings": {"number_of_replicas": 0}})).await;
     for (method, uri, reason) in [
@@ -235,7 +235,7 @@ async fn an_expression_that_names_nothing_deletes_nothing() {
 }
 
 #[tokio::test]
-async fn an_absurd_timeout_is_cut_and_harms_nobody() {
+async fn a_huge_timeout_is_capped() {
     let door = TestDoor::open().await;
     for timeout in ["99999999999d", "-1", "0"] {
         assert!(door.get(&format!("/_nodes?timeout={timeout}")).await.status < 500, "{timeout}");

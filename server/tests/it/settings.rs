@@ -13,7 +13,7 @@ fn other_value(setting: &Definition) -> String {
         SettingKind::TimeWithin(min, max) | SettingKind::BytesWithin(min, max) => [min, max].map(String::from),
         SettingKind::OneOf(&[first, second, ..]) => [first, second].map(String::from),
         SettingKind::Bool => ["true", "false"].map(String::from),
-        // Within the bounds of ratios and of bursts.
+        // These values are valid both for ratio settings and for burst settings.
         SettingKind::Float => ["1", "1.0"].map(String::from),
         SettingKind::Time => ["7s", "8s"].map(String::from),
         SettingKind::Bytes | SettingKind::Memory => ["7mb", "8mb"].map(String::from),

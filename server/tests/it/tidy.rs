@@ -63,7 +63,7 @@ fn sources_if_exists(path: &Path) -> Vec<(PathBuf, String)> {
 }
 
 #[test]
-fn a_room_uses_only_what_is_left_of_it() {
+fn a_module_uses_only_the_modules_listed_before_it() {
     let (mut wrong, mut excused) = (Vec::new(), Vec::new());
     for (floor, rooms) in FLOORS {
         for (at, name) in rooms.iter().enumerate() {
@@ -85,7 +85,7 @@ fn a_room_uses_only_what_is_left_of_it() {
 }
 
 #[test]
-fn a_room_opens_with_what_a_reader_needs_to_know() {
+fn every_top_level_module_has_the_standard_header() {
     const PARTS: [&str; 5] = ["*What it is*", "*Types to know*", "**Invariants**", "*How it fails*", "*How it is tested*"];
     let mut wrong = Vec::new();
     for (floor, rooms) in FLOORS {
@@ -101,7 +101,7 @@ fn a_room_opens_with_what_a_reader_needs_to_know() {
 }
 
 #[test]
-fn nothing_is_left_over() {
+fn no_debug_code_is_left_over() {
     // The strings are split so that this file does not match them.
     let leftovers = [concat!("to", "do!("), concat!("unimple", "mented!("), concat!("db", "g!("), concat!("FIX", "ME")];
     let workspace = server().join("..");
@@ -116,7 +116,7 @@ fn nothing_is_left_over() {
 
 /// See [`tandem_common::boxed`].
 #[test]
-fn what_other_floors_may_await_comes_in_a_box() {
+fn public_async_functions_are_boxed() {
     let mut wrong = Vec::new();
     for (path, text) in ["engine", "cluster", "node"].iter().flat_map(|floor| sources(&server().join(floor).join("src"))) {
         let lines: Vec<&str> = text.lines().map(str::trim).collect();
@@ -132,7 +132,7 @@ fn what_other_floors_may_await_comes_in_a_box() {
 }
 
 #[test]
-fn what_decides_neither_waits_nor_looks_at_the_clock() {
+fn decision_code_is_pure() {
     let mut wrong = Vec::new();
     for part in PURE {
         let files = sources(&server().join(part));

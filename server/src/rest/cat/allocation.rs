@@ -1,4 +1,4 @@
-//! `_cat/allocation`: how full the nodes are.
+//! `_cat/allocation`: the shard count and disk usage of each node.
 
 use super::{App, Call, Cell, Column, TABLE, Table, number, text, wants_help};
 use crate::rest::respond::Answer;
@@ -58,7 +58,7 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     Table::new(COLUMNS, rows).answer(&call, &[])
 }
 
-/// Used, available, total, and the share that is used.
+/// Returns the used, available and total bytes, and the percentage used.
 fn disk_cells(disk: Option<&Disk>) -> [Cell; 4] {
     let Some(disk) = disk.filter(|disk| disk.total > 0) else { return [Cell::None, Cell::None, Cell::None, Cell::None] };
     let used = disk.total.saturating_sub(disk.available);
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_share_of_a_disk_is_of_all_of_it() {
+    fn disk_usage_is_a_percentage_of_the_total() {
         let disk = Disk { path: "x".into(), total: 1000, available: 250 };
         assert_eq!(disk_cells(Some(&disk)), [Cell::Bytes(750), Cell::Bytes(250), Cell::Bytes(1000), Cell::Number(75)]);
         assert_eq!(disk_cells(Some(&Disk::default())), [Cell::None, Cell::None, Cell::None, Cell::None]);

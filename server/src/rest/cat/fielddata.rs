@@ -1,4 +1,4 @@
-//! `_cat/fielddata`: the memory that each node has given to field data, by field.
+//! `_cat/fielddata`: the memory that field data uses on each node, by field.
 
 use super::{App, Call, Cell, Column, TABLE, Table, number, text, wants_help};
 use crate::rest::params::split_list;

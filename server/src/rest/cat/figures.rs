@@ -1,6 +1,6 @@
 //! The statistics columns that several `_cat` tables share, each with the function that computes its value.
 //!
-//! Figures of things that Tandem does not have are zero.
+//! Statistics of features that Tandem lacks are zero.
 
 use super::{Cell, Column, number, on_demand};
 use std::time::Duration;
@@ -10,7 +10,7 @@ use tandem_node::action::monitor::stats::{ShardStats, Total};
 pub(super) struct Figure {
     /// The column.
     pub(super) column: Column,
-    /// Its value, from the figures of a copy or of many.
+    /// Computes its value from the statistics of one or more shard copies.
     pub(super) value: fn(&ShardStats) -> Cell,
 }
 

@@ -70,7 +70,7 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     table_of(&call, &indices)?.answer(&call, &[])
 }
 
-/// Returns the rows of the indices whose health is asked for.
+/// Returns the rows of the indices that match the `health` filter.
 pub(super) fn table_of(call: &Call, indices: &[IndexStats]) -> Result<Table> {
     let health = call.params.text("health").map(str::to_ascii_lowercase);
     if let Some(unknown) = health.as_deref().filter(|word| !["green", "yellow", "red"].contains(word)) {

@@ -16,7 +16,7 @@ const PAGE: &[&str] = &["next_token", "sort"];
 
 /// The default and the largest size of a page of indices.
 const INDICES_PAGE: (usize, usize) = (500, 5_000);
-/// The default, which is also the least, and the largest size of a page of shard copies.
+/// The default and the maximum size of a page of shard copies. The default is also the minimum.
 const SHARDS_PAGE: (usize, usize) = (2_000, 20_000);
 
 /// The routes of these tables.
@@ -59,7 +59,7 @@ async fn of_shards(app: App, call: Call) -> Result<Answer> {
     table.page(&call, "shards", page.next.as_ref().map(|next| token(next, Unit::Shard)))
 }
 
-/// Returns the statistics of what is on the page, in its order.
+/// Returns the statistics of the indices on the page, in page order.
 async fn figures(app: &App, call: &Call, page: &Page) -> Result<Vec<IndexStats>> {
     if page.indices.is_empty() {
         return Ok(Vec::new());

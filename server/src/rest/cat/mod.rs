@@ -74,7 +74,7 @@ async fn overview(_app: App, _call: Call) -> Result<Answer> {
     Ok(overview_of("=^.^=", "/_cat/"))
 }
 
-/// Lists the endpoints below `prefix` under a face.
+/// Lists the endpoints below `prefix`. The first line is `face`, an emoticon as in OpenSearch.
 fn overview_of(face: &str, prefix: &str) -> Answer {
     let mut paths: Vec<&str> = super::routes().iter().map(|route| route.path).filter(|path| path.starts_with(prefix)).collect();
     paths.sort_unstable();

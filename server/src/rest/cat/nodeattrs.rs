@@ -1,4 +1,4 @@
-//! `_cat/nodeattrs`: the labels of nodes.
+//! `_cat/nodeattrs`: the custom attributes of nodes.
 
 use super::{App, Call, Cell, Column, TABLE, Table, number, on_demand, text, wants_help};
 use crate::rest::respond::Answer;

@@ -195,7 +195,7 @@ mod tests {
     use crate::rest::cat::some_node;
 
     #[test]
-    fn roles_are_letters_in_the_order_of_the_alphabet() {
+    fn roles_are_abbreviated_to_sorted_letters() {
         let roles = ["cluster_manager", "data", "ingest", "remote_cluster_client"].map(str::to_owned);
         assert_eq!(abbreviated(&roles), "dimr");
         assert_eq!(abbreviated(&[]), "-");

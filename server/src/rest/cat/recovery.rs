@@ -1,4 +1,4 @@
-//! `_cat/recovery`: how copies came to be.
+//! `_cat/recovery`: the running and completed recoveries of shard copies.
 
 use super::{App, Call, Cell, Column, TABLE, Table, on_demand, text, wants_help};
 use crate::rest::call::INDICES;

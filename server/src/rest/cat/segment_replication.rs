@@ -1,4 +1,4 @@
-//! `_cat/segment_replication`. Replicas index the operations themselves, and such indices have no rows in OpenSearch either.
+//! `_cat/segment_replication`: always empty. Tandem uses document replication, for which OpenSearch shows no rows either.
 
 use super::{App, Call, Column, TABLE, Table, text, wants_help};
 use crate::rest::call::INDICES;

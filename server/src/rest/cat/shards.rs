@@ -74,7 +74,7 @@ async fn table(app: App, call: Call) -> Result<Answer> {
     table_of(&app, &call, indices).await?.answer(&call, &[])
 }
 
-/// Returns the indices of a request. Without a name it is the whole routing table.
+/// Returns the indices of a request. Without a name, all indices in the routing table are selected.
 pub(super) fn named(call: &Call) -> Result<IndexNames> {
     let all = call.value("index").is_empty();
     call.indices(IndicesOptions { expand_hidden: all, expand_closed: all, ..IndicesOptions::default() })
@@ -139,7 +139,7 @@ mod tests {
     use tandem_cluster::state::{ShardRouting, Unassigned, UnassignedReason};
 
     #[test]
-    fn a_copy_without_a_node_says_why_and_since_when() {
+    fn an_unassigned_copy_shows_its_reason_and_time() {
         let routing = ShardRouting::unassigned(false, Unassigned::new(UnassignedReason::NodeLeft, 1_000));
         let copy = stats::ShardCopy {
             shard: 0,

@@ -34,9 +34,9 @@ pub(in crate::rest) enum Cell {
     Text(String),
     /// A number.
     Number(i64),
-    /// A size in bytes, shown as `bytes` asks.
+    /// A size in bytes, formatted according to the `bytes` parameter.
     Bytes(u64),
-    /// A time, shown as `time` asks.
+    /// A duration, formatted according to the `time` parameter.
     Time(Duration),
 }
 
@@ -92,7 +92,7 @@ impl Table {
         Answer::text(text)
     }
 
-    /// The answer to a request for this table.
+    /// Renders this table as the response to a request.
     ///
     /// # Errors
     /// A sort key is unknown, or a boolean parameter is invalid.
@@ -103,7 +103,7 @@ impl Table {
         }
     }
 
-    /// The answer to a request for one page of this table, whose rows are `entities`.
+    /// Renders one page of this table as a response. `entities` names what the rows are.
     ///
     /// # Errors
     /// As [`Self::answer`].
@@ -144,7 +144,7 @@ impl Table {
         named.or_else(|| self.columns.iter().rposition(|column| column.aliases.contains(&name)))
     }
 
-    /// The columns that `h` names, each once under each of its names; unknown names are left out.
+    /// Returns the columns that `h` selects. A column appears once for each name that selects it. Unknown names are left out.
     fn chosen(&self, wanted: Option<&str>, hidden: &[&str]) -> Vec<Shown> {
         let Some(wanted) = wanted else {
             let default = |(_, column): &(usize, &Column)| column.shown && !hidden.contains(&column.name);
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn columns_are_padded_and_numbers_stand_right() {
+    async fn columns_are_padded_and_numbers_are_right_aligned() {
         let text = table();
         let shown = text.chosen(None, &[]);
         assert_eq!(
@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn json_is_given_to_whoever_asks_for_exactly_that() {
+    async fn json_is_returned_only_when_explicitly_requested() {
         assert!(shown("format=json&h=i,ss", None).contains("Json("));
         assert!(shown("", Some("application/json")).contains("Json("));
         for (query, accept) in

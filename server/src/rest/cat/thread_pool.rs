@@ -1,4 +1,4 @@
-//! `_cat/thread_pool`: the pools that clients look for.
+//! `_cat/thread_pool`: OpenSearch's thread pools, which clients expect to find.
 
 use super::{App, Call, Cell, Column, TABLE, Table, number, on_demand, text, wants_help};
 use crate::rest::nodes::ephemeral_id;

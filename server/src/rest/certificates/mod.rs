@@ -1,4 +1,4 @@
-//! The certificates of the nodes, and what health and metrics say of them.
+//! The certificates of the nodes, and their sections in health and metrics.
 
 mod remotes;
 
@@ -109,13 +109,13 @@ fn certificate_json(one: &Description, position: usize) -> Value {
     })
 }
 
-/// As Java prints them: `[[2, localhost], [7, 127.0.0.1]]`.
+/// Formats the subject alternative names as Java does: `[[2, localhost], [7, 127.0.0.1]]`.
 fn names_of(one: &Description) -> String {
     let names: Vec<String> = one.alternative_names.iter().map(|(kind, name)| format!("[{kind}, {name}]")).collect();
     if names.is_empty() { String::new() } else { format!("[{}]", names.join(", ")) }
 }
 
-/// Adds `tls` to the health that a secured node answers. It tells of this node only, so that a node that hangs does not delay it.
+/// Adds `tls` to the health response of a secured node. It covers only this node, so that a hanging node cannot delay the response.
 pub(super) async fn add_health(app: &App, _call: &Call, health: &mut Value) {
     let (Some(tls), Some(health)) = (app.services.cluster.tls(), health.as_object_mut()) else { return };
     let expires = PORTS.into_iter().filter_map(|port| tls.expires_millis(port)).min().unwrap_or_default();

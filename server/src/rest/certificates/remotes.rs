@@ -28,7 +28,7 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// Who may say which certificates are those of nodes may also say which are those of other clusters.
+/// Requires the `nodesdn` permission: a user who may manage node certificates may also manage those of remote clusters.
 fn refusal(app: &App, call: &Call, method: &'static str) -> Result<Option<Answer>> {
     refuse_unless_admin(app, call, "NODESDN", method, "nodesdn")
 }
@@ -37,12 +37,12 @@ fn body<T: DeserializeOwned>(value: Value) -> Result<T> {
     serde_json::from_value(value).map_err(|error| Error::illegal_argument(format!("the body is not valid: {error}")))
 }
 
-fn told(status: u16, word: &str, message: &str) -> Result<Answer> {
+fn status_message(status: u16, word: &str, message: &str) -> Result<Answer> {
     Answer::json(status, &json!({"status": word, "message": message}))
 }
 
 fn not_found(id: &str) -> Result<Answer> {
-    told(404, "NOT_FOUND", &format!("remote cluster '{id}' not found."))
+    status_message(404, "NOT_FOUND", &format!("remote cluster '{id}' not found."))
 }
 
 async fn get(app: App, call: Call) -> Result<Answer> {
@@ -75,8 +75,8 @@ async fn put(app: App, call: Call) -> Result<Answer> {
     }
     let (id, change) = (call.value("id"), body(call.required_json()?)?);
     match trusted::put(&app.services, &call.context, id, change).await? {
-        true => told(201, "CREATED", &format!("'{id}' created.")),
-        false => told(200, "OK", &format!("'{id}' updated.")),
+        true => status_message(201, "CREATED", &format!("'{id}' created.")),
+        false => status_message(200, "OK", &format!("'{id}' updated.")),
     }
 }
 
@@ -86,7 +86,7 @@ async fn delete(app: App, call: Call) -> Result<Answer> {
     }
     let id = call.value("id");
     match trusted::remove(&app.services, &call.context, id).await? {
-        true => told(200, "OK", &format!("'{id}' deleted.")),
+        true => status_message(200, "OK", &format!("'{id}' deleted.")),
         false => not_found(id),
     }
 }

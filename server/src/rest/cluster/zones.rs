@@ -1,4 +1,4 @@
-//! Weighted routing and the decommissioning of zones. Neither can be set, so there is never any to show or to remove.
+//! Weighted routing and zone decommissioning. Neither can be set, so gets return nothing and deletes have no effect.
 
 use crate::rest::call::CLUSTER_MANAGER;
 use crate::rest::respond::Answer;

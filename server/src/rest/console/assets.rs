@@ -34,7 +34,7 @@ impl Asset {
     }
 }
 
-/// Returns the page. `policy` counts towards its `ETag`, so that no browser goes on with an old one.
+/// Returns the page. `policy` is part of its `ETag`, so that browsers do not keep using an old policy.
 pub(super) fn page(policy: &str) -> Answer {
     let html = ASSETS.iter().fold(HTML.to_owned(), |html, asset| html.replace(asset.source_name, &asset.name));
     let hash = digest(&[html.as_bytes(), policy.as_bytes()]);
@@ -61,7 +61,7 @@ pub(super) fn digest(parts: &[&[u8]]) -> String {
     format!("{first:016x}")
 }
 
-/// The `ETag` is weak because it stands for both encodings.
+/// The `ETag` is weak because the gzipped and the plain encoding share it.
 fn cached(answer: Answer, hash: &str, cache_control: &str) -> Answer {
     answer
         .with_header(ETAG, &format!("W/\"{hash}\""))

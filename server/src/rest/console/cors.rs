@@ -1,4 +1,4 @@
-//! What pages of other origins may do: the consoles of `console.clusters`, and the pages of `http.cors.*`.
+//! The CORS policy, for the consoles in `console.clusters` and the origins in `http.cors.*`.
 //!
 //! A console never gets `Access-Control-Allow-Credentials`. It has only the credentials that its user has typed in for this cluster.
 
@@ -19,7 +19,7 @@ use tandem_node::action::Services;
 
 /// The media types that a browser sends to another origin without a preflight request.
 const FORM_TYPES: [&str; 4] = ["", "text/plain", "application/x-www-form-urlencoded", "multipart/form-data"];
-/// Short, because `console.clusters` can change at any time.
+/// How long a console may cache a preflight response. Short, because `console.clusters` can change at any time.
 const CONSOLE_MAX_AGE_SECONDS: i64 = 60;
 
 /// The CORS policy of a node.
@@ -38,10 +38,10 @@ struct Grant {
     has_credentials: bool,
 }
 
-/// What the policy says about one request.
+/// The policy's decision on one request.
 #[derive(Default)]
 pub(in crate::rest) struct Verdict {
-    /// The response to a preflight request, or a refusal. With it the request goes no further.
+    /// The response to a preflight request, or a rejection. If set, the request is not dispatched.
     pub(in crate::rest) answer: Option<Answer>,
     headers: Vec<(HeaderName, HeaderValue)>,
     hides_challenge: bool,
@@ -59,7 +59,7 @@ impl Cors {
         Self { configured: configured(&services.settings), console, services }
     }
 
-    /// Judges a request by its head.
+    /// Checks the head of a request against the policy.
     pub(in crate::rest) fn judge(&self, head: &Parts) -> Verdict {
         // A challenge would make the browser ask for a password, keep it, and add it to the requests of other sites.
         let mut verdict = Verdict { hides_challenge: header(head, "x-requested-with") == "tandem-console", ..Verdict::default() };
@@ -73,7 +73,8 @@ impl Cors {
             Some((_, grant)) => (origin, grant),
             None if is_console => (origin, &self.console),
             None => {
-                // On a secured node the browser may add a client certificate or a kept password to what another site sends blindly.
+                // On a secured node, guard against CSRF: the browser may add a client certificate or a cached password to a cross-site form
+                // post.
                 let is_guarded = self.configured.is_some() || (self.services.authenticator.is_enabled() && is_form_post(head));
                 if is_guarded && !is_own_page(head, origin) {
                     let reason = "requests from this origin are not allowed; see [http.cors.allow-origin] and [console.clusters]";
@@ -132,7 +133,7 @@ fn header<'a>(head: &'a Parts, name: &str) -> &'a str {
     head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
-/// People type `localhost` for `127.0.0.1`, and the other way round.
+/// Compares origins, treating `localhost` and `127.0.0.1` as equal because users type either.
 fn is_same_origin(listed: &str, origin: &str) -> bool {
     let spelled = |origin: &str| origin.replacen("://localhost:", "://127.0.0.1:", 1);
     spelled(listed) == spelled(origin)

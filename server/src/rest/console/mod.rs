@@ -1,7 +1,7 @@
 //! Serves the web console, whose source is in `server/web`.
 //!
 //! The page, its files and `/_console/config` need no credentials and hold no data. The page gets all data from the REST API, with an
-//! `Authorization` header that it adds itself: there is no cookie or session that another site could ride on.
+//! `Authorization` header that it adds itself. There is no cookie or session that another site could exploit.
 
 mod assets;
 mod cors;
@@ -23,7 +23,7 @@ use tandem_node::action::Services;
 const PAGE: &str = "/_console";
 const CONFIG: &str = "/_console/config";
 
-/// Only the console's own files load, no string becomes markup or script, and no other page can frame it.
+/// The content security policy: only the console's own files load, no string becomes markup or script, and no other page can frame it.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; base-uri 'none'; form-action 'none'; \
     frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'; connect-src 'self'";
 
@@ -40,7 +40,7 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// Whether `path` needs no credentials. A prefix would not do: `/_console/_doc/1` is a route of an index.
+/// Whether `path` needs no credentials. A prefix check would be unsafe, because `/_console/_doc/1` matches an index route.
 pub(super) fn is_open(path: &str) -> bool {
     path == PAGE || path == CONFIG || path.strip_prefix("/_console/").is_some_and(assets::exists)
 }
@@ -65,8 +65,8 @@ async fn file(_app: App, call: Call) -> Result<Answer> {
     assets::file(name).ok_or_else(|| Error::ResourceNotFound { reason: format!("the console has no file [{name}]") })
 }
 
-/// What the page needs before anybody has signed in. `cluster` tells which URLs belong together, so that a password goes only to the
-/// cluster that it is meant for. The URLs are in the page's policy anyway.
+/// Returns the configuration that the page needs before sign-in. `cluster` groups the URLs by cluster, so that a password is sent only to
+/// the cluster that it is meant for. The URLs are not secret: they are in the page's content security policy anyway.
 async fn config(app: App, _call: Call) -> Result<Answer> {
     let services = &app.services;
     let state = services.cluster.state();

@@ -1,4 +1,4 @@
-//! Values on their way between JSON and the other formats, with integers of up to 128 bits.
+//! The intermediate values for converting between JSON and the other formats, with integers of up to 128 bits.
 
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Serialize, Serializer};
@@ -50,7 +50,7 @@ impl Serialize for Decoded {
             Decoded::Unsigned(number) => serializer.serialize_u128(*number),
             Decoded::Array(items) => serializer.collect_seq(items),
             Decoded::Object(fields) => {
-                // A key that comes twice has its last value.
+                // For a duplicate key, the last value wins.
                 let mut last: HashMap<_, _> = fields.iter().map(|(key, value)| (key, value)).collect();
                 serializer.collect_map(fields.iter().filter_map(|(key, _)| last.remove_entry(key)))
             }

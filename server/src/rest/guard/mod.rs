@@ -1,7 +1,7 @@
 //! The permission check that every request passes before its body is read.
 //!
-//! A route needs the action that it declares: as a cluster permission, or on the `{index}` of its path, where none means all. [`needs`]
-//! lists the exceptions. Indices that a body names are checked by the action that reads it.
+//! A route requires the action that it declares, either as a cluster permission or on the `{index}` of its path. A path without `{index}`
+//! means all indices. [`needs`] lists the exceptions. Indices that a body names are checked by the action that reads it.
 
 mod needs;
 
@@ -21,7 +21,7 @@ use tandem_node::ccr::CcrServices;
 /// The parameter that asks whether a request would be allowed, without running it.
 const DRY_RUN: &str = "perform_permission_check";
 
-/// What the guard looks at.
+/// The parts of a request that the guard checks.
 pub(super) struct Asked<'a> {
     pub(super) at: &'a At,
     pub(super) context: &'a Context,
@@ -32,15 +32,15 @@ pub(super) struct Asked<'a> {
     pub(super) accept: Option<&'a str>,
 }
 
-/// How a request that was not refused goes on.
+/// The outcome for a request that was not rejected.
 pub(super) enum Verdict {
-    /// To its handler.
+    /// The request continues to its handler.
     Pass(Option<Scope>),
-    /// It only asked whether it would be allowed.
+    /// The request was only a permission check, and this is its response.
     Answered(Answer),
 }
 
-/// Holds the `{index}` of a request to what its user may do, once the handler has said which indices its wildcards mean.
+/// Restricts the `{index}` of a request to the user's permissions. It is applied once the handler has chosen how wildcards expand.
 pub(crate) struct Scope {
     services: CcrServices,
     actions: Vec<&'static str>,
@@ -54,7 +54,7 @@ impl fmt::Debug for Scope {
 }
 
 impl Scope {
-    /// Cuts the expression of a read, and checks that of a change.
+    /// Narrows the index expression of a read to the permitted indices. For a write, checks that all its indices are permitted.
     pub(super) fn apply(&self, context: &Context, names: IndexNames) -> Result<IndexNames> {
         match self.reach {
             Reach::Cut => access::cut(&self.services, context, &self.actions, &names),
@@ -113,9 +113,9 @@ pub(super) fn check(asked: Asked<'_>) -> Result<Verdict> {
     Ok(Verdict::Pass(scope))
 }
 
-/// The options to judge `{index}` with. The handler's defaults are not known yet, so wildcards mean as much as they could.
+/// Returns the options for checking `{index}`. The handler's defaults are not known yet, so wildcards expand as widely as they could.
 fn options(params: &Params, takes_wildcards: bool) -> Result<IndicesOptions> {
-    // A route with `expand_wildcards` gets its indices through its `Scope`, which checks again with the true options.
+    // A route with `expand_wildcards` gets its indices through its `Scope`, which checks again with the actual options.
     let expand_hidden = !takes_wildcards || params.list("expand_wildcards").iter().any(|kind| kind == "hidden" || kind == "all");
     let ignore_unavailable = params.bool("ignore_unavailable", false)?;
     Ok(IndicesOptions { ignore_unavailable, allow_no_indices: true, expand_open: true, expand_closed: true, expand_hidden })

@@ -7,7 +7,7 @@ const STATE: &str = "cluster:monitor/state";
 const HEALTH: &str = "cluster:monitor/health";
 const REPLICATION: &str = "indices:admin/plugins/replication/";
 
-/// The beginnings of the actions that only read. Their wildcards are cut to what is allowed.
+/// The prefixes of read-only actions. Their wildcards are narrowed to the permitted indices.
 const READS: [&str; 10] = [
     "indices:data/read/",
     "indices:monitor/",
@@ -21,10 +21,10 @@ const READS: [&str; 10] = [
     "indices:admin/plugins/replication/index/stats",
 ];
 
-/// The actions that cut their indices themselves, since these may come from a point in time.
+/// The actions that narrow their indices themselves, since the indices may come from a point in time.
 const SEARCHES: [&str; 3] = ["indices:data/read/search", "indices:data/read/search/template", "indices:data/read/rank_eval"];
 
-/// The beginnings of the actions that, without `{index}`, find their indices elsewhere and check or filter them themselves.
+/// The prefixes of the actions that check or filter their indices themselves if the path has no `{index}`.
 const NAMED_ELSEWHERE: [&str; 8] = [
     "indices:admin/aliases",
     "indices:admin/analyze",
@@ -42,19 +42,19 @@ const STATELESS_TABLES: [&str; 5] = ["aliases", "count", "health", "recovery", "
 /// How index permissions apply to the `{index}` of a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reach {
-    /// To all that it matches.
+    /// They are required on every matching index.
     All,
-    /// To the follower that it names, which no document or field rule may limit.
+    /// They are required on the named follower index, and no document-level or field-level rule may restrict it.
     Follower,
-    /// To the names that it spells out. Its wildcards are cut.
+    /// They are required on explicitly named indices. Wildcards are narrowed to the permitted indices.
     Cut,
-    /// As `Cut`, but the action does the cutting.
+    /// Like `Cut`, but the action narrows the wildcards itself.
     Searched,
-    /// There is none: the user needs them on some pattern, and the action checks the rest.
+    /// The path has no `{index}`. The user needs the permissions on at least one pattern, and the action checks the rest.
     Some,
 }
 
-/// What a route needs.
+/// The permissions that a route requires.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Needs {
     pub(super) cluster: Vec<&'static str>,
@@ -62,13 +62,14 @@ pub(super) struct Needs {
     pub(super) reach: Reach,
 }
 
-/// Whether a route is open, is the console's and for every user, or belongs to the security API, whose handlers have their own rules.
+/// Whether the guard skips a route: health probes are open, console routes are for every user, and the security API has its own checks.
 pub(super) fn checks_itself(path: &str, action: &str) -> bool {
     path.starts_with("/_health/") || action.starts_with("security:") || action.starts_with("console:")
 }
 
 impl Needs {
-    /// Returns what a route needs. Only one that takes `expand_wildcards` is known to read its indices in a way that can be cut.
+    /// Returns the permissions that a route requires. Wildcards are narrowed only for routes that accept `expand_wildcards`, because only
+    /// those are known to resolve their indices in a way that allows it.
     pub(super) fn of(path: &str, action: &'static str, takes_wildcards: bool) -> Self {
         let has_index = path.contains("{index}");
         let mut all = vec![match action {
@@ -118,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_route_needs_its_action_on_all_its_indices_unless_it_is_known_to_do_better() {
+    fn a_route_requires_its_action_on_all_its_indices_by_default() {
         for (path, action, takes_wildcards, cluster, index, reach) in [
             ("/_new", "indices:admin/new", true, 0, 1, Reach::All),
             ("/_new", "new", false, 1, 0, Reach::All),

@@ -131,7 +131,7 @@ fn render_progress(progress: &Progress, body: &mut Value) {
         body["step"] = json!(step);
     }
     if progress.state.is_some() {
-        // In OpenSearch this is about loading the policy, which cannot fail here.
+        // In OpenSearch `retry_info` describes loading the policy, which cannot fail here.
         body["retry_info"] = json!({"failed": false, "consumed_retries": 0});
         body["info"] = progress.info.clone();
     }

@@ -39,7 +39,7 @@ impl Listing {
         self.patterns.iter().all(|wanted| pattern::matches(wanted, name))
     }
 
-    /// Sorts by the requested one of `fields`, or the first, and returns the requested page.
+    /// Sorts by the requested field, which defaults to the first of `fields`, and returns the requested page.
     pub(super) fn page<T>(&self, mut items: Vec<T>, fields: &[SortField<T>]) -> Result<Vec<T>> {
         let wanted = self.sort_field.as_deref();
         let (_, key) = fields

@@ -16,7 +16,7 @@ use tandem_common::{Action, Error, Result};
 use tandem_node::lifecycle::policies;
 
 const PATH_SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
-/// A change is visible when it is answered, whatever `refresh` says.
+/// `refresh` has no effect: a change is always visible once its response is sent.
 const REFRESH: &[&str] = &["refresh"];
 const NUMBERS: &[&str] = &["if_seq_no", "if_primary_term"];
 
@@ -75,7 +75,7 @@ async fn list(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&json!({"policies": listing.page(found, SORT_FIELDS)?.into_iter().map(entry).collect::<Vec<_>>(), "total_policies": total}))
 }
 
-/// OpenSearch keeps policies in an index, and clients expect the response to a deleted document.
+/// OpenSearch keeps policies in an index, so clients expect the same response as for deleting a document.
 async fn delete(app: App, call: Call) -> Result<Answer> {
     call.refresh()?;
     let deleted = policies::delete(&app.services, &call.context, call.value("id")).await?;

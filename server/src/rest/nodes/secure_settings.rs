@@ -1,4 +1,4 @@
-//! `_nodes/reload_secure_settings`. A node has no keystore, so it answers as one whose keystore is empty and has no password.
+//! `_nodes/reload_secure_settings`. A node has no keystore, so it responds as if it had an empty one without a password.
 
 use super::answers_json;
 use crate::rest::respond::Answer;

@@ -1,4 +1,4 @@
-//! `_nodes/usage`: how often each action was requested of a node.
+//! `_nodes/usage`: how often each action was called on a node.
 
 use super::answers_json;
 use crate::rest::respond::Answer;
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use tandem_common::Result;
 use tandem_node::action::monitor::node_stats;
 
-/// OpenSearch's names of the handlers that do not follow from their action.
+/// OpenSearch's handler names that cannot be derived from the action name.
 const HANDLERS: &[(&str, &str)] = &[
     ("indices:data/write/index", "document_index"),
     ("indices:data/write/update", "document_update"),

@@ -132,10 +132,10 @@ fn request(operation: Operation, search: SearchRequest) -> ByScrollRequest {
     }
 }
 
-/// Parses a by-query request, which is a search with a few more fields. It leaves that search in `call`.
+/// Parses a by-query request, which is a search with a few more fields. The search itself is left in `call`.
 fn by_query(call: &mut Call, mut fields: Map<String, Value>, operation: Operation) -> Result<ByScrollRequest> {
     let (conflicts, max_docs) = (fields.shift_remove("conflicts"), fields.shift_remove("max_docs"));
-    // Here `size` is the old name of `max_docs`, and `timeout` is that of the writes.
+    // Here `size` is the old name of `max_docs`, and `timeout` applies to the writes.
     let size = call.params.int("size")?;
     let batch = call.params.int("scroll_size")?.map(Value::from).or_else(|| fields.get("size").cloned());
     call.params.set("size", batch.as_ref().map_or_else(|| BATCH_SIZE.to_string(), body::text));
@@ -151,7 +151,7 @@ fn by_query(call: &mut Call, mut fields: Map<String, Value>, operation: Operatio
     Ok(request)
 }
 
-/// Applies the parameters that all three have, and runs the request.
+/// Applies the parameters that all three APIs share, and runs the request.
 async fn run(app: App, call: Call, mut request: Box<ByScrollRequest>) -> Result<Answer> {
     let params = &call.params;
     request.refresh = params.bool("refresh", false)?;

@@ -46,14 +46,14 @@ async fn delete(app: App, call: Call) -> Result<Answer> {
 }
 
 async fn pause(app: App, call: Call) -> Result<Answer> {
-    stand_still(app, call, true).await
+    set_paused(app, call, true).await
 }
 
 async fn resume(app: App, call: Call) -> Result<Answer> {
-    stand_still(app, call, false).await
+    set_paused(app, call, false).await
 }
 
-async fn stand_still(app: App, call: Call, paused: bool) -> Result<Answer> {
+async fn set_paused(app: App, call: Call, paused: bool) -> Result<Answer> {
     let request = match read(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),

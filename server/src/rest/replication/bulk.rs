@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_bulk_body_is_strict_but_for_its_filters() {
+    async fn a_bulk_body_is_parsed_strictly_except_for_its_filters() {
         let request = read(&Call::of("", r#"{"pattern":"a*","leader_alias":"l","filters":{"exclude_index":["a1"],"x":1}}"#)).unwrap();
         assert_eq!((request.pattern.as_deref(), request.excludes), (Some("a*"), vec!["a1".to_owned()]));
         assert_eq!(read(&Call::of("", r#"{"x":1}"#)).unwrap_err().to_string(), "[1:2] [BulkReplicationRequestParser] unknown field [x]");

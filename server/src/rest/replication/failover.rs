@@ -140,7 +140,7 @@ mod tests {
     use tandem_node::ccr::verify::Difference;
 
     #[test]
-    fn what_is_missing_is_named_with_its_first_operation() {
+    fn missing_operations_are_reported_with_the_first_of_them() {
         let shard = PromotedShard { shard_id: "[a][0]".into(), leader_checkpoint: 9, follower_checkpoint: 7 };
         let one = Promoted { index: "a".into(), leader_answered: true, shards: vec![shard], ..Promoted::default() };
         let body = promoted_json(&[one]);

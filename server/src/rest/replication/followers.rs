@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_kept_for_a_follower_adds_up_over_its_shards() {
+    fn retained_history_is_summed_over_the_shards_of_a_follower() {
         let kept = |shard| KeptHistory { shard, operations: 2, bytes: 30, age: Duration::from_secs(1), ..KeptHistory::default() };
         let follower = Follower { index: "f".into(), shards: vec![kept(0), kept(1)], ..Follower::default() };
         let body = follower_json(&follower);

@@ -399,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn a_status_tells_what_a_delta_did_and_where_the_rest_is() {
+    fn a_status_reports_a_delta_resync_and_where_dropped_data_is_saved() {
         use tandem_cluster::state::DeltaOutcome;
         let outcome = DeltaOutcome { node: "n".into(), dropped: 2, saved: Some("/d/x.ndjson".into()), ..DeltaOutcome::default() };
         let shard = ShardStatus::Bootstrapping {
@@ -442,7 +442,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rest_of_a_copy_takes_as_long_as_what_came_did() {
+    fn the_remaining_bootstrap_time_follows_from_the_rate_so_far() {
         let copied = BootstrapDetails { bytes_total: 300, bytes_recovered: 100, running_time: 2_000, ..BootstrapDetails::default() };
         assert_eq!(rate_json(copied), json!({"bytes_per_second": 50, "seconds_left": 4.0}));
         let nothing_yet = BootstrapDetails { bytes_recovered: 0, ..copied };

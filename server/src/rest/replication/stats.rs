@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_counts_of_keys_are_opensearchs() {
+    fn the_number_of_keys_matches_opensearch() {
         let leader = leader_json(&BTreeMap::from([("l".to_owned(), LeaderFigures { operations_read: 5, ..LeaderFigures::default() })]));
         assert_eq!((leader.as_object().unwrap().len(), leader["index_stats"]["l"].as_object().unwrap().len()), (9, 7));
         assert_eq!(leader["operations_read_translog"], 5);

@@ -1,4 +1,4 @@
-//! `_scripts/painless/_execute`: tries a script.
+//! `_scripts/painless/_execute`: runs a script to test it.
 
 use crate::rest::fields::{self, Field};
 use crate::rest::respond::Answer;

@@ -1,4 +1,4 @@
-//! Search templates: each is rendered to the body of a search, which then takes the path of `_search` or `_msearch`.
+//! Search templates: each is rendered to a search body, which is then handled like `_search` or `_msearch`.
 
 use crate::rest::fields::{self, Field};
 use crate::rest::respond::Answer;

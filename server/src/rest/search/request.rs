@@ -171,7 +171,7 @@ pub(in crate::rest) fn add_query(body: &mut Map<String, Value>, params: &Params)
     Ok(())
 }
 
-/// `terminate_after`, which must not be negative here, unlike in a body. 0 leaves that of the body.
+/// Applies `terminate_after`, which must not be negative here, unlike in a body. 0 keeps the value of the body.
 pub(super) fn add_terminate_after(body: &mut Map<String, Value>, params: &Params) -> Result<()> {
     if let Some(number) = params.int("terminate_after")?.filter(|number| *number != 0) {
         if number < 0 {
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn parameters_say_what_a_body_would_and_win_over_it() {
+    fn url_parameters_map_to_body_fields_and_override_them() {
         assert_eq!(
             read("size=2&sort=n:desc,m,x:up&track_total_hits=5&version&explain=false"),
             json!({"size": 2, "explain": false, "version": true, "track_total_hits": 5, "sort": [{"n": {"order": "desc"}}, "m"]})

@@ -1,4 +1,4 @@
-//! The routes of the security API that only its roles may call. They share one handler, so that none can forget the check.
+//! The routes of the security API that require an authorized role. They share one handler, so that none can omit the check.
 
 use super::{Answer, App, Call, Route, body, both, enter, message, render, replied};
 use http::Method;

@@ -129,7 +129,7 @@ async fn health(app: App, call: Call) -> Result<Answer> {
 async fn who_am_i(app: App, _call: Call) -> Result<Answer> {
     let subject = Connection::current().certificate;
     let is_admin = subject.as_ref().is_some_and(|subject| app.services.authenticator.is_admin_dn(subject));
-    // At the REST port a node's certificate is one like any other.
+    // On the REST port, a node's certificate has no special status.
     Answer::ok(&json!({"dn": subject, "is_admin": is_admin, "is_node_certificate_request": false}))
 }
 

@@ -1,7 +1,7 @@
 //! OpenSearch's security API, and signing in at the REST port.
 //!
-//! The guard lets every action that starts with `security:` pass, because this API has refusals of its own form. A route with an action
-//! `security:api/…` must therefore begin with [`enter`] or [`refuse_unless_admin`].
+//! The guard skips every action that starts with `security:`, because this API has its own error format. The handler of a route with an
+//! action `security:api/…` must therefore begin with [`enter`] or [`refuse_unless_admin`].
 
 mod api;
 mod info;
@@ -18,10 +18,10 @@ use tandem_common::Result;
 use tandem_node::action::security::caller::{Caller, audit_refusal};
 use tandem_node::action::security::{Refusal, Reply};
 
-/// The start of the actions whose routes exist only on a node with security.
+/// The prefix of the actions whose routes exist only on a node with security.
 pub(super) const ACTIONS: &str = "security:";
 
-/// Returns a path below the current and below the old prefix.
+/// Returns a path under both the current and the legacy prefix.
 macro_rules! both {
     ($($part:literal),+) => {
         [concat!("/_plugins/_security/", $($part),+), concat!("/_opendistro/_security/", $($part),+)]
@@ -34,10 +34,10 @@ pub(super) fn routes() -> Vec<Route> {
     [api::routes(), info::routes()].concat()
 }
 
-/// Returns the 403 unless the caller may use this method of this endpoint and has the admin level for `permission`.
+/// Returns a 403 response unless the caller may use this method of this endpoint and has the admin level for `permission`.
 ///
 /// # Errors
-/// Nobody has signed in.
+/// The request is not authenticated.
 pub(super) fn refuse_unless_admin(app: &App, call: &Call, endpoint: &str, method: &str, permission: &str) -> Result<Option<Answer>> {
     if let Some(refusal) = enter(app, call, endpoint, method)? {
         return Ok(Some(refusal));
@@ -46,7 +46,7 @@ pub(super) fn refuse_unless_admin(app: &App, call: &Call, endpoint: &str, method
     if is_admin { Ok(None) } else { render(app, call, Err(Refusal::denied())).map(Some) }
 }
 
-/// Returns the 403 unless the caller may use this method of this endpoint.
+/// Returns a 403 response unless the caller may use this method of this endpoint.
 fn enter(app: &App, call: &Call, endpoint: &str, method: &str) -> Result<Option<Answer>> {
     let refusal = Caller::of(&app.services, &call.context)?.refusal(&app.services, &call.context, endpoint, method);
     refusal.map(|text| message(403, &text)).transpose()

@@ -1,4 +1,4 @@
-//! Signs in the sender of a REST request, before the request is routed and before its body is read.
+//! Authenticates a REST request, before it is routed and before its body is read.
 
 use super::Answer;
 use crate::rest::params::Params;
@@ -16,7 +16,7 @@ tokio::task_local! {
     static CONNECTION: Connection;
 }
 
-/// What `authinfo` and `whoami` tell about a request besides its user.
+/// The connection details that `authinfo` and `whoami` report besides the user.
 #[derive(Clone, Debug, Default)]
 pub(in crate::rest) struct Connection {
     pub(super) port: u16,
@@ -35,7 +35,7 @@ impl Connection {
     }
 }
 
-/// The head of a request at the door of a node with security.
+/// The head of a request that a secured node must authenticate.
 pub(in crate::rest) struct Door<'a> {
     pub(in crate::rest) head: &'a Parts,
     pub(in crate::rest) params: &'a Params,
@@ -53,7 +53,8 @@ impl Door<'_> {
         })
     }
 
-    /// Whether the request needs no user. No route has the method OPTIONS, and a literal path wins over every pattern.
+    /// Whether the request needs no authentication. These exceptions expose no other route: none has the method OPTIONS, and a literal path
+    /// takes precedence over every pattern.
     fn is_open(&self) -> bool {
         self.head.method == Method::OPTIONS
             || matches!(self.path, "/_health/live" | "/_health/ready")
@@ -69,7 +70,7 @@ fn below_security(path: &str) -> Option<&str> {
 /// Returns the user, or `None` for a request that needs none.
 ///
 /// # Errors
-/// The response to a request that is not let in.
+/// The response that rejects the request.
 pub(in crate::rest) async fn sign_in(services: &Services, door: &Door<'_>) -> Result<Option<SignedIn>, Answer> {
     if door.path == "/_health/ready" && services.cluster.state().security.is_none() {
         return Err(refusal(services, Rejection::NotInitialized));

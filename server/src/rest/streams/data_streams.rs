@@ -60,7 +60,7 @@ pub(in crate::rest) fn stream_json(state: &ClusterState, name: &str, stream: &Da
 async fn statistics(app: App, call: Call) -> Result<Answer> {
     let (shards, streams) = stats::execute(&app.services, &call.context, &split_list(call.value("name"))).await?;
     let human = call.params.bool("human", false)?;
-    // These keys do not end in `_in_bytes`, so they do not get their readable twins as others do.
+    // These keys do not end in `_in_bytes`, so `human` does not add their readable form automatically.
     let add_size = |body: &mut Map<String, Value>, key: &str, bytes: u64| {
         body.extend(human.then(|| (key.to_owned(), Value::from(units::format_bytes(bytes)))));
         body.insert(format!("{key}_bytes"), bytes.into());

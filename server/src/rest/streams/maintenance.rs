@@ -55,7 +55,7 @@ async fn add_block(app: App, call: Call) -> Result<Answer> {
 async fn clear(app: App, call: Call) -> Result<Answer> {
     let (request, field_data) = (call.params.bool("request", false)?, call.params.bool("fielddata", false)?);
     let fields = call.params.list("fields");
-    // There is no query cache and no file cache, but naming one still spares the others.
+    // There is no query cache and no file cache, but naming one still keeps the other caches from being cleared.
     let others = call.params.bool("query", false)? | call.params.bool("file", false)?;
     let none_named = !(request || field_data || others);
     let caches = Caches { request: request || (none_named && fields.is_empty()), field_data: (field_data || none_named).then_some(fields) };
@@ -79,7 +79,8 @@ async fn upgrade_status(app: App, call: Call) -> Result<Answer> {
     Answer::ok(&body)
 }
 
-/// No index can dangle: a node removes the data of deleted indices, and does not start on indices without their cluster's metadata.
+/// There are never dangling indices: a node removes the data of deleted indices, and refuses to start with indices that lack cluster
+/// metadata.
 async fn list_dangling(app: App, call: Call) -> Result<Answer> {
     let answers = node_stats::execute(&app.services, &call.context, "").await?;
     Answer::ok(&json!({"_nodes": header_json(&answers), "cluster_name": nodes::main(&app.services).cluster_name, "dangling_indices": []}))

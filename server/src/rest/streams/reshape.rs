@@ -1,4 +1,4 @@
-//! The APIs that make a new index for an old one: `_rollover`, `_shrink`, `_split` and `_clone`.
+//! The APIs that create a new index from an existing one: `_rollover`, `_shrink`, `_split` and `_clone`.
 
 use crate::rest::call::{CLUSTER_MANAGER, TIMEOUT_MAX};
 use crate::rest::indices::{created_json, detached};

@@ -1,6 +1,6 @@
 //! Workload management: `_wlm/workload_group` and the statistics of the groups.
 //!
-//! Every search runs in the default group. No resource is measured by group, and no search is rejected or cancelled for one.
+//! Every search runs in the default group. Resources are not measured per group, and group limits never reject or cancel a search.
 
 use crate::rest::call::CLUSTER_MANAGER;
 use crate::rest::nodes::header_json;
@@ -133,7 +133,7 @@ async fn list(app: App, call: Call) -> Result<Answer> {
     if descending {
         rows.reverse();
     }
-    // A token is a position and the number of rows, so it lapses when a node or a group comes or goes.
+    // A token holds a position and the row count, so it becomes invalid when a node or a group is added or removed.
     let total = format!("-of-{}", rows.len());
     let position = |token: &str| token.strip_suffix(total.as_str())?.parse::<usize>().ok();
     let Some(first) = call.params.text("next_token").map_or(Some(0), position) else {
@@ -155,7 +155,7 @@ async fn list(app: App, call: Call) -> Result<Answer> {
     Ok(Answer::text(table(&lines)))
 }
 
-/// Whether a parameter with two values, of which the first is the default, has the second.
+/// For a parameter with two allowed values, returns whether it has the second. The first is the default.
 fn is_second(call: &Call, name: &str, [first, second]: [&str; 2]) -> Result<bool> {
     match call.params.text(name) {
         Some(value) if value.eq_ignore_ascii_case(second) => Ok(true),

@@ -16,7 +16,8 @@ use tandem_node::ccr::groups;
 const PATH: &str = "/_plugins/_replication/_group/{name}";
 const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");
 
-/// Returns the routes of this module. A group needs the permissions of an auto-follow rule, and those of the single verbs on its pattern.
+/// Returns the routes of this module. A group needs the permissions of an auto-follow rule, plus those of the corresponding single-index
+/// actions on its pattern.
 pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::new(&[Method::GET], "/_plugins/_replication/_group", STATUS, &[], list),

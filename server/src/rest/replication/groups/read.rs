@@ -106,7 +106,7 @@ fn optional_fields(call: &Call, parser: &str) -> Result<Vec<Field>> {
     if call.body.is_empty() { Ok(Vec::new()) } else { fields::of_object(&call.body, parser) }
 }
 
-/// Returns the field `name` of a body that may be missing, and may have no other field.
+/// Returns the field `name` of an optional body. Any other field is an error.
 fn only_field(call: &Call, parser: &str, name: &str) -> Result<Option<Field>> {
     let mut fields = optional_fields(call, parser)?;
     if let Some(other) = fields.iter().find(|field| field.name != name) {

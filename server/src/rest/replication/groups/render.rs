@@ -14,7 +14,7 @@ use tandem_common::units::iso_time;
 use tandem_node::ccr::groups::{GroupStatus, PromotedGroup};
 use tandem_node::ccr::verify::VerifiedShard;
 
-/// Renders a group: what it is now, and under `definition` the body that would put it again.
+/// Renders a group: its current state, and under `definition` the request body that would recreate it.
 pub(super) fn group(group: &Group, members: &[String]) -> Value {
     let mut definition = rule_json(&group.rule);
     if let Some(fields) = definition.as_object_mut() {
@@ -43,7 +43,7 @@ fn head(group: &Group) -> Value {
     })
 }
 
-/// Prints a time in the largest unit that loses nothing.
+/// Formats a duration in the largest unit that represents it exactly.
 fn exact_time(time: Duration) -> String {
     let millis = time.as_millis();
     let units = [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000)];
@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_delay_is_printed_so_that_it_can_be_put_again() {
+    fn a_delay_is_printed_without_rounding() {
         let printed = [0, 1_500, 90_000, 3_600_000, 172_800_000].map(|millis| exact_time(Duration::from_millis(millis)));
         assert_eq!(printed, ["0s", "1500ms", "90s", "1h", "2d"]);
     }
