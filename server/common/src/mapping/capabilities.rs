@@ -1,4 +1,4 @@
-//! What can be done with the fields of one mapping, as `_field_caps` reports it.
+//! The field capabilities of one mapping, as `_field_caps` reports them.
 
 use super::{FieldType, LeafField, Mapping, Resolved};
 use crate::pattern;

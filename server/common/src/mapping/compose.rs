@@ -6,7 +6,7 @@
 use crate::error::{Error, Result};
 use serde_json::{Map, Value};
 
-/// Lays `over` on `base`, both mappings without a wrapper.
+/// Merges `over` into `base`; `over` takes precedence. Both are mappings without a wrapper object.
 ///
 /// # Errors
 /// A field would replace an object.
@@ -24,7 +24,7 @@ pub fn lay_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> Res
                 }
             }
             _ => {
-                let value = if key == "properties" { with_objects_for_dots(value) } else { value.clone() };
+                let value = if key == "properties" { expand_dotted_names(value) } else { value.clone() };
                 base.insert(key.clone(), value);
             }
         }
@@ -33,7 +33,7 @@ pub fn lay_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> Res
 }
 
 fn lay_fields_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> Result<()> {
-    let Value::Object(over) = with_objects_for_dots(&Value::Object(over.clone())) else { return Ok(()) };
+    let Value::Object(over) = expand_dotted_names(&Value::Object(over.clone())) else { return Ok(()) };
     for (name, field) in over {
         match (base.get_mut(&name), field) {
             (Some(Value::Object(known)), Value::Object(field)) if is_object_field(known) => {
@@ -59,11 +59,11 @@ fn is_object_field(field: &Map<String, Value>) -> bool {
     }
 }
 
-/// More dots than a mapping may have levels: such a name is left to the reader of mappings, which refuses it.
+/// A name with more dots exceeds the maximum mapping depth. It is not expanded here, and the mapping parser rejects it.
 const DOTS_MAX: usize = 100;
 
-/// `a.b` in the list of fields is `b` in the object `a`.
-fn with_objects_for_dots(fields: &Value) -> Value {
+/// Expands dotted field names: `a.b` becomes the field `b` in the object `a`.
+fn expand_dotted_names(fields: &Value) -> Value {
     let Value::Object(fields) = fields else { return fields.clone() };
     let mut plain = Map::new();
     for (name, field) in fields {
@@ -72,7 +72,7 @@ fn with_objects_for_dots(fields: &Value) -> Value {
             Some((first, rest)) => {
                 let mut inner = Map::new();
                 inner.insert(rest.to_owned(), field.clone());
-                let inner = with_objects_for_dots(&Value::Object(inner));
+                let inner = expand_dotted_names(&Value::Object(inner));
                 let object = plain.entry(first.to_owned()).or_insert_with(|| Value::Object(Map::new()));
                 let mut wrapped = Map::new();
                 wrapped.insert("properties".to_owned(), inner);
@@ -91,7 +91,7 @@ fn with_objects_for_dots(fields: &Value) -> Value {
     Value::Object(plain)
 }
 
-/// Lays `over` on `base` as plain JSON.
+/// Merges `over` into `base` as plain JSON; `over` takes precedence.
 fn fill_in_reverse(base: &mut Value, over: &Value) {
     let mut laid = over.clone();
     fill_in(&mut laid, base);

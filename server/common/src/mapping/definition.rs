@@ -10,7 +10,7 @@ use crate::error::{Error, Result};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 
-/// A mapping as one request gives it.
+/// The mapping in one request.
 #[derive(Debug, Default)]
 pub(super) struct Definition {
     pub(super) root: ObjectDefinition,
@@ -48,11 +48,11 @@ pub(super) struct FieldDefinition {
 /// How deep objects may nest during parsing, before the index's depth limit is checked.
 const DEPTH_MAX: usize = 100;
 
-/// The fields that an index has beside those of its mapping.
+/// The metadata fields that every index has in addition to its mapped fields.
 pub(super) const METADATA_FIELDS: [&str; 10] =
     ["_id", "_index", "_source", "_routing", "_seq_no", "_version", "_field_names", "_ignored", "_nested_path", "_data_stream_timestamp"];
 
-/// How Java prints a JSON value.
+/// Formats a JSON value as Java does.
 pub(super) fn java_value(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
@@ -172,7 +172,7 @@ pub(super) fn word_list(value: &Value) -> Vec<String> {
     }
 }
 
-/// Objects with their keys in order, as Java's sorted maps keep `_meta` and `meta`.
+/// Sorts the keys of objects, as Java's sorted maps do for `_meta` and `meta`.
 pub(super) fn sorted(value: &Value) -> Value {
     match value {
         Value::Object(fields) => {
@@ -187,13 +187,13 @@ pub(super) fn sorted(value: &Value) -> Value {
 fn parse_properties(value: &Value, rules: &MappingRules, parent: &str, into: &mut BTreeMap<String, NodeDefinition>) -> Result<()> {
     let fields = match value {
         Value::Object(fields) => fields,
-        // An empty list is an empty object to Java's parser.
+        // OpenSearch's parser treats an empty list as an empty object.
         Value::Array(items) if items.is_empty() => return Ok(()),
         _ => return Err(Error::parse("properties must be a map type")),
     };
     for (name, value) in fields {
         let path = if parent.is_empty() { name.clone() } else { format!("{parent}.{name}") };
-        // Far beyond any limit that an index has; it keeps names from exhausting the stack.
+        // This is far above any index limit. It prevents a stack overflow from names with many dots.
         if path.bytes().filter(|byte| *byte == b'.').count() > DEPTH_MAX {
             return Err(Error::illegal_argument(format!("Limit of mapping depth [{DEPTH_MAX}] has been exceeded")));
         }
@@ -286,7 +286,7 @@ fn parse_object(
             "dynamic" => object.dynamic = Some(parse_dynamic(value)?),
             "enabled" => object.enabled = Some(named_bool(value, "enabled.enabled")?),
             "properties" => parse_properties(value, rules, path, &mut object.children)?,
-            // Objects that are not nested have nothing to include.
+            // These have no effect on an object that is not nested.
             "include_in_parent" | "include_in_root" => {
                 let included = named_bool(value, &format!("{name}.{key}"))?;
                 match &mut object.nested {
@@ -416,7 +416,7 @@ fn complete(field: &mut FieldDefinition, name: &str, rules: &MappingRules) -> Re
         }
         _ => {}
     }
-    // A search analyzer is only printed, and only means something, beside an analyzer.
+    // A search analyzer is only printed, and only meaningful, together with `analyzer`.
     if parameters.contains_key("search_analyzer") && !parameters.contains_key("analyzer") {
         parameters.insert("analyzer".to_owned(), "default".into());
     }

@@ -53,7 +53,7 @@ fn values_are_read_as_opensearch_reads_them() {
 }
 
 #[test]
-fn what_does_not_fit_is_refused_with_opensearchs_words() {
+fn invalid_values_are_rejected_with_opensearchs_messages() {
     let cases: [(&str, &str, Option<&str>); 20] = [
         (
             r#"{"l":"abc"}"#,
@@ -141,7 +141,7 @@ fn malformed_values_are_listed_where_that_is_allowed() {
 }
 
 #[test]
-fn a_total_reading_never_fails_and_knows_the_version() {
+fn a_replay_never_fails_and_respects_the_mapping_version() {
     let before = mapping();
     let after = before.merge(&json!({"properties": {"new": {"type": "long"}, "n.x": {"type": "long"}}}), &MappingRules::default()).unwrap();
     let source = r#"{"l":"abc","new":1,"n":{"x":2},"o":5,"_id":1,"k":"v","":1,"a..b":2}"#;
@@ -176,7 +176,7 @@ fn unknown_fields_are_mapped_by_their_values() {
 }
 
 #[test]
-fn two_values_of_a_new_field_must_fit_each_other() {
+fn two_values_of_a_new_field_must_have_compatible_types() {
     let error = Mapping::default().parse_document("3", br#"{"n":[1,"x"]}"#, ParseMode::Strict).unwrap_err();
     assert_eq!(error.to_string(), "mapper [n] cannot be changed from type [long] to [text]");
 }
@@ -200,7 +200,7 @@ fn dynamic_can_be_forbidden() {
 }
 
 #[test]
-fn templates_come_first() {
+fn dynamic_templates_take_precedence() {
     let templates = json!({"dynamic_templates": [
         {"ids": {"match": "*_id", "match_mapping_type": "string", "mapping": {"type": "keyword"}}},
         {"whole": {"match_mapping_type": "long", "unmatch": "*_x", "mapping": {"type": "{dynamic_type}", "store": true}}},
@@ -227,7 +227,7 @@ fn deep_documents_are_refused() {
 }
 
 #[test]
-fn names_with_many_dots_are_refused_and_not_followed() {
+fn names_with_too_many_dots_are_rejected_before_they_are_expanded() {
     let name = ["a"; 20_000].join(".");
     let source = format!(r#"{{"{name}":1}}"#);
     assert!(Mapping::default().parse_document("1", source.as_bytes(), ParseMode::Strict).is_err());
@@ -247,14 +247,14 @@ fn names_with_many_dots_are_refused_and_not_followed() {
 
 proptest::proptest! {
     #[test]
-    fn whatever_is_sent_is_read_or_refused(source in r#"[\[\]{}",:a-bilfdkto.0-9 \\eE+-]{0,60}"#) {
+    fn arbitrary_sources_are_parsed_or_rejected(source in r#"[\[\]{}",:a-bilfdkto.0-9 \\eE+-]{0,60}"#) {
         let mapping = mapping();
         let _ = mapping.parse_document("1", source.as_bytes(), ParseMode::Strict);
         proptest::prop_assert!(mapping.parse_document("1", source.as_bytes(), ParseMode::Replay(1)).is_ok());
     }
 
     #[test]
-    fn whatever_value_a_field_gets_is_read_or_refused(
+    fn arbitrary_field_values_are_parsed_or_rejected(
         field in "l|i|f|b|d|k|t|im|kk|ka|o|c|nv|dis|new",
         value in r#"-?[0-9]{1,25}(\.[0-9]{1,5})?([eE][+-]?[0-9]{1,4})?|"[0-9a-zTZ:.+-]{0,30}"|\[[0-9,]{0,5}1\]|\{"x":[0-9]\}|null|true"#,
     ) {
@@ -271,7 +271,7 @@ proptest::proptest! {
 }
 
 #[test]
-fn what_is_wrong_first_in_a_broken_document_is_told() {
+fn the_first_error_in_a_malformed_document_is_reported() {
     let body = serde_json::json!({"properties": {"n": {"type": "integer"}, "o": {"properties": {"x": {"type": "keyword"}}}, "off": {"type": "object", "enabled": false}}});
     let mapping = Mapping::parse(&body, &MappingRules::default()).unwrap();
     let refused = |source: &str| mapping.parse_document("1", source.as_bytes(), ParseMode::Strict).unwrap_err();
@@ -302,7 +302,7 @@ fn what_is_wrong_first_in_a_broken_document_is_told() {
 }
 
 #[test]
-fn an_index_may_leave_out_whatever_does_not_fit() {
+fn index_wide_ignore_malformed_skips_invalid_values() {
     let settings = Settings::from_json(&json!({"index": {"mapping": {"ignore_malformed": "true", "coerce": "false"}}})).unwrap();
     let body = json!({"properties": {
         "n": {"type": "integer"}, "c": {"type": "integer", "coerce": true}, "m": {"type": "integer", "ignore_malformed": false},
@@ -325,7 +325,7 @@ fn an_index_may_leave_out_whatever_does_not_fit() {
 }
 
 #[test]
-fn a_text_that_is_searched_while_it_is_typed_has_fields_that_nobody_said() {
+fn search_as_you_type_has_implicit_sub_fields() {
     let body = json!({"properties": {"s": {"type": "search_as_you_type", "max_shingle_size": 2}}});
     let mapping = Mapping::parse(&body, &MappingRules::default()).unwrap();
     let paths: Vec<&str> = mapping.leaves().iter().map(|leaf| &*leaf.path).collect();

@@ -81,7 +81,7 @@ pub(super) fn mapping_for(options: &RootOptions, name: &str, path: &str, (guess,
     })
 }
 
-/// The mapping of a new field that a template makes a vector or a point, so that its array is one value.
+/// Returns the mapping of a new field if a dynamic template makes it a vector or a point. Its array is then a single value.
 pub(super) fn mapping_for_array(options: &RootOptions, name: &str, path: &str) -> Option<Value> {
     from_template(options, name, path, Guess::Object)
         .filter(|mapping| matches!(mapping["type"].as_str(), Some("knn_vector" | "geo_point" | "xy_point")))
@@ -268,7 +268,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_template_for_everything_leaves_objects_and_dates_what_they_are() {
+    fn a_catch_all_template_preserves_objects_and_dates() {
         let template = json!({"all": {"match_mapping_type": "*", "mapping": {"type": "{dynamic_type}", "index": false}}});
         let options = RootOptions { dynamic_templates: Some(vec![template]), ..RootOptions::default() };
         let mapped = |value: &str| {

@@ -29,7 +29,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn only_definitions_of_fields_count() {
+    fn only_field_definitions_are_checked() {
         let new = json!({"type": "rank_feature"});
         for (body, is_found) in [
             (json!({"properties": {"a": {"properties": {"b": {"type": "float", "fields": {"c": new}}}}}}), true),

@@ -6,11 +6,11 @@ use super::{FieldNode, LeafField, Mapping, Node, ObjectNode};
 use crate::pattern;
 use serde_json::{Map, Value, json};
 
-/// Metadata fields that are listed, although no document may name them.
+/// The metadata fields that are listed in addition to `METADATA_FIELDS`.
 const HIDDEN_FIELDS: [&str; 2] = ["_doc_count", "_feature"];
 
 impl Mapping {
-    /// The fields whose paths are named or fit a pattern with `*`, each with its full name and its mapping; metadata fields too.
+    /// Returns the full name and the mapping of each field that matches a path or a `*` pattern, including metadata fields.
     pub fn field_mappings(&self, patterns: &[String], with_defaults: bool) -> Map<String, Value> {
         let wanted = |name: &str| patterns.iter().any(|wanted| wanted == name || pattern::matches(wanted, name));
         let mut found = Map::new();
@@ -66,7 +66,7 @@ impl Mapping {
         }
     }
 
-    /// A field with every parameter that its type has.
+    /// Renders a field with all parameters of its type, including defaults.
     fn whole_field_json(&self, field: &FieldNode) -> Value {
         let mut out = Map::new();
         let Some(leaf) = self.leaf(field.leaf) else { return out.into() };
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn defaults_are_told_in_the_order_of_the_type() {
+    fn defaults_are_listed_in_the_parameter_order_of_the_type() {
         let found = mapping().field_mappings(&["o.n".to_owned()], true);
         assert_eq!(
             found["o.n"]["mapping"]["n"].to_string(),

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::sync::{Arc, OnceLock};
 
-/// A leaf: a field, or a sub-field of one, that documents have values in.
+/// A field or sub-field that holds values.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LeafField {
     /// The full path, such as `title` or `title.keyword`.
@@ -23,9 +23,9 @@ pub struct LeafField {
     pub field_type: FieldType,
     /// The parameters that differ from their defaults.
     pub(super) parameters: Map<String, Value>,
-    /// Where its values are copied to.
+    /// The targets of `copy_to`.
     pub copy_to: Vec<String>,
-    /// Read once from the parameters.
+    /// Parsed from the parameters on first use.
     #[serde(skip)]
     options: OnceLock<LeafOptions>,
 }
@@ -298,7 +298,7 @@ fn null_value(field_type: FieldType, value: &Value, format: &DateFormat) -> Opti
     }
 }
 
-/// A parameter's value or default as Java prints it.
+/// Formats a parameter's value or default as Java does.
 pub(super) fn shown(parameters: &Map<String, Value>, name: &str, kind: Kind) -> String {
     match (parameters.get(name), kind) {
         (Some(Value::String(text)), _) => text.clone(),

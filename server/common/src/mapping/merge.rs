@@ -29,7 +29,7 @@ impl Mapping {
         Ok(Mapping { value_defaults: rules.value_defaults, ..mapping })
     }
 
-    /// This mapping with what `body` adds. The version rises by one if anything changed.
+    /// Returns this mapping merged with `body`. The version is incremented if anything changed.
     ///
     /// # Errors
     /// `mapper_parsing_exception` for a malformed body, `illegal_argument_exception` for one that conflicts with the mapping or exceeds a
@@ -400,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn what_contradicts_is_refused() {
+    fn conflicting_updates_are_rejected() {
         let cases = [
             (json!({"properties": {"l": {"type": "integer"}}}), "mapper [l] cannot be changed from type [long] to [integer]"),
             (
@@ -466,7 +466,7 @@ mod tests {
     }
 
     #[test]
-    fn a_free_parameter_changes_and_is_read_anew() {
+    fn an_updatable_parameter_changes_and_is_parsed_again() {
         let before = base();
         assert_eq!(before.field("k").unwrap().1.options().ignore_above, Some(10));
         let after = before.merge(&json!({"properties": {"k": {"type": "keyword", "ignore_above": 20}}}), &rules()).unwrap();
@@ -478,7 +478,7 @@ mod tests {
     }
 
     #[test]
-    fn limits_hold() {
+    fn limits_are_enforced() {
         let few = MappingRules { total_fields_max: 3, ..rules() };
         let body = json!({"properties": {"a": {"type": "text", "fields": {"k": {"type": "keyword"}}}, "o": {"properties": {"z": {"type": "long"}}}}});
         assert_eq!(Mapping::parse(&body, &few).unwrap_err().to_string(), "Limit of total fields [3] has been exceeded");
@@ -493,14 +493,14 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_body_of_a_new_index_is_wrapped() {
+    fn the_error_for_a_bad_mapping_of_a_new_index_is_wrapped() {
         let error = Mapping::parse(&json!({"properties": {"a": {"type": "text", "foo": 1}}}), &rules()).unwrap_err();
         assert_eq!(error.to_string(), "Failed to parse mapping [_doc]: unknown parameter [foo] on mapper [a] of type [text]");
         assert_eq!(error.cause().unwrap().to_string(), "unknown parameter [foo] on mapper [a] of type [text]");
     }
 
     #[test]
-    fn a_mapping_survives_the_wire() {
+    fn a_mapping_survives_serialization() {
         let before = base();
         let text = serde_json::to_string(&before).unwrap();
         let after: Mapping = serde_json::from_str(&text).unwrap();

@@ -168,7 +168,7 @@ pub enum ParseMode {
     /// For applying a translog operation under the mapping version recorded with it. Never fails: invalid values are skipped and listed as
     /// ignored, and fields newer than that version count as unmapped.
     Replay(u64),
-    /// For stored fields. Like `Total`, but all mapped fields count, and values keep their original precision.
+    /// For stored fields. Like `Replay`, but all mapped fields count, and values keep their original precision.
     Stored,
 }
 
@@ -193,7 +193,7 @@ pub enum FieldValue {
     Flat(String),
     /// An input of a `completion` field.
     Suggestion(Box<Suggestion>),
-    /// Both ends of a range.
+    /// The bounds of a range.
     Range(Box<RangeBounds>),
     /// A vector, shape or stored query, encoded as consecutive values of a column.
     Packed(Box<[u64]>),

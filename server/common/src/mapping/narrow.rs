@@ -4,8 +4,8 @@ use super::{FieldNode, FieldType, LeafField, Mapping, Node, ObjectNode, merge};
 use std::collections::BTreeMap;
 
 impl Mapping {
-    /// Returns the mapping with only the leaves that `keeps_leaf` accepts, numbered anew. A field takes its multi-fields and aliases with
-    /// it. An object stays if a field below it stays, or if `keeps_object` accepts its path.
+    /// Returns the mapping with only the leaves that `keeps_leaf` accepts, renumbered. Removing a field also removes its multi-fields and
+    /// aliases. An object is kept if a field below it is kept, or if `keeps_object` accepts its path.
     pub fn narrowed(&self, keeps_leaf: &dyn Fn(&LeafField) -> bool, keeps_object: &dyn Fn(&str) -> bool) -> Mapping {
         let mut kept = vec![false; self.leaves.len()];
         let mut pending: Vec<&ObjectNode> = vec![&self.root];

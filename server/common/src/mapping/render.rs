@@ -1,4 +1,4 @@
-//! A mapping as `GET _mapping` prints it: names in order, defaults left out.
+//! Renders a mapping as `GET _mapping` returns it: sorted by name and without defaults.
 
 use super::field_types::{Kind, parameters};
 use super::{FieldNode, Mapping, Node, ObjectNode, timestamp};
@@ -136,7 +136,7 @@ mod tests {
     use super::*;
     use crate::mapping::MappingRules;
 
-    /// What is sent, and what OpenSearch 3.1 answers.
+    /// Asserts that the mapping in a request renders as OpenSearch 3.1 renders it.
     fn assert_printed(name: &str, sent: Value, printed: &str) {
         let mapping = Mapping::parse(&json!({"properties": {name: sent}}), &MappingRules::default()).unwrap();
         let text = serde_json::to_string(&mapping.to_json()["properties"][name]).unwrap();
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn the_top_is_printed_in_order() {
+    fn root_options_are_printed_in_order() {
         let sent = json!({"_meta": {"z": 1, "a": 2}, "dynamic": "strict", "date_detection": true, "numeric_detection": false,
             "dynamic_date_formats": ["yyyy"], "dynamic_templates": [{"a": {"match": "x*", "match_mapping_type": "string", "mapping": {"type": "keyword"}}}],
             "_source": {"enabled": false, "includes": ["a"], "excludes": ["b"]}, "_routing": {"required": true},

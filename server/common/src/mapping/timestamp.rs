@@ -11,7 +11,8 @@ pub(super) const KEY: &str = "_data_stream_timestamp";
 /// The timestamp field of a data stream whose template names none.
 pub const TIMESTAMP_FIELD: &str = "@timestamp";
 
-/// Returns the mappings that go below and above those of a data stream's template: the default type of the field, and the rule.
+/// Returns two mappings for a data stream's template. The first has a lower precedence than the template and gives the field its default
+/// type. The second has a higher precedence and enables `_data_stream_timestamp`.
 pub fn timestamp_layers(field: &str) -> (Value, Value) {
     (json!({"properties": {field: {"type": "date"}}}), json!({KEY: to_json(field)}))
 }
@@ -20,7 +21,7 @@ pub(super) fn to_json(field: &str) -> Value {
     if field == TIMESTAMP_FIELD { json!({"enabled": true}) } else { json!({"enabled": true, "timestamp_field": {"name": field}}) }
 }
 
-/// Returns the field, or `None` if the rule is not enabled.
+/// Returns the timestamp field, or `None` if `_data_stream_timestamp` is not enabled.
 pub(super) fn parse(value: &Value) -> Result<Option<String>> {
     let Value::Object(parameters) = value else {
         return Err(Error::mapper_parsing(format!("[{KEY}] must be an object, got [{}]", java_value(value))));
@@ -42,7 +43,8 @@ impl Mapping {
         self.options.timestamp_field.as_deref()
     }
 
-    /// An update may only repeat the rule. Without one it fails whatever it says, as on the nodes that do not know the key.
+    /// An update may only repeat the existing `_data_stream_timestamp`. If the mapping has none, any value is rejected, as it is on nodes
+    /// that do not know the key.
     pub(super) fn refuse_other_timestamp(&self, wanted: Option<&str>) -> Result<()> {
         let (parameter, before, after) = match (self.timestamp_field(), wanted) {
             (Some(own), Some(wanted)) if own == wanted => return Ok(()),

@@ -23,7 +23,8 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Returns what a multi-field of `parent` gets of a value. Below a completion field, the other types get the inputs alone.
+    /// Returns the part of a value that a multi-field of `parent` indexes. Under a completion field, multi-fields of other types get only
+    /// the inputs.
     pub(super) fn multi_field_value<'v, 's>(&self, parent: &LeafField, sub: u32, value: &'v Json<'s>) -> &'v Json<'s> {
         let is_completion = |leaf: &LeafField| leaf.field_type == FieldType::Completion;
         if is_completion(parent) && !self.mapping.leaf(sub).is_some_and(is_completion) {
@@ -35,7 +36,7 @@ impl Reader<'_> {
 
     /// Adds the contexts that come from other fields, once all fields are read.
     pub(super) fn add_path_contexts(&mut self) -> Result<()> {
-        // A field that `path` names may not be mapped yet; then the document is read again.
+        // The field at `path` may not be mapped yet. In that case the document is parsed again.
         let (mapping, is_final) = (self.mapping, self.is_strict() && self.additions.is_empty());
         let mut documents = self.out.nested.iter_mut().map(|nested| &mut nested.values).chain([&mut self.out.values]);
         let added = documents.try_for_each(|values| add_path_contexts(mapping, values));

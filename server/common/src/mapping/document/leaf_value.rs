@@ -10,11 +10,11 @@ use crate::mapping::field_types::{
 use crate::mapping::geometry::{Geometry, Shape, Surface};
 use crate::mapping::{FieldValue, LeafField, ParseMode};
 
-/// The longest term of an index, in bytes.
+/// The maximum length of an indexed term, in bytes.
 const TERM_BYTES_MAX: usize = 32_766;
 
 impl Reader<'_> {
-    /// The error for a float that is out of range shows the parsed value.
+    /// Returns the value to show in an error. For a float that is out of range, that is the parsed value.
     pub(super) fn as_read<'v>(&self, leaf: &LeafField, value: &Json<'v>) -> Json<'v> {
         let infinite = |text: &str| match leaf.field_type {
             FieldType::RankFeature | FieldType::Float => text.parse().is_ok_and(|number: f64| round_to_float(number).is_infinite()),
@@ -38,7 +38,7 @@ impl Reader<'_> {
         })
     }
 
-    /// Reads a value; several of them go to the document at once.
+    /// Parses a value. If it yields several values, they are added to the document directly instead of being returned.
     pub(super) fn read(
         &mut self,
         number: u32,
@@ -72,7 +72,7 @@ impl Reader<'_> {
             | FieldType::TokenCount => Some(FieldValue::Text(read_text(value, source)?.into_owned())),
             FieldType::Keyword | FieldType::Wildcard => {
                 let text = read_text(value, source)?;
-                // Java counts UTF-16 units; the bytes are never fewer.
+                // Java counts UTF-16 units. A text never has fewer bytes than units, so the cheap check comes first.
                 if options.ignore_above.is_some_and(|limit| text.len() > limit && text.encode_utf16().count() > limit) {
                     return Ok(None);
                 }

@@ -5,7 +5,7 @@ use crate::error::{Error, Result};
 use crate::json::{Node as Json, NodeValue, is_whole};
 use crate::mapping::definition::METADATA_FIELDS;
 
-/// The number of documents that a document counts as in aggregations.
+/// The field that sets how many documents this one represents in aggregations.
 const DOCUMENT_COUNT: &str = "_doc_count";
 
 impl Reader<'_> {

@@ -7,10 +7,10 @@ use crate::mapping::field_types::{pack_vector, parent_id_path, read_join, read_v
 use crate::mapping::{FieldType, FieldValue, LeafField, ParsedDocument};
 
 impl ParsedDocument {
-    /// Checks that a child document has a routing, which takes it to the shard of its parent.
+    /// Checks that a child document has a routing value, which routes it to its parent's shard.
     ///
     /// # Errors
-    /// It has none.
+    /// The routing value is missing.
     pub fn check_routing(&self, routing: Option<&str>) -> Result<()> {
         match (&self.child_in, routing) {
             (Some(field), None) => Err(failed_to_parse(Error::illegal_argument(format!("[routing] is missing for join field [{field}]")))),

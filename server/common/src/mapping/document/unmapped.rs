@@ -1,4 +1,4 @@
-//! The fields of a document that the mapping does not have.
+//! Handles the unmapped fields of a document.
 
 use super::{ObjectContext, Reader, UNKNOWN_OBJECT};
 use crate::error::{Error, Result};
@@ -27,7 +27,7 @@ impl Reader<'_> {
     }
 
     /// A null or an empty array adds no field, but strict `dynamic` modes still reject it.
-    fn unknown_nothing(&self, name: &str, place: ObjectContext<'_>, dynamic: Dynamic) -> Result<()> {
+    fn check_unmapped_empty_value(&self, name: &str, place: ObjectContext<'_>, dynamic: Dynamic) -> Result<()> {
         match dynamic {
             Dynamic::Strict | Dynamic::StrictAllowTemplates => self.refuse(|| self.strict_error(name, ObjectContext { dynamic, ..place })),
             Dynamic::True | Dynamic::False => Ok(()),
@@ -36,15 +36,15 @@ impl Reader<'_> {
 
     /// For a null, OpenSearch uses only the parent object's own `dynamic`, not an inherited one.
     pub(super) fn unknown_null(&self, name: &str, place: ObjectContext<'_>) -> Result<()> {
-        self.unknown_nothing(name, place, place.object.dynamic.unwrap_or(Dynamic::True))
+        self.check_unmapped_empty_value(name, place, place.object.dynamic.unwrap_or(Dynamic::True))
     }
 
     pub(super) fn unknown(&mut self, name: &str, value: &Json<'_>, place: ObjectContext<'_>, array_depth: usize) -> Result<()> {
         match &value.value {
             NodeValue::Broken(_) => return Ok(()),
             NodeValue::Null if array_depth == 0 => return self.unknown_null(name, place),
-            NodeValue::Null => return self.unknown_nothing(name, place, place.dynamic),
-            NodeValue::Array(items) if items.is_empty() => return self.unknown_nothing(name, place, place.dynamic),
+            NodeValue::Null => return self.check_unmapped_empty_value(name, place, place.dynamic),
+            NodeValue::Array(items) if items.is_empty() => return self.check_unmapped_empty_value(name, place, place.dynamic),
             _ => {}
         }
         let path = join(place.path, name);
@@ -69,7 +69,7 @@ impl Reader<'_> {
         if self.guessed.get(&path) != Some(&guessed) {
             let mapping = guessed.as_ref().and_then(|guessed| mapping_for(&self.mapping.options, name, &path, guessed, templates_only));
             match (mapping, self.additions.get(&path)) {
-                (Some(mapping), Some(known)) => check_alike(&path, known, &mapping)?,
+                (Some(mapping), Some(known)) => check_same_type(&path, known, &mapping)?,
                 (Some(mapping), None) => drop(self.additions.insert(path.clone(), mapping)),
                 (None, Some(_)) => {}
                 (None, None) if templates_only => return Err(self.strict_error(name, place)),
@@ -90,7 +90,7 @@ impl Reader<'_> {
 }
 
 /// Checks that two values of a new field map to the same type.
-fn check_alike(path: &str, known: &Value, other: &Value) -> Result<()> {
+fn check_same_type(path: &str, known: &Value, other: &Value) -> Result<()> {
     let kind = |mapping: &Value| mapping.get("type").and_then(Value::as_str).filter(|kind| *kind != "object").map(str::to_owned);
     match (kind(known), kind(other)) {
         (Some(known), Some(other)) if known != other => {

@@ -1,4 +1,4 @@
-//! Bytes in base64, which are checked and never decoded: hits show the text again.
+//! The base64 values of `binary` fields. They are validated but never decoded, because hits return the base64 text.
 
 use crate::error::{Error, Result};
 use crate::json::{Node, NodeValue, location};
@@ -15,7 +15,7 @@ pub(in crate::mapping) fn read_base64(node: &Node<'_>, source: &[u8]) -> Result<
         let what = format!("Current token ({token}) not VALUE_STRING or VALUE_EMBEDDED_OBJECT, can not access as binary");
         return Err(failed(what, node.end));
     };
-    // Blanks between groups of four do not count.
+    // Whitespace between groups of four characters is ignored.
     let compact: String = text.chars().filter(|letter| *letter > ' ').collect();
     let digits = compact.trim_end_matches('=');
     let is_digit = |letter: char| letter.is_ascii_alphanumeric() || letter == '+' || letter == '/';

@@ -1,6 +1,6 @@
-//! Days and milliseconds of the proleptic calendar, for years far beyond what clocks need.
+//! Date arithmetic in the proleptic Gregorian calendar, for a much wider range of years than a clock needs.
 
-/// Milliseconds of a day.
+/// Milliseconds per day.
 pub(super) const DAY_MILLIS: i64 = 86_400_000;
 
 /// Days from 1970-01-01 to a date.
@@ -13,7 +13,7 @@ pub(super) fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
     era * 146_097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year - 719_468
 }
 
-/// Year, month and day of a day number.
+/// Converts days since the epoch to year, month and day.
 pub(super) fn civil_from_days(days: i64) -> (i64, i64, i64) {
     let shifted = days + 719_468;
     let era = shifted.div_euclid(146_097);

@@ -60,7 +60,7 @@ pub fn completion_entry(key: &str, weight: u32, input: &str) -> String {
     format!("{key}{PART}{weight}{PART}{input}")
 }
 
-/// The weight and the input of a term that [`completion_entry`] made.
+/// Decodes the weight and the input from a term that [`completion_entry`] encoded.
 pub fn split_completion_entry(entry: &str) -> Option<(u32, &str)> {
     let (weight, input) = entry.split_once(PART)?.1.split_once(PART)?;
     Some((weight.parse().ok()?, input))
@@ -76,7 +76,7 @@ pub(in crate::mapping) fn read_completion(node: &Node<'_>, field: Option<&str>) 
                 match key.as_ref() {
                     "input" => read_inputs(value, &mut inputs)?,
                     "weight" => weight = read_weight(value)?,
-                    // Read with the mapping, by `read_contexts`.
+                    // `read_contexts` parses these, because it has the mapping.
                     "contexts" => {}
                     other => {
                         let reason = format!("unknown field name [{other}], must be one of [input, weight, contexts]");
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_stands_by_its_words_and_keeps_its_input() {
+    fn an_entry_is_keyed_by_its_tokens_and_keeps_its_input() {
         let words = |words: &[(usize, &str)]| words.iter().map(|&(at, word)| (at, word.to_owned())).collect::<Vec<_>>();
         let key = completion_key(&words(&[(0, "foo"), (2, "bar")]), true);
         assert!(key.starts_with(&completion_key(&words(&[(0, "foo")]), true)));

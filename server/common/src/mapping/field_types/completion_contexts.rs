@@ -47,7 +47,7 @@ impl CompletionContext {
         Ok(CompletionContext { name, precision, path })
     }
 
-    /// Returns it as a mapping shows it.
+    /// Renders the context as it appears in a mapping.
     pub(in crate::mapping) fn to_json(&self) -> Value {
         let kind = if self.precision.is_some() { "GEO" } else { "CATEGORY" };
         let fields = [("name", json!(self.name)), ("type", json!(kind)), ("precision", json!(self.precision)), ("path", json!(self.path))];

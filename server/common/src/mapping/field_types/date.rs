@@ -33,7 +33,7 @@ enum Alternative {
     Pattern(Pattern),
 }
 
-/// Whether left-out parts become the first or the last instant that they allow.
+/// Whether missing date and time fields take their lowest or their highest value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rounding {
     /// `2024-01-31` is its first millisecond.
@@ -42,9 +42,9 @@ pub enum Rounding {
     Up,
 }
 
-/// The named formats: the name, its pattern, and that of its `strict_` form if there is one. Besides Java's letters, the patterns use some
-/// of their own: `f` and `g` are fractions of up to nine or three digits, `R`, `I` and `i` year, week and day of ISO weeks, `W` is an
-/// offset with a colon.
+/// The named formats: the name, its pattern, and the pattern of its `strict_` form if there is one. The patterns add letters to Java's: `f`
+/// and `g` are fractions of up to nine and three digits; `R`, `I` and `i` are the ISO week-based year, week and weekday; `W` is an offset
+/// with a colon.
 const NAMED: &[(&str, &str, &str)] = &[
     ("basic_date", "yyyyMMdd", ""),
     ("basic_date_time", "yyyyMMdd'T'HHmmss.fX", ""),
@@ -108,7 +108,7 @@ impl DateFormat {
     pub fn new(format: &str) -> Result<Self> {
         let mut alternatives = Vec::new();
         for name in format.split("||") {
-            let older = of_older_spelling(name);
+            let older = current_format_name(name);
             let name = older.as_deref().unwrap_or(name);
             let invalid = |reason: String| Error::IllegalArgument {
                 reason: format!("Invalid format: [{name}]: {reason}"),
@@ -181,7 +181,7 @@ impl DateFormat {
         })
     }
 
-    /// The zone or offset that a text names.
+    /// Returns the zone or offset in a text.
     pub fn zone_in(&self, text: &str) -> Option<TimeZone> {
         self.alternatives.iter().find_map(|alternative| alternative.parse(text))?.zone
     }
@@ -193,7 +193,7 @@ impl DateFormat {
         pattern.print(moment.millis, moment.nanos, &Zone { offset_seconds, id: zone.iana_name().filter(|name| *name != "UTC") })
     }
 
-    /// Prints a moment in the first alternative, in UTC.
+    /// Formats a [`Moment`] with the first alternative, in UTC.
     pub fn print_moment(&self, moment: Moment) -> String {
         match self.alternatives.first() {
             Some(Alternative::OptionalTime { nanos: true, .. }) if moment.nanos != 0 => print_instant(moment),
@@ -205,7 +205,7 @@ impl DateFormat {
         }
     }
 
-    /// Prints milliseconds in the first alternative, in UTC.
+    /// Formats epoch milliseconds with the first alternative, in UTC.
     pub fn print(&self, millis: i64) -> String {
         match self.alternatives.first() {
             Some(Alternative::EpochMillis) => millis.to_string(),
@@ -235,7 +235,7 @@ impl DateFormat {
 }
 
 /// Returns the current name for an old camel-case one such as `dateOptionalTime`.
-fn of_older_spelling(name: &str) -> Option<String> {
+fn current_format_name(name: &str) -> Option<String> {
     if !name.starts_with(|letter: char| letter.is_ascii_lowercase()) || !name.contains(|letter: char| letter.is_ascii_uppercase()) {
         return None;
     }
@@ -272,7 +272,7 @@ pub(super) fn print_optional_time(millis: i64) -> String {
     text
 }
 
-/// Adds the last `digits` digits of a number, one by one: answers can have many dates, and `format!` is slow.
+/// Appends the last `digits` digits of a number one by one, because a response can have many dates and `format!` is slow.
 fn push_digits(text: &mut String, number: i64, digits: u32) {
     (0..digits).rev().for_each(|place| text.push(char::from(b'0' + (number / 10_i64.pow(place) % 10) as u8)));
 }
@@ -295,7 +295,7 @@ fn parse_epoch(text: &str, scale: i64) -> Option<Parts> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = whole.strip_prefix('-').unwrap_or(whole);
     let plain = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
-    // Java refuses more than nineteen digits, and so would the cast.
+    // Java rejects more than nineteen digits, and they would not fit the integer type either.
     if digits.is_empty() || digits.len() > 19 || !plain(digits) || !plain(fraction) || fraction.len() > 9 {
         return None;
     }
@@ -337,7 +337,7 @@ impl Scanner<'_> {
         self.at >= self.text.len()
     }
 
-    /// Between `min` and `max` digits.
+    /// Parses a number of `min` to `max` digits.
     pub(super) fn number(&mut self, min: usize, max: usize) -> Option<i64> {
         let start = self.at;
         while self.at - start < max && self.peek().is_some_and(|byte| byte.is_ascii_digit()) {
@@ -358,7 +358,7 @@ impl Scanner<'_> {
         10_i64.checked_pow(9_u32.checked_sub(digits)?)?.checked_mul(value)
     }
 
-    /// `Z`, `+02`, `+0200`, `+02:00`, or the name of a zone in its region form.
+    /// Parses `Z`, `+02`, `+0200`, `+02:00`, or a region id such as `Europe/Paris`.
     pub(super) fn offset(&mut self) -> Option<TimeZone> {
         if self.take(b'Z') {
             return Some(TimeZone::UTC);
@@ -464,10 +464,10 @@ pub(super) fn offset_millis(utc_millis: i64, zone: &TimeZone) -> i64 {
     i64::from(zone.to_offset(at).seconds()) * 1_000
 }
 
-/// Reads a time zone as queries name it: `+01:00`, `+1`, `GMT+1`, `Z`, `Europe/Paris`.
+/// Parses the time zone of a query: `+01:00`, `+1`, `GMT+1`, `Z`, `Europe/Paris`.
 ///
 /// # Errors
-/// A zone that is not known.
+/// The zone is unknown.
 pub fn parse_zone(text: &str) -> Result<TimeZone> {
     let padded = match text.split_at_checked(text.len().saturating_sub(1)) {
         Some((start, hour)) if start.ends_with(['+', '-']) && !start.contains('/') => format!("{start}0{hour}"),

@@ -11,14 +11,14 @@ use jiff::tz::TimeZone;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Parts {
     pub(super) year: Option<i64>,
-    /// Whether the year is counted from the beginning of an era, and there is no year 0.
+    /// Whether the year is a year of era, which has no year 0.
     pub(super) is_of_era: bool,
     pub(super) month: Option<i64>,
     pub(super) day: Option<i64>,
     pub(super) day_of_year: Option<i64>,
-    /// Year, week and day of weeks that begin on Monday, the first with at least four days.
+    /// The ISO week-based year, week and weekday. Weeks start on Monday, and week 1 is the first with at least four days in the year.
     pub(super) iso_week: (Option<i64>, Option<i64>, Option<i64>),
-    /// The same as `Y`, `w` and `e` of a pattern name them; what is left out is the first.
+    /// The same three fields, as parsed by the pattern letters `Y`, `w` and `e`. A missing week or weekday defaults to 1.
     pub(super) week: (Option<i64>, Option<i64>, Option<i64>),
     pub(super) quarter: Option<i64>,
     pub(super) hour: Option<i64>,
@@ -36,7 +36,7 @@ pub(super) struct Parts {
 pub(super) enum Impossible {
     /// Java detects it while parsing, so another format may still match.
     Early(String),
-    /// Java puts the date together after the text was read, and tries no other format.
+    /// Java detects it after parsing, when it resolves the date, and tries no other format.
     Late(String),
 }
 
@@ -51,7 +51,7 @@ fn valid(value: i64, (low, high): (i64, i64), field: &str) -> Result<i64, String
     if (low..=high).contains(&value) { Ok(value) } else { Err(format!("Invalid value for {field}: {value}")) }
 }
 
-/// A day of a month of a year.
+/// Checks that the day exists in this month and year.
 fn valid_day(year: i64, month: i64, day: i64) -> Result<i64, String> {
     let month = valid(month, (1, 12), "MonthOfYear (valid values 1 - 12)")?;
     let day = valid(day, (1, 31), "DayOfMonth (valid values 1 - 28/31)")?;
@@ -81,7 +81,7 @@ impl Parts {
         Ok(Moment { millis: to_utc(local, self.zone.as_ref().or(zone), None), nanos })
     }
 
-    /// Milliseconds since midnight, and the nanoseconds beyond them.
+    /// Returns the milliseconds since midnight, and the remaining nanoseconds.
     fn time(&self, rounding: Rounding) -> Result<(i64, u32), String> {
         let pick = |value: Option<i64>, high: i64| value.unwrap_or(if rounding == Rounding::Up { high } else { 0 });
         let hour = match (self.hour, self.hour_of_half) {
@@ -97,7 +97,7 @@ impl Parts {
         Ok((millis, u32::try_from(nanos.rem_euclid(1_000_000)).unwrap_or_default()))
     }
 
-    /// The day since 1970.
+    /// Returns the days since the epoch.
     fn days(&self) -> Result<i64, String> {
         let year_of = |year: i64| valid(year, (-YEARS_MAX, YEARS_MAX), "Year (valid values -999999999 - 999999999)");
         let week_of = |week: i64| valid(week, (1, 54), "WeekOfWeekBasedYear (valid values 1 - 52/54)");
@@ -134,12 +134,12 @@ impl Parts {
 /// The first day of the first week of a year. Weeks begin on Monday, and belong to the year that has at least four of their days.
 fn first_week(year: i64) -> i64 {
     let new_year = days_from_civil(year, 1, 1);
-    // How far into its week the year begins.
+    // The offset of 1 January within its week.
     let into = weekday(new_year) - 1;
     if into <= 3 { new_year - into } else { new_year - into + 7 }
 }
 
-/// Year, week and day of a day number, by the same weeks.
+/// Converts days since the epoch to the ISO week-based year, week and weekday.
 pub(super) fn week_of(days: i64) -> (i64, i64, i64) {
     let (year, ..) = civil_from_days(days);
     let year = [year + 1, year].into_iter().find(|year| first_week(*year) <= days).unwrap_or(year - 1);

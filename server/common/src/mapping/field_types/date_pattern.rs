@@ -1,4 +1,4 @@
-//! Java's date patterns, as far as formats of fields use them: `yyyy-MM-dd HH:mm:ss`, `dd MMM yyyy`, `[.SSS]XXX`.
+//! The subset of Java's date patterns that field formats use: `yyyy-MM-dd HH:mm:ss`, `dd MMM yyyy`, `[.SSS]XXX`.
 
 use super::civil::{DAY_MILLIS, civil_from_days, days_from_civil, weekday};
 use super::date::{LENIENT_YEAR_DIGITS_MAX, Scanner};
@@ -6,9 +6,9 @@ use super::date_parts::{Parts, week_of, week_of_month};
 
 /// The zone that a date is printed in.
 pub(super) struct Zone<'z> {
-    /// How far it is ahead of UTC at that instant.
+    /// The offset from UTC at that instant.
     pub(super) offset_seconds: i32,
-    /// Its id, such as `Europe/Paris`; none for a mere offset.
+    /// The zone id, such as `Europe/Paris`; `None` for a fixed offset.
     pub(super) id: Option<&'z str>,
 }
 
@@ -49,14 +49,14 @@ impl Zone<'_> {
     }
 }
 
-/// A pattern, read once.
+/// A parsed pattern.
 #[derive(Clone, Debug)]
 pub(super) struct Pattern {
     pieces: Vec<Piece>,
     strict: bool,
     /// Whether it implements a named format, which parses offsets and years more leniently.
     has_name: bool,
-    /// Whether its years are those of an era that it does not name: `yyyy` of a client.
+    /// Whether the pattern has a year of era but no era, as `yyyy` in a custom pattern does.
     is_of_era: bool,
 }
 
@@ -153,7 +153,7 @@ impl Pattern {
         }
     }
 
-    /// Prints milliseconds and the nanoseconds beyond them.
+    /// Formats epoch milliseconds and the remaining nanoseconds.
     pub(super) fn print(&self, millis: i64, nanos: u32, zone: &Zone<'_>) -> String {
         let mut out = String::new();
         let local = millis.saturating_add(i64::from(zone.offset_seconds) * 1_000);
@@ -206,7 +206,7 @@ fn read(pieces: &[Piece], scanner: &mut Scanner<'_>, parts: &mut Parts, (strict,
                 }
             }
             Piece::Field(letter, count) => {
-                // Digits right after digits: the width is what the pattern says.
+                // A field that is directly followed by another has exactly the width in the pattern.
                 let adjacent = matches!(pieces.get(position + 1), Some(Piece::Field(..)));
                 read_field(*letter, *count, scanner, parts, (strict || adjacent, has_name))?;
             }
@@ -258,7 +258,7 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
         b'd' => parts.day = Some(two(scanner)?),
         b'D' => parts.day_of_year = Some(scanner.number(low.min(3), 3)?),
         b'H' => parts.hour = Some(two(scanner)?),
-        // Both count midnight, and noon, as the last hour and not as the first.
+        // `k` and `h` count from 1, so midnight is 24 or 12 instead of 0.
         b'k' => parts.hour = Some(two(scanner).filter(|hour| (1..=24).contains(hour))? % 24),
         b'K' => parts.hour_of_half = Some(two(scanner).filter(|hour| *hour < 12).map(|hour| if hour == 0 { 12 } else { hour })?),
         b'h' => parts.hour_of_half = Some(two(scanner)?),
@@ -294,7 +294,7 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
     Some(())
 }
 
-/// An offset in just the form that a pattern asks for.
+/// Parses an offset in exactly the form that the pattern requires.
 fn offset(letter: u8, count: usize, scanner: &mut Scanner<'_>) -> Option<jiff::tz::TimeZone> {
     let takes_z = letter == b'X' || (letter == b'Z' && count == 5);
     let start = scanner.at;
@@ -307,13 +307,13 @@ fn offset(letter: u8, count: usize, scanner: &mut Scanner<'_>) -> Option<jiff::t
             (b'X' | b'x', 3 | 5) | (b'Z', 5) => rest.contains(&b':'),
             _ => rest.len() == 4,
         },
-        // A name of a zone is no offset.
+        // A zone name is not accepted as an offset.
         _ => false,
     };
     is_right.then_some(zone)
 }
 
-/// The number, from 1, of a name.
+/// Parses one of `names`, and returns its 1-based index.
 fn name(names: &[&str], scanner: &mut Scanner<'_>) -> Option<i64> {
     let position = names.iter().position(|name| scanner.rest().starts_with(name))?;
     scanner.at += 3;
@@ -387,7 +387,7 @@ fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (has_name, zone): (bool,
     }
 }
 
-/// A year with at least so many digits, and a sign where it would be mistaken without.
+/// Writes a year with at least `count` digits. It has a sign if it is negative, or above 9999 with a `count` of four or more.
 fn write_year(year: i64, count: usize, out: &mut String) -> std::fmt::Result {
     use std::fmt::Write as _;
     let sign = if year < 0 {

@@ -1,7 +1,7 @@
 //! Rounds instants down to the start of their interval, in a time zone.
 //!
-//! Where clocks are turned back, an hour that comes twice is two intervals; where they are turned forward, what would start in the
-//! gap starts at its end.
+//! When clocks are turned back, the repeated hour is two intervals. When they are turned forward, an interval that would start in the gap
+//! starts at the end of the gap.
 
 use super::civil::{DAY_MILLIS, civil_from_days, days_from_civil, weekday};
 use super::date::offset_millis;
@@ -19,7 +19,7 @@ pub enum DateInterval {
     Hour,
     /// `1d`
     Day,
-    /// `1w`, from Monday on
+    /// `1w`, starting on Monday
     Week,
     /// `1M`
     Month,
@@ -36,9 +36,9 @@ pub enum DateInterval {
 pub struct DateRounding {
     interval: DateInterval,
     zone: TimeZone,
-    /// How far ahead of UTC the zone always is, if that never changes.
+    /// The offset from UTC, if the zone's offset is fixed.
     fixed_offset: Option<i64>,
-    /// How much later than usual each interval starts.
+    /// The offset that is added to the start of each interval.
     shift: i64,
 }
 
@@ -81,7 +81,7 @@ impl DateRounding {
                 if start < next {
                     return next;
                 }
-                // Clocks were turned back within a long interval, so that it is longer still.
+                // Clocks were turned back within the interval, so it lasts longer than `size`.
                 let next = self.first_moment(self.to_local(start).saturating_add(size));
                 if start < next { next } else { self.round_unshifted(start.saturating_add(size.saturating_mul(2))) }
             }
@@ -130,7 +130,7 @@ impl DateRounding {
             match (self.change_before(at), rounded) {
                 (None, Some(rounded)) => return rounded,
                 (Some(change), Some(rounded)) if change <= rounded => return rounded,
-                // Clocks were changed within the interval: it started in the time before.
+                // The offset changed within the interval, so the interval started before that transition.
                 (Some(change), _) => at = change - 1,
                 (None, None) => return at,
             }
@@ -154,7 +154,7 @@ impl DateRounding {
 }
 
 impl DateInterval {
-    /// How long it is at least.
+    /// The minimum length of the interval, in milliseconds.
     fn millis(self) -> i64 {
         match self {
             DateInterval::Second => 1_000,
@@ -169,7 +169,7 @@ impl DateInterval {
         }
     }
 
-    /// The start of the interval, all in one local time.
+    /// Rounds a local time down to the start of its interval, ignoring offset transitions.
     fn floor(self, local: i64) -> i64 {
         let days = local.div_euclid(DAY_MILLIS);
         let first = |year: i64, month: i64| days_from_civil(year, month, 1) * DAY_MILLIS;
@@ -187,7 +187,7 @@ impl DateInterval {
         }
     }
 
-    /// The start of the interval after that which starts at `start`.
+    /// The start of the interval after the one that starts at `start`.
     fn next(self, start: i64) -> i64 {
         let months = match self {
             DateInterval::Month => 1,
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn intervals_start_where_the_calendar_says() {
+    fn intervals_start_at_calendar_boundaries() {
         for (interval, start, next) in [
             (DateInterval::Minute, "2024-05-16T13:45:00Z", "2024-05-16T13:46:00Z"),
             (DateInterval::Hour, "2024-05-16T13:00:00Z", "2024-05-16T14:00:00Z"),
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn an_hour_that_comes_twice_is_two_and_one_that_is_skipped_is_none() {
+    fn a_repeated_hour_is_two_intervals_and_a_skipped_hour_is_none() {
         let hours = rounding(DateInterval::Hour, "Europe/Berlin");
         // At 1:00 UTC the clocks go back from 3 to 2.
         let starts: Vec<i64> = std::iter::successors(Some(at("2024-10-26T23:00:00Z")), |start| Some(hours.next(*start))).take(4).collect();

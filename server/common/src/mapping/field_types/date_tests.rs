@@ -24,7 +24,7 @@ fn the_default_format_reads_what_clients_send() {
 }
 
 #[test]
-fn the_default_format_refuses_what_is_no_date() {
+fn the_default_format_rejects_invalid_dates() {
     for text in [
         "2024-1-1",
         "2024-13-01",
@@ -65,7 +65,7 @@ fn named_formats_and_patterns_are_read_and_printed() {
 }
 
 #[test]
-fn every_name_has_a_pattern_that_can_be_read() {
+fn every_named_format_has_a_valid_pattern() {
     for (name, _, strict) in NAMED {
         DateFormat::new(name).unwrap();
         let found = DateFormat::new(&format!("strict_{name}"));
@@ -74,7 +74,7 @@ fn every_name_has_a_pattern_that_can_be_read() {
 }
 
 #[test]
-fn names_are_read_as_opensearch_reads_them() {
+fn named_formats_parse_as_in_opensearch() {
     let noon = 1_709_634_030_123;
     for (format, text, expected) in [
         ("basic_ordinal_date_time", "2024065T102030.123Z", Some(noon)),
@@ -108,7 +108,7 @@ fn names_are_read_as_opensearch_reads_them() {
 }
 
 #[test]
-fn letters_are_printed_as_java_prints_them() {
+fn pattern_letters_print_as_in_java() {
     for (format, text) in [
         ("MMMM d, yyyy", "Mar 5, 2024"),
         ("EEEE e c EEEEE", "Tue 2 2 T"),
@@ -126,7 +126,7 @@ fn letters_are_printed_as_java_prints_them() {
 }
 
 #[test]
-fn a_format_that_is_none_is_refused() {
+fn an_invalid_format_is_rejected() {
     let error = DateFormat::new("nosuch-fmt").unwrap_err();
     assert_eq!(error.to_string(), "Invalid format: [nosuch-fmt]: Unknown pattern letter: o");
 }

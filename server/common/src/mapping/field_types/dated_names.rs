@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn dates_are_worked_out() {
+    fn date_math_is_resolved() {
         let now = DateFormat::default().parse("2024-03-22T13:10:11", Rounding::Down, None).unwrap();
         for (name, dated) in [
             ("logs", "logs"),
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fit_together_is_refused() {
+    fn malformed_expressions_are_rejected() {
         let reason = |name: &str| dated_name(name, 0).unwrap_err().to_string();
         assert_eq!(reason("<>"), "nothing captured");
         assert_eq!(reason("<q-{now/d>"), "invalid dynamic name expression [q-{now/d>]. date math placeholder is open ended");

@@ -1,4 +1,4 @@
-//! An object whose leaves are keywords under their paths: every leaf becomes one entry, the path and the value in one text.
+//! The values of `flat_object` fields. Each leaf of the object becomes one keyword entry, which contains its path and its value.
 
 use super::Misfit;
 use crate::error::Error;
@@ -7,7 +7,7 @@ use crate::json::{Node, NodeValue};
 /// Separates the path of an entry from its value.
 const SEPARATOR: char = '\u{0}';
 
-/// The entry of a value under a path (below the field: `a.b`).
+/// Encodes a value and its path as an entry. The path is relative to the field, such as `a.b`.
 pub fn flat_entry(path: &str, value: &str) -> String {
     format!("{path}{SEPARATOR}{value}")
 }
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_object_is_refused() {
+    fn values_other_than_objects_are_rejected() {
         let misfit = read_flat_object(&parse(b"5").unwrap(), "o").unwrap_err();
         assert_eq!(misfit.cause.to_string(), "[o] unexpected token [VALUE_NUMBER] in flat_object field value");
     }

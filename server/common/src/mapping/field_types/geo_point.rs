@@ -256,7 +256,7 @@ fn from_wkt(text: &str, ignore_z: bool) -> Result<GeoPoint> {
     Ok(GeoPoint { latitude, longitude })
 }
 
-/// The south-west corner of a geohash's cell, as OpenSearch takes it for a point.
+/// Returns the south-west corner of the geohash cell, which is the point that OpenSearch uses.
 fn from_geohash(text: &str) -> Result<GeoPoint> {
     let failed = |reason: String| Error::Parse { reason: reason.clone(), cause: Some(Box::new(Error::illegal_argument(reason))) };
     if text.is_empty() {
@@ -276,7 +276,7 @@ fn from_geohash(text: &str) -> Result<GeoPoint> {
             count += 1;
         }
     }
-    // Bits alternate, longitude first; each halves what is left.
+    // The bits alternate, longitude first. Each halves the remaining range.
     let (mut latitude, mut longitude) = ((-90.0, 90.0), (-180.0, 180.0));
     for place in (0..count * 5).rev() {
         let is_longitude = (count * 5 - 1 - place).is_multiple_of(2);
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn all_forms_lead_to_the_same_place() {
+    fn all_formats_give_the_same_point() {
         for source in [
             r#"{"lat":1,"lon":"2"}"#,
             r#""1,2""#,
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_place_says_why() {
+    fn invalid_points_are_rejected_with_a_reason() {
         for (source, reason) in [
             ("5", "geo_point expected"),
             ("[1,2,3,4]", "geo_point expected"),
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn places_are_kept_in_steps() {
+    fn points_are_quantized() {
         let kept = GeoPoint::decode(GeoPoint { latitude: 40.0, longitude: -70.0 }.encode());
         assert_eq!((kept.latitude, kept.longitude), (39.9999999627471, -70.00000001862645));
         let corner = GeoPoint::decode(GeoPoint { latitude: 90.0, longitude: 180.0 }.encode());

@@ -20,7 +20,7 @@ pub fn encode(point: GeoPoint, length: usize) -> String {
         .collect()
 }
 
-/// Returns the cell of `point` and the cells that touch it.
+/// Returns the cell of `point` and its neighbors.
 pub fn around(point: GeoPoint, length: usize) -> Vec<String> {
     let (height, width) = geohash_size(&encode(point, length)).unwrap_or_default();
     let latitudes = [-height, 0.0, height].map(|step| (point.latitude + step).clamp(-90.0, 90.0));

@@ -3,7 +3,7 @@
 use crate::error::{Error, Result};
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-/// Reads an address of version 4 or 6.
+/// Parses an IPv4 or IPv6 address.
 ///
 /// # Errors
 /// `'x' is not an IP string literal.`
@@ -39,7 +39,7 @@ pub fn parse_cidr(text: &str) -> Result<(Ipv6Addr, Ipv6Addr)> {
     Ok((Ipv6Addr::from_bits(bits & !host_bits), Ipv6Addr::from_bits(bits | host_bits)))
 }
 
-/// As hits show it.
+/// Formats an address as it appears in hits.
 pub fn print_ip(address: Ipv6Addr) -> String {
     address.to_ipv4_mapped().map_or_else(|| address.to_string(), |short| short.to_string())
 }
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn blocks_have_two_ends() {
+    fn cidr_blocks_give_their_first_and_last_address() {
         let ends = |text: &str| parse_cidr(text).map(|(low, high)| (print_ip(low), print_ip(high)));
         let pair = |low: &str, high: &str| Ok((low.to_owned(), high.to_owned()));
         assert_eq!(ends("10.1.2.3/8"), pair("10.0.0.0", "10.255.255.255"));

@@ -52,7 +52,7 @@ impl Relations {
         self.parent_by_child.iter().filter(move |(_, known)| *known == parent).map(|(child, _)| child.as_str())
     }
 
-    /// Why `new` cannot replace these relations: the documents that exist would lack the ids that join them.
+    /// Returns the conflicts that forbid updating these relations to `new`. Existing documents would lack the parent ids for such a change.
     pub(in crate::mapping) fn conflicts(&self, new: &Relations, field: &str) -> Vec<String> {
         let mut conflicts = Vec::new();
         for parent in self.parents() {

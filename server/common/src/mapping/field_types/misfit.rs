@@ -1,4 +1,4 @@
-//! Why a value does not fit its field.
+//! The error for a value that is invalid for its field.
 
 use crate::error::Error;
 
@@ -24,7 +24,7 @@ impl Misfit {
         Misfit { cause: Box::new(cause), shown: None, ignorable: false }
     }
 
-    /// Shows this instead of the whole value.
+    /// Sets the preview to show instead of the whole value.
     pub(in crate::mapping) fn showing(self, shown: impl Into<String>) -> Self {
         Misfit { shown: Some(shown.into()), ..self }
     }

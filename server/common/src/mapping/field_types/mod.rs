@@ -98,7 +98,7 @@ pub enum FieldType {
     Short,
     /// 8 bits.
     Byte,
-    /// 64 bits without a sign.
+    /// An unsigned 64-bit integer.
     UnsignedLong,
     /// A 64-bit float.
     Double,
@@ -150,7 +150,7 @@ pub enum FieldType {
     Shingle,
     /// The implicit edge n-gram sub-field of a `search_as_you_type` field.
     Prefix,
-    /// Another name of a field; it has no values of its own.
+    /// An alias of another field. It has no values of its own.
     Alias,
     /// A dense vector.
     KnnVector,
@@ -271,7 +271,7 @@ impl FieldType {
         matches!(self, FieldType::GeoPoint | FieldType::GeoShape | FieldType::XyPoint | FieldType::XyShape)
     }
 
-    /// Whether only a query of its own searches it, and `term`, `match` and `range` do not.
+    /// Whether the type is searched only by a dedicated query, and not by `term`, `match` or `range`.
     pub fn has_dedicated_query(self) -> bool {
         self.is_spatial() || matches!(self, FieldType::KnnVector | FieldType::RankFeature | FieldType::RankFeatures | FieldType::Percolator)
     }
@@ -286,7 +286,7 @@ impl FieldType {
         self.bound_type().is_some()
     }
 
-    /// The type of the two ends of a range.
+    /// The type of the bounds of a range.
     pub fn bound_type(self) -> Option<FieldType> {
         match self {
             FieldType::IntegerRange => Some(FieldType::Integer),
@@ -299,7 +299,7 @@ impl FieldType {
         }
     }
 
-    /// The lowest and highest value of a whole-number type.
+    /// The lowest and highest value of an integer type.
     pub fn whole_range(self) -> Option<(i64, i64)> {
         match self {
             FieldType::Long => Some((i64::MIN, i64::MAX)),
@@ -311,7 +311,7 @@ impl FieldType {
     }
 }
 
-/// Whether `Double.parseDouble` takes a text.
+/// Whether `Double.parseDouble` accepts the text.
 pub(super) fn is_double(text: &str) -> bool {
     values::java_parse_double(text).is_some()
 }

@@ -5,12 +5,12 @@ use super::date::{DateFormat, Rounding, Scanner, offset_millis, print_optional_t
 use crate::error::{Error, Result};
 use jiff::tz::TimeZone;
 
-/// An instant: epoch milliseconds, and the nanoseconds beyond them.
+/// An instant: epoch milliseconds, and the nanoseconds within that millisecond.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Moment {
     /// Epoch milliseconds, rounded down.
     pub millis: i64,
-    /// Nanoseconds beyond, from 0 to 999,999.
+    /// The nanoseconds within the millisecond, from 0 to 999,999.
     pub nanos: u32,
 }
 
@@ -18,7 +18,7 @@ pub struct Moment {
 const LAST_NANO: u32 = 999_999;
 
 impl Moment {
-    /// The whole millisecond.
+    /// Converts epoch milliseconds.
     pub fn of_millis(millis: i64) -> Moment {
         Moment { millis, nanos: 0 }
     }
@@ -45,7 +45,7 @@ impl Moment {
     }
 }
 
-/// As Java prints an instant: no more digits than there must be, in groups of three.
+/// Formats the instant as Java does, with the fewest groups of three fraction digits that represent it exactly.
 pub(super) fn print_instant(moment: Moment) -> String {
     let text = print_optional_time(moment.millis);
     let seconds = text.get(..text.len().saturating_sub(5)).unwrap_or_default();
@@ -60,7 +60,7 @@ pub(super) fn print_instant(moment: Moment) -> String {
 
 /// Reads a date with math: `now-1d/d`, `2024-01-01||+1M/d`, or a plain date.
 ///
-/// `now_millis` is what `now` means. Rounding up makes `/d` the last millisecond of the day.
+/// `now_millis` is the value of `now`. When rounding up, `/d` gives the last millisecond of the day.
 ///
 /// # Errors
 /// `parse_exception` if the date or the date math is invalid.
@@ -88,7 +88,7 @@ impl Moment {
             }
         };
         let millis = apply_math(math, start.millis, rounding, zone)?;
-        // Rounding leaves nothing of what was below a millisecond.
+        // Rounding discards the original nanoseconds.
         let nanos = match (math.contains('/'), rounding) {
             (false, _) => start.nanos,
             (true, Rounding::Down) => 0,
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn math_moves_and_rounds() {
+    fn date_math_adds_and_rounds() {
         let now = millis("2024-01-31T12:34:56.789");
         let format = DateFormat::default();
         let cases = [
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn math_that_is_none_is_refused() {
+    fn invalid_date_math_is_rejected() {
         let format = DateFormat::default();
         let reason = |text: &str| parse_date_math(text, &format, 0, Rounding::Down, None).unwrap_err().to_string();
         assert_eq!(reason("2024-01-01||+1x"), "unit [x] not supported for date math [+1x]");
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ends_of_time_are_no_trap() {
+    fn extreme_dates_do_not_panic() {
         let format = DateFormat::default();
         for zone in [None, Some(parse_zone("+18:00").unwrap()), Some(parse_zone("Europe/Paris").unwrap())] {
             for date in [i64::MIN.to_string(), i64::MAX.to_string(), "999999999".to_owned(), "-999999999-01-01".to_owned()] {

@@ -63,7 +63,7 @@ pub(in crate::mapping) enum Update {
     Free,
     /// It may not.
     Never,
-    /// It may become false, and not true again.
+    /// It may change from true to false, but not back.
     ToFalse,
 }
 

@@ -9,13 +9,13 @@ use std::net::Ipv6Addr;
 /// The inclusive bounds of a range.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum RangeBounds {
-    /// Integers, milliseconds, and floats as [`sortable_double`] makes them.
+    /// Integers, epoch milliseconds, or floats encoded by [`sortable_double`].
     Number(i64, i64),
     /// Addresses.
     Ip(Ipv6Addr, Ipv6Addr),
 }
 
-/// A float as an integer that keeps its order.
+/// Encodes a float as an integer with the same sort order.
 pub fn sortable_double(value: f64) -> i64 {
     let bits = value.to_bits().cast_signed();
     bits ^ ((bits >> 63) & i64::MAX)
@@ -35,7 +35,7 @@ enum End {
 
 impl FieldType {
     /// The bounds of an unbounded range of this type.
-    fn open_ends(self) -> (End, End) {
+    fn unbounded_range(self) -> (End, End) {
         match self {
             FieldType::Integer => (End::Number(i64::from(i32::MIN)), End::Number(i64::from(i32::MAX))),
             FieldType::Float | FieldType::Double => {
@@ -81,7 +81,7 @@ pub(super) fn next_address(address: Ipv6Addr, up: bool) -> Ipv6Addr {
 /// How the values of a range field are read.
 #[derive(Clone, Copy)]
 pub(in crate::mapping) struct RangeReader<'r> {
-    /// The type of the ends.
+    /// The type of the bounds.
     pub(in crate::mapping) bound: FieldType,
     /// The last part of the field's name, for errors.
     pub(in crate::mapping) field: &'r str,
@@ -104,7 +104,7 @@ pub(in crate::mapping) fn read_range(node: &Node<'_>, reader: RangeReader<'_>) -
             return Err(Misfit::grave(Error::mapper_parsing(reason)));
         }
     };
-    let (mut low, mut high) = reader.bound.open_ends();
+    let (mut low, mut high) = reader.bound.unbounded_range();
     for (key, value) in fields {
         let (is_low, includes) = match key.as_ref() {
             "gte" => (true, true),
@@ -137,7 +137,7 @@ pub(in crate::mapping) fn read_range(node: &Node<'_>, reader: RangeReader<'_>) -
     }
 }
 
-/// A range as it was given, with the ends that it names: `[1 : 5)`.
+/// Formats a range with its original inclusive or exclusive bounds: `[1 : 5)`.
 pub(in crate::mapping) fn shown_range(node: &Node<'_>, bounds: RangeBounds, bound: FieldType) -> String {
     let excludes = |key: &str| node.fields().any(|field| field.is_ok_and(|(name, value)| name == key && !value.is_absent()));
     let (after, before) = (excludes("gt"), excludes("lt"));
@@ -185,7 +185,7 @@ impl RangeReader<'_> {
         parse_date_math(text, self.format, 0, Rounding::Down, None)
     }
 
-    /// The error for a float that is out of range shows the parsed value.
+    /// Returns the value to show in an error. For a float that is out of range, that is the parsed value.
     fn preview(&self, node: &Node<'_>) -> String {
         match (&node.value, self.bound) {
             (NodeValue::Number(text), FieldType::Float) if text.parse().is_ok_and(|value: f64| round_to_float(value).is_infinite()) => {
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn both_ends_are_inside() {
+    fn both_bounds_are_inclusive() {
         let int = FieldType::Integer;
         for (source, bound, low, high) in [
             (r#"{"gte":1,"lt":5}"#, int, 1, 4),
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_range_says_why() {
+    fn invalid_ranges_are_rejected_with_a_reason() {
         for (source, bound, reason, shown, ignorable) in [
             (r#"{"gte":5,"lte":1}"#, FieldType::Integer, "min value (5) is greater than max value (1)", "null", false),
             (r#"{"gte":2,"lt":1}"#, FieldType::Double, "min value (2.0) is greater than max value (0.9999999999999999)", "null", false),

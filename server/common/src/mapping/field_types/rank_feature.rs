@@ -8,7 +8,7 @@ use crate::error::{Error, Result};
 use crate::json::{Node, NodeValue, java_double};
 use crate::mapping::{FieldType, LeafField, PlacedWord};
 
-/// The low bits of a float that its code lacks.
+/// The number of low bits of a float that its code drops.
 const DROPPED_BITS: u32 = 15;
 
 /// Reads the code of one feature.

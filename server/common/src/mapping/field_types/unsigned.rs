@@ -17,13 +17,13 @@ fn looks_whole(text: &str) -> bool {
     !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// The integer before the point of a plain decimal: a float would not hold all its digits.
-fn before_point(text: &str) -> Option<&str> {
+/// Returns the integer part of a plain decimal as text, because a float would lose digits.
+fn integer_part(text: &str) -> Option<&str> {
     let (whole, fraction) = text.split_once('.')?;
     (looks_whole(whole) && fraction.bytes().all(|byte| byte.is_ascii_digit())).then_some(whole)
 }
 
-/// The part before the point.
+/// Truncates a float to an integer.
 fn whole_of(value: f64) -> Result<u64> {
     // A value between -1 and 0 is truncated to 0.
     if value > -1.0 && value < BEYOND { Ok(value as u64) } else { Err(out_of_range(&format!("{:.0}", value.trunc()))) }
@@ -39,7 +39,7 @@ pub(in crate::mapping) fn read_unsigned(node: &Node<'_>, coerce: bool, source: &
                 let shown = java_double(value);
                 return Err(Error::illegal_argument(format!("{shown} cannot be converted to BigInteger without data loss")));
             }
-            match before_point(text) {
+            match integer_part(text) {
                 // Between -1 and 0, the integer part is `-0`.
                 Some(whole) if value > -1.0 => whole.trim_start_matches('-').parse().map(Some).map_err(|_| out_of_range(whole)),
                 _ => whole_of(value).map(Some),
@@ -62,7 +62,7 @@ pub(in crate::mapping) fn read_unsigned(node: &Node<'_>, coerce: bool, source: &
 /// # Errors
 /// The text is not a number, or is out of range.
 pub(in crate::mapping) fn unsigned_from_text(text: &str) -> Result<u64> {
-    if let Some(whole) = before_point(text).or_else(|| looks_whole(text).then_some(text)).filter(|whole| *whole != "-0") {
+    if let Some(whole) = integer_part(text).or_else(|| looks_whole(text).then_some(text)).filter(|whole| *whole != "-0") {
         return whole.strip_prefix('+').unwrap_or(whole).parse().map_err(|_| out_of_range(whole));
     }
     match java_parse_double(text) {
@@ -71,7 +71,7 @@ pub(in crate::mapping) fn unsigned_from_text(text: &str) -> Result<u64> {
     }
 }
 
-/// A number of a query as the field would hold it; `None` for a fraction that no integer equals.
+/// Converts a number in a query to the field's type. Returns `None` if it has a fraction, and so equals no integer.
 ///
 /// # Errors
 /// The text is not a number, or is out of range.
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn queries_are_not_cut() {
+    fn query_numbers_are_not_truncated() {
         assert_eq!(query_unsigned("5.5").unwrap(), None);
         assert_eq!(query_unsigned("5.0").unwrap(), Some(FieldValue::Unsigned(5)));
         assert_eq!(query_unsigned("-5").unwrap_err().to_string(), "Value [-5] is out of range for an unsigned long");

@@ -1,4 +1,4 @@
-//! How each type reads a value of a document. The errors are the causes; the caller names field and document.
+//! Parses document values by field type. Errors are only the causes; the caller adds the field and the document.
 
 use super::super::FieldValue;
 use super::{DateFormat, FieldType, Rounding};
@@ -6,19 +6,19 @@ use crate::error::{Error, Result};
 use crate::json::{Node, NodeValue, is_whole, java_double, line_column, location};
 use std::borrow::Cow;
 
-/// A number ready for its column.
+/// A parsed number, as its column stores it.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(in crate::mapping) enum Number {
     Whole(i64),
     Float(f64),
 }
 
-/// The nearest 32-bit float, widened again: what a float field really holds.
+/// Rounds to the nearest 32-bit float, which is the value that a `float` field stores.
 pub fn round_to_float(value: f64) -> f64 {
     f64::from(value as f32)
 }
 
-/// The nearest 16-bit float, widened again (ties to even).
+/// Rounds to the nearest 16-bit float, with ties to even.
 pub fn round_to_half_float(value: f64) -> f64 {
     if value == 0.0 || !value.is_finite() {
         return value;
@@ -40,7 +40,7 @@ pub(super) fn not_numeric(node: &Node<'_>, source: &[u8]) -> Error {
     Error::JsonParse { reason }
 }
 
-/// `5.5 cannot be converted to Long without data loss`, `Long value passed as String`.
+/// The Java class name in messages such as `5.5 cannot be converted to Long without data loss` and `Long value passed as String`.
 fn boxed_name(field_type: FieldType) -> &'static str {
     match field_type {
         FieldType::Long => "Long",
@@ -110,7 +110,7 @@ pub(in crate::mapping) fn number_from_text(text: &str, field_type: FieldType) ->
     if (low..=high).contains(&whole) { Ok(Number::Whole(whole)) } else { Err(out_of_range()) }
 }
 
-/// A number of a query as the field would hold it; `None` for a fraction that no integer equals.
+/// Converts a number in a query to the field's type. Returns `None` if no value of that type equals it, such as a fraction for an integer.
 ///
 /// # Errors
 /// The text is not a number, or is out of the type's range.
@@ -140,19 +140,19 @@ pub fn number_of_query(text: &str) -> Result<f64> {
     java_parse_double(text).ok_or_else(|| Error::NumberFormat { input: text.to_owned() })
 }
 
-/// The part before the point, if it fits 64 bits (2^63 itself is taken for the highest, as Java does).
+/// Returns the integer part if it fits in 64 bits. As in Java, 2^63 becomes `i64::MAX`.
 fn whole_of(value: f64) -> Option<i64> {
     let limit = 9_223_372_036_854_775_808.0;
     (value.abs() <= limit).then_some(value as i64)
 }
 
-/// A decimal as `BigDecimal` reads it: no hexadecimal, no `5d`, no names.
+/// Parses a decimal as `BigDecimal` does: no hexadecimal, no suffix as in `5d`, and no `NaN` or `Infinity`.
 fn plain_decimal(text: &str) -> Option<f64> {
     let plain = text.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b'.' | b'e' | b'E' | b'+' | b'-'));
     if plain { text.parse().ok() } else { None }
 }
 
-/// A text as `Double.parseDouble` reads it: blanks around, `5f`, `1d`, `0x1p3`, `NaN`, `Infinity`.
+/// Parses a text as `Double.parseDouble` does, which accepts surrounding whitespace, `5f`, `1d`, `0x1p3`, `NaN` and `Infinity`.
 pub(in crate::mapping) fn java_parse_double(text: &str) -> Option<f64> {
     let text = text.trim_matches(|letter: char| letter <= ' ');
     let (sign, digits) = match text.as_bytes().first() {
@@ -176,7 +176,7 @@ pub(in crate::mapping) fn java_parse_double(text: &str) -> Option<f64> {
         return (!mantissa.is_empty()).then_some(sign * value * f64::from(shift).exp2());
     }
     let digits = digits.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(digits);
-    // Rust reads names that Java does not.
+    // Rust accepts spellings that Java rejects, such as `inf`.
     if !digits.bytes().next().is_some_and(|byte| byte.is_ascii_digit() || byte == b'.') {
         return None;
     }
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_that_do_not_fit_say_why() {
+    fn invalid_numbers_are_rejected_with_a_reason() {
         use FieldType::{Byte, Double, Float, HalfFloat, Integer, Long, Short};
         for (source, field_type, expected) in [
             (r#""abc""#, Long, "For input string: \"abc\""),

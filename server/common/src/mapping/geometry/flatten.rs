@@ -10,14 +10,14 @@ const TURN: f64 = 360.0;
 const DATELINE: f64 = 180.0;
 /// Lines and polygons may reach this far east and west.
 const LONGITUDE_MAX: f64 = 4.0 * TURN;
-/// The work of validating a polygon, in comparisons per edge. A polygon that needs more is accepted.
+/// The budget for validating a polygon, in comparisons per edge. A polygon that exceeds it is accepted.
 const COMPARISONS_PER_EDGE: usize = 256;
 
 impl Geometry {
-    /// Adds its parts to a shape.
+    /// Adds the parts of this geometry to a shape.
     ///
     /// # Errors
-    /// It is a circle or an invalid polygon.
+    /// The geometry is a circle or an invalid polygon.
     pub fn flatten(&self, surface: Surface, options: GeometryOptions, shape: &mut Shape) -> Result<()> {
         let mut flat = Flattener { is_on_earth: surface == Surface::Earth, options, shape };
         match self {
@@ -71,7 +71,8 @@ impl Flattener<'_> {
         Ok(())
     }
 
-    /// The middle longitudes of the copies of the world map that the points reach into; `None` if nothing is to be cut.
+    /// Returns the central longitude (a multiple of 360) of each copy of the world that the points extend into. Returns `None` if they need
+    /// no cut at the dateline.
     fn shifts(&self, points: &[Point]) -> Result<Option<Vec<f64>>> {
         let Bounds { min, max } = Bounds::of(points);
         if !self.is_on_earth || min.x >= max.x || (-DATELINE <= min.x && max.x <= DATELINE) {
@@ -142,7 +143,7 @@ fn check_range(point: Point, longitude_max: f64, latitude_max: f64) -> Result<()
     Ok(())
 }
 
-/// The ends of the piece of an edge that lies within half a turn of the longitude `middle`.
+/// Clips an edge to the longitudes within 180 degrees of `middle`, and returns its new endpoints.
 fn clip(edge: Edge, middle: f64) -> Option<[Point; 2]> {
     let (west, east, bounds) = (middle - DATELINE, middle + DATELINE, edge.bounds());
     let clamp = |end: Point| {
@@ -152,7 +153,7 @@ fn clip(edge: Edge, middle: f64) -> Option<[Point; 2]> {
     (bounds.max.x >= west && bounds.min.x <= east).then(|| [edge.0, edge.1].map(clamp))
 }
 
-/// The index of a ring's leftmost point; the lowest of several.
+/// The index of a ring's leftmost point. On a tie, the lowest point wins.
 fn left_end(ring: &[Point]) -> usize {
     (1..ring.len() - 1).fold(0, |best, at| if (ring[at].x, ring[at].y) < (ring[best].x, ring[best].y) { at } else { best })
 }

@@ -9,7 +9,7 @@ pub struct Point {
     pub y: f64,
 }
 
-/// A rectangle along the axes, its sides included.
+/// An axis-aligned rectangle, including its boundary.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Bounds {
     /// The bottom left corner.
@@ -19,7 +19,7 @@ pub struct Bounds {
 }
 
 impl Bounds {
-    /// Holds nothing.
+    /// The empty rectangle.
     pub const EMPTY: Bounds = Bounds { min: Point { x: f64::MAX, y: f64::MAX }, max: Point { x: f64::MIN, y: f64::MIN } };
 
     /// The bounding box of points.
@@ -43,7 +43,7 @@ impl Bounds {
         self.min.x <= other.max.x && other.min.x <= self.max.x && self.min.y <= other.max.y && other.min.y <= self.max.y
     }
 
-    /// Whether `other` has no point outside.
+    /// Whether `other` lies entirely inside this rectangle.
     #[inline]
     pub fn covers(self, other: Bounds) -> bool {
         self.min.x <= other.min.x && other.max.x <= self.max.x && self.min.y <= other.min.y && other.max.y <= self.max.y
@@ -85,7 +85,7 @@ impl Edge {
         Point { x: self.0.x + share * (self.1.x - self.0.x), y: self.0.y + share * (self.1.y - self.0.y) }
     }
 
-    /// The fraction of its length at which it is nearest to a point.
+    /// The position of the edge's closest point to a given point, as a fraction of its length.
     #[inline]
     pub fn nearest(self, point: Point) -> f64 {
         let (x, y) = (self.1.x - self.0.x, self.1.y - self.0.y);
@@ -101,7 +101,7 @@ impl Edge {
             && other.side(self.0) * other.side(self.1) <= 0.0
     }
 
-    /// Whether each passes from one side of the other to its opposite side.
+    /// Whether the edges properly cross: each has its endpoints on opposite sides of the other.
     #[inline]
     pub fn crosses(self, other: Edge) -> bool {
         self.side(other.0) * self.side(other.1) < 0.0 && other.side(self.0) * other.side(self.1) < 0.0

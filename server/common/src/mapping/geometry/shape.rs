@@ -9,7 +9,7 @@ use crate::mapping::field_types::GeoPoint;
 /// The low bits of a part's first word, which hold its kind.
 const KIND_BITS: u32 = 2;
 
-/// Where coordinates lie.
+/// The coordinate system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Surface {
     /// Degrees, indexed as for `geo_point`.
@@ -28,7 +28,7 @@ impl Surface {
         }
     }
 
-    /// Rounds a point to 64 bits.
+    /// Encodes a point in 64 bits, with rounding.
     pub fn encode(self, point: Point) -> u64 {
         match self {
             Surface::Earth => GeoPoint { latitude: point.y, longitude: point.x }.encode(),
@@ -36,7 +36,7 @@ impl Surface {
         }
     }
 
-    /// The point of [`Surface::encode`].
+    /// Reverses [`Surface::encode`].
     pub fn decode(self, bits: u64) -> Point {
         match self {
             Surface::Earth => GeoPoint::decode(bits).into(),
@@ -57,7 +57,7 @@ impl From<Point> for GeoPoint {
     }
 }
 
-/// What the points of a part form. The numbers are stored.
+/// The kind of a part. The discriminants are stored in the index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PartKind {
     /// A single point.
