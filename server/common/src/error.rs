@@ -1046,7 +1046,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_lack_of_space_is_a_full_disk() {
+    fn only_out_of_space_errors_become_disk_full() {
         let full = Error::from(std::io::Error::from(std::io::ErrorKind::StorageFull));
         assert!(matches!(full, Error::DiskFull { .. }) && full.is_retryable() && full.status() == 429);
         assert!(matches!(Error::from(std::io::Error::other("x")), Error::Io { .. }));
@@ -1067,7 +1067,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_survives_the_wire() {
+    fn an_error_survives_serialization() {
         let error = Error::MapperParsing { reason: "r".into(), cause: Some(Box::new(Error::NumberFormat { input: "x".into() })) };
         let text = serde_json::to_string(&error).unwrap();
         assert_eq!(serde_json::from_str::<Error>(&text).unwrap(), error);

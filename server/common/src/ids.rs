@@ -66,7 +66,7 @@ pub fn random_text_id() -> String {
     base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(bytes)
 }
 
-/// An id for a document that came without one: 20 characters, as OpenSearch gives them, from 15 bytes in URL-safe base64.
+/// Generates a document id: 15 bytes in URL-safe base64, which is 20 characters as in OpenSearch.
 ///
 /// Eight bytes are random per process, four are the epoch seconds, and three are a counter. Consecutive ids thus share a prefix, so the
 /// term dictionary writes about one byte for each, which saves a large part of its work.
@@ -85,21 +85,21 @@ pub fn next_document_id() -> String {
     base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(bytes)
 }
 
-/// An id for an operation, or for the first of several that take the numbers that follow: the epoch milliseconds, then 22 random bits. It
-/// only has to be rare: ids that collide are told apart by the documents that they are about.
+/// Generates an operation id: the epoch milliseconds, then 22 random bits. A batch uses it for its first operation and counts up from
+/// there. It need not be unique, because operations with equal ids are told apart by their document ids.
 pub fn operation_id() -> u64 {
     (u64::try_from(clock::wall_millis()).unwrap_or_default() << 22) | (rng::next_u64() >> 42)
 }
 
 impl NodeId {
-    /// The number under which openraft knows this node: the first eight bytes of a hash of the text.
+    /// The node's id in openraft: the first eight bytes of a hash of the text.
     pub fn raft_id(&self) -> u64 {
-        // FNV-1a, 64 bits: stable for ever and good enough for random input.
+        // 64-bit FNV-1a: it never changes between releases, and is good enough for random input.
         self.0.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
     }
 }
 
-/// One opening of a shard copy's store. A command that names an old session is refused.
+/// Identifies one period during which the store of a shard copy is open. A command with an old session id is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SessionId(pub u64);
@@ -119,10 +119,10 @@ pub struct SeqNo(pub i64);
 impl SeqNo {
     /// The checkpoint of an empty log (OpenSearch's `NO_OPS_PERFORMED`).
     pub const NONE: SeqNo = SeqNo(-1);
-    /// "Not assigned" in requests and answers (OpenSearch's `UNASSIGNED_SEQ_NO`).
+    /// "Not assigned" in requests and responses (OpenSearch's `UNASSIGNED_SEQ_NO`).
     pub const UNASSIGNED: SeqNo = SeqNo(-2);
 
-    /// The position after this one.
+    /// The next sequence number.
     #[must_use]
     pub fn next(self) -> SeqNo {
         SeqNo(self.0 + 1)
@@ -163,7 +163,7 @@ impl std::str::FromStr for Checkpoint {
     }
 }
 
-/// The primary term of a shard. It is also the *op term* of a record: the term under which that was first sequenced.
+/// The primary term of a shard. Also used for the *op term* of an operation: the term under which it was first sequenced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct PrimaryTerm(pub u64);
@@ -177,9 +177,9 @@ impl fmt::Display for PrimaryTerm {
 /// One shard of one index.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ShardId {
-    /// The index's name, for people and error texts.
+    /// The index name, for logs and error messages.
     pub index: String,
-    /// The index's identity.
+    /// The index UUID.
     pub index_uuid: IndexUuid,
     /// The shard's number, from 0.
     pub shard: u32,
@@ -198,13 +198,13 @@ mod tests {
     use std::collections::HashSet;
 
     #[test]
-    fn a_random_id_has_the_length_that_clients_know() {
+    fn a_random_id_has_the_same_length_as_in_opensearch() {
         assert_eq!(random_text_id().len(), 22);
         assert_ne!(random_text_id(), random_text_id());
     }
 
     #[test]
-    fn documents_get_ids_that_begin_alike_and_never_the_same_twice() {
+    fn document_ids_are_unique_and_share_a_prefix() {
         let many = || (0..10_000).map(|_| next_document_id()).collect::<Vec<_>>();
         let ids: HashSet<String> = std::thread::scope(|scope| {
             let threads: Vec<_> = (0..4).map(|_| scope.spawn(many)).collect();
@@ -212,7 +212,7 @@ mod tests {
         });
         assert_eq!(ids.len(), 40_000);
         assert!(ids.iter().all(|id| id.len() == 20));
-        // A second that passes changes the sixteenth letter.
+        // The sixteenth character changes with the second.
         let beginnings: HashSet<&str> = ids.iter().map(|id| &id[..15]).collect();
         assert!(beginnings.len() <= 2, "{beginnings:?}");
     }

@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_those_that_serde_reads() {
+    fn values_match_those_of_serde() {
         for text in ["{}", "[]", " 5 ", "-0.5e3", "18446744073709551615", r#"{"a":[1,{"b":[]},"x\n",null,true],"c":{},"d":[[],[2.5]]}"#] {
             assert_eq!(parse(text.as_bytes()).unwrap(), serde_json::from_str::<Value>(text).unwrap(), "{text}");
         }

@@ -1,7 +1,7 @@
 //! The shared types: ids, errors, settings, units, the context of a call and mappings. Sockets, files, time and randomness are accessed
 //! only through [`mod@env`].
 //!
-//! Nothing enters this floor unless two floors above use it.
+//! Code belongs in this crate only if at least two higher crates use it.
 #![warn(missing_docs)]
 
 pub mod backoff;
@@ -33,6 +33,6 @@ pub use error::{Error, Result};
 pub use ids::{AllocationId, Checkpoint, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, SessionId, ShardId};
 pub use settings::{Setting, SettingScope, Settings};
 /// Boxes the future of an `async fn`. An unboxed body is compiled by every crate that awaits it, so each `pub async fn` of the higher
-/// floors has this attribute. It cuts the build time by a third, and costs one allocation per call.
+/// crates has this attribute. It cuts the build time by a third, and costs one allocation per call.
 pub use tandem_macros::boxed;
 pub use tasks::Tasks;

@@ -1,6 +1,6 @@
-//! Simple patterns, in which a star stands for any run of characters, as in index names, source filters and `filter_path`.
+//! Wildcard patterns, in which `*` matches any sequence of characters, as in index names, source filters and `filter_path`.
 
-/// Whether `text` fits `pattern`, in which `*` stands for any run of characters, also none.
+/// Whether `text` matches `pattern`, in which `*` matches zero or more characters.
 pub fn matches(pattern: &str, text: &str) -> bool {
     let mut parts = pattern.split('*');
     let Some(mut rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };
@@ -15,10 +15,10 @@ pub fn matches(pattern: &str, text: &str) -> bool {
     rest.ends_with(last)
 }
 
-/// Whether some name fits both patterns.
+/// Whether some name matches both patterns.
 pub fn overlap(one: &str, other: &str) -> bool {
     let (one, other): (Vec<char>, Vec<char>) = (one.chars().collect(), other.chars().collect());
-    // `reached[j]`: whether the ends of both, from here on, have a name in common; filled from the back.
+    // `reached[j]`: whether some string matches both `one[i..]` and `other[j..]`. It is filled from the end.
     let mut reached = vec![false; other.len() + 1];
     for i in (0..=one.len()).rev() {
         let below = reached.clone();
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn patterns_overlap_when_a_name_fits_both() {
+    fn patterns_overlap_when_a_name_matches_both() {
         for (one, other, expected) in [
             ("a*", "ab*", true),
             ("a*", "b*", false),
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn a_star_stands_for_any_run() {
+    fn a_star_matches_any_characters() {
         for (pattern, text, fits) in [
             ("*", "a", true),
             ("*", "", true),

@@ -88,25 +88,25 @@ bugs! {
     ReplayAnsweredAlone,
     /// A version conflict is answered before the operation that causes it is confirmed.
     ConflictNotConfirmed,
-    /// A leader answers alone before a quorum of voters has stored the shorter list of heirs.
+    /// A leader acknowledges writes without its follower before a quorum of voters has stored the shorter list of heirs.
     AloneBeforeHeirs,
     /// A lead is counted from the arrival of the grant instead of the sending of the request.
     LeadCountedFromAnswer,
-    /// A voter votes for another cluster while the lead that it granted still runs.
+    /// A voter votes for another cluster before the lead that it granted has expired.
     VoterForgetsItsWait,
     /// The lead is checked before a write waits, and not after.
     LeadCheckedBeforeWait,
     /// A promoted follower goes on confirming operations of its old leader.
     ConfirmedAfterPromotion,
-    /// The places of a moment are read while the global checkpoints move.
+    /// The sequence numbers of a moment are read while the global checkpoints keep advancing.
     MomentWithoutHold,
-    /// A new primary of a delayed follower starts without its ceiling.
+    /// A new primary of a delayed follower starts without the ceiling on its global checkpoint.
     CeilingForgotten,
     /// The delay is counted on the wall clock.
     DelayByWallClock,
     /// A promotion to an earlier moment truncates the translog before it has saved the operations above it.
     CutBeforeSaved,
-    /// The indices of a group are promoted by one command each.
+    /// The indices of a group are promoted by separate commands instead of atomically.
     GroupOneByOne,
     /// A forwarded write gets new operation ids when it is sent again.
     ForwardedUnderNewId,

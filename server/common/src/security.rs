@@ -1,18 +1,18 @@
-//! Signed-in users, and what their roles hide of an index.
+//! Authenticated users, and the document- and field-level restrictions of their roles.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-/// A user who has signed in. It holds no secret, and may be stored with a background task that runs on the user's behalf.
+/// An authenticated user. It holds no secret, and may be stored with a background task that runs on the user's behalf.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct User {
     /// The user name.
     pub name: String,
-    /// The groups that the sign-in brought. Role mappings turn them into roles.
+    /// The backend roles from authentication. Role mappings turn them into roles.
     pub backend_roles: BTreeSet<String>,
-    /// The roles that the user has without a mapping.
+    /// The roles that are assigned to the user directly.
     pub roles: BTreeSet<String>,
     /// The attributes by their full names, such as `attr.internal.team` or `attr.jwt.sub`.
     pub attributes: BTreeMap<String, String>,
@@ -36,7 +36,7 @@ pub enum UserKind {
     Injected,
 }
 
-/// What a user's roles hide of one index.
+/// The restrictions that a user's roles put on one index.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Restrictions {
     /// Document-level security: queries with the user's attributes filled in. A visible document matches one of them. Empty: all documents.

@@ -23,11 +23,11 @@ pub struct SyncQueue {
     ahead: Arc<Semaphore>,
 }
 
-/// Every disk of this process has one queue, by the number of its device.
+/// One queue per disk, by device number.
 static QUEUES: Mutex<BTreeMap<u64, SyncQueue>> = Mutex::new(BTreeMap::new());
 
 impl SyncQueue {
-    /// The queue of the disk that a folder lies on; of no particular disk while there is no such folder. Blocking.
+    /// Returns the queue of the disk that holds a folder, or a fallback queue if the folder does not exist. Blocking.
     pub fn of(folder: &Path) -> SyncQueue {
         let device = fs::device(folder).unwrap_or_default();
         QUEUES.lock().entry(device).or_insert_with(|| SyncQueue::new(SYNCS_AT_ONCE)).clone()
@@ -37,13 +37,13 @@ impl SyncQueue {
         SyncQueue { turns: Arc::new(Semaphore::new(at_once)), ahead: Arc::new(Semaphore::new(1)) }
     }
 
-    /// Runs work that ends with a sync, on the blocking pool, when it is its turn.
+    /// Waits for a permit, then runs `work` on the blocking pool. `work` is expected to end with a sync.
     ///
     /// # Errors
     /// `work` fails.
     ///
     /// # Cancel safety
-    /// If the future is dropped before its turn, the work never runs. Otherwise it runs to completion.
+    /// If the future is dropped before it has a permit, the work never runs. Otherwise it runs to completion.
     pub async fn run<T, F>(&self, work: F) -> Result<T>
     where
         T: Send + 'static,
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn as_many_run_at_once_as_there_are_turns_and_no_more() {
+    async fn concurrency_equals_the_number_of_permits() {
         let queue = SyncQueue::new(4);
         let (running, highest) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
         // Each job waits until three others run concurrently.
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn the_cluster_state_waits_for_no_shard() {
+    async fn raft_log_syncs_skip_the_queue() {
         let queue = SyncQueue::new(1);
         let (release, held) = mpsc::channel::<()>();
         let shard = queue.run(move || held.recv().map_err(|_| Error::internal("nobody released it")));

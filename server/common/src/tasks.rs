@@ -26,7 +26,7 @@ struct Inner {
 }
 
 impl Tasks {
-    /// No tasks yet.
+    /// Creates an empty set of tasks.
     pub fn new() -> Self {
         Self::default()
     }
@@ -39,7 +39,7 @@ impl Tasks {
         self.start(name, Box::pin(task), self.cancellation());
     }
 
-    /// Runs `task` and lets it see the cancellation itself, for a task that must finish what it holds.
+    /// Runs `task`, which handles cancellation itself. For a task that must finish its current work before it stops.
     pub fn spawn_graceful<F>(&self, name: &'static str, task: F)
     where
         F: Future<Output = ()> + Send + 'static,
@@ -47,7 +47,7 @@ impl Tasks {
         self.start(name, Box::pin(task), self.inner.aborted.clone());
     }
 
-    /// Tasks go in a box, so that tokio's code around a task is compiled once and not for each.
+    /// Tasks are boxed, so that tokio's task machinery is compiled once instead of once per task type.
     #[allow(clippy::disallowed_methods, reason = "this is the one place that may spawn")]
     fn start(&self, name: &'static str, task: Boxed, end: CancellationToken) {
         let running = self.inner.running.subscribe();
@@ -70,7 +70,7 @@ impl Tasks {
         self.inner.cancelled.clone()
     }
 
-    /// Cancels every task and waits for them, at most `limit`. Graceful tasks that still run then are aborted.
+    /// Cancels every task and waits up to `limit` for them to end. Graceful tasks that are still running after that are aborted.
     pub async fn stop(&self, limit: Duration) {
         self.inner.cancelled.cancel();
         if tokio::time::timeout(limit, self.inner.running.closed()).await.is_err() {

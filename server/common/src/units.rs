@@ -25,7 +25,7 @@ pub fn parse_time(text: &str, name: &str) -> Result<Option<Duration>> {
     for (unit, seconds) in UNITS {
         let Some(number) = normal.strip_suffix(unit) else { continue };
         if unit == "m" && !text.trim_end().ends_with('m') {
-            // A capital one would be months, which have no fixed length.
+            // A capital `M` would mean months, which have no fixed length.
             continue;
         }
         let number = number.trim();
@@ -71,10 +71,10 @@ pub fn parse_bytes(text: &str, name: &str) -> Result<i64> {
     Err(Error::parse(format!("failed to parse setting [{name}] with value [{text}] as a size in bytes: unit is missing or unrecognized")))
 }
 
-/// Parses a size, or a share of `total` such as `10%`, for the setting `name`, in bytes. `-1` means no limit.
+/// Parses a size, or a percentage of `total` such as `10%`, for the setting `name`, in bytes. `-1` means no limit.
 ///
 /// # Errors
-/// `illegal_argument_exception` around what is wrong: a share outside 0 to 100, a size without a unit.
+/// An `illegal_argument_exception` that wraps the cause: a percentage outside 0 to 100, or a size without a unit.
 pub fn parse_memory(text: &str, name: &str, total: u64) -> Result<u64> {
     let inside = |error: Error| Error::IllegalArgument { reason: error.to_string(), cause: Some(Box::new(error)) };
     match text.trim().strip_suffix('%') {
@@ -127,7 +127,7 @@ pub fn iso_time(millis: i64) -> String {
     format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{milli:03}Z")
 }
 
-/// The date of a day since 1970, by counting eras of 400 years from the first of March of the year 0.
+/// Converts days since the epoch to a date, by counting 400-year eras from 1 March of the year 0.
 fn civil_from_days(days: i64) -> (i64, i64, i64) {
     let days = days + 719_468;
     let (era, day_of_era) = (days.div_euclid(146_097), days.rem_euclid(146_097));

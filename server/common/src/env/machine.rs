@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 /// The minimum interval over which CPU usage is computed. In between, the last value is reused.
 const CPU_WINDOW: Duration = Duration::from_millis(500);
-/// How many parts of a second the kernel counts processor time in (`USER_HZ`, the same on every Linux).
+/// The kernel's clock ticks per second, the unit of CPU time (`USER_HZ`, the same on every Linux).
 const TICKS_PER_SECOND: u64 = 100;
 
 /// A snapshot of the statistics. Figures that the kernel does not report are zero.
@@ -18,27 +18,27 @@ pub struct MachineFigures {
     pub cpu_percent: u32,
     /// The recent CPU usage of this process, 0 to 100.
     pub process_cpu_percent: u32,
-    /// Processor time of this process.
+    /// The CPU time of this process.
     pub process_cpu_millis: u64,
     /// The average number of runnable threads over 1, 5 and 15 minutes.
     pub load_average: [f64; 3],
     /// Memory of the machine, in bytes.
     pub memory_total: u64,
-    /// Of that, what could be had at once.
+    /// The available memory of the machine, in bytes.
     pub memory_available: u64,
     /// Swap space, in bytes.
     pub swap_total: u64,
-    /// Of that, what is free.
+    /// The free swap space, in bytes.
     pub swap_free: u64,
-    /// Memory of this process that is resident, in bytes.
+    /// The resident set size of this process, in bytes.
     pub resident: u64,
-    /// Its address space, in bytes.
+    /// The virtual memory size of this process, in bytes.
     pub virtual_size: u64,
-    /// Its threads.
+    /// The number of threads of this process.
     pub threads: u64,
-    /// Files, sockets and the like that it has open.
+    /// The number of open file descriptors.
     pub open_files: u64,
-    /// How many files it may have open.
+    /// The limit on open file descriptors.
     pub open_files_max: u64,
 }
 
@@ -46,11 +46,11 @@ pub struct MachineFigures {
 #[derive(Debug)]
 pub struct Machine {
     started: Instant,
-    last: Mutex<Look>,
+    last: Mutex<Sample>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Look {
+struct Sample {
     at: Instant,
     busy: u64,
     all: u64,
@@ -62,22 +62,22 @@ struct Look {
 impl Default for Machine {
     fn default() -> Self {
         let at = Instant::now();
-        Self { started: at, last: Mutex::new(Look { at, busy: 0, all: 0, process: 0, cpu_percent: 0, process_cpu_percent: 0 }) }
+        Self { started: at, last: Mutex::new(Sample { at, busy: 0, all: 0, process: 0, cpu_percent: 0, process_cpu_percent: 0 }) }
     }
 }
 
 impl Machine {
-    /// How long it has been watched: since the node started.
+    /// The time since the node started.
     pub fn uptime(&self) -> Duration {
         self.started.elapsed()
     }
 
-    /// The figures now. Reads a few small files of the kernel, which never wait for a disk.
+    /// Returns the current statistics. Reads a few small files in `/proc`, which never block on disk I/O.
     pub fn figures(&self) -> MachineFigures {
         let text = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
         let (meminfo, status, stat) = (text("/proc/meminfo"), text("/proc/self/status"), text("/proc/self/stat"));
         let process_ticks = ticks_of_process(&stat);
-        let (cpu_percent, process_cpu_percent) = self.shares(&text("/proc/stat"), process_ticks);
+        let (cpu_percent, process_cpu_percent) = self.cpu_percentages(&text("/proc/stat"), process_ticks);
         MachineFigures {
             cpu_percent,
             process_cpu_percent,
@@ -95,14 +95,14 @@ impl Machine {
         }
     }
 
-    fn shares(&self, stat: &str, process: u64) -> (u32, u32) {
+    fn cpu_percentages(&self, stat: &str, process: u64) -> (u32, u32) {
         let (busy, all) = ticks_of_machine(stat);
         let mut last = self.last.lock();
         let elapsed = all.saturating_sub(last.all);
         if elapsed > 0 && (last.all == 0 || last.at.elapsed() >= CPU_WINDOW) {
             let share = |part: u64| u32::try_from(part.saturating_mul(100) / elapsed).unwrap_or(100).min(100);
             let (cpu_percent, process_cpu_percent) = (share(busy.saturating_sub(last.busy)), share(process.saturating_sub(last.process)));
-            *last = Look { at: Instant::now(), busy, all, process, cpu_percent, process_cpu_percent };
+            *last = Sample { at: Instant::now(), busy, all, process, cpu_percent, process_cpu_percent };
         }
         (last.cpu_percent, last.process_cpu_percent)
     }
@@ -118,8 +118,8 @@ fn kilobytes(text: &str, label: &str) -> u64 {
     number(text, label).saturating_mul(1024)
 }
 
-/// The threads of this process by id, each with its name and CPU time. It reads a small kernel file per thread, and is empty where the
-/// kernel has none.
+/// Returns the threads of this process by id, each with its name and CPU time. Reads one file in `/proc` per thread. The result is empty if
+/// those files do not exist.
 pub fn threads() -> BTreeMap<u64, (String, Duration)> {
     let of = |entry: std::io::Result<std::fs::DirEntry>| {
         let folder = entry.ok()?.path();
@@ -130,7 +130,7 @@ pub fn threads() -> BTreeMap<u64, (String, Duration)> {
     std::fs::read_dir("/proc/self/task").into_iter().flatten().filter_map(of).collect()
 }
 
-/// Busy and all ticks of all processors, from the first line of `/proc/stat`: user, nice, system, idle, iowait, ….
+/// Returns the busy and the total ticks of all CPUs, from the first line of `/proc/stat`: user, nice, system, idle, iowait, ….
 fn ticks_of_machine(text: &str) -> (u64, u64) {
     let line = text.lines().next().unwrap_or_default();
     // Guest time is already included in user time.
@@ -140,7 +140,7 @@ fn ticks_of_machine(text: &str) -> (u64, u64) {
     (all.saturating_sub(idle), all)
 }
 
-/// The ticks of this process, user and system, from `/proc/self/stat`; the name before them may hold blanks.
+/// Returns the user and system ticks of this process, from `/proc/self/stat`. The process name before them may contain spaces.
 fn ticks_of_process(text: &str) -> u64 {
     let rest = text.rsplit_once(')').map_or("", |(_, rest)| rest);
     rest.split_whitespace().skip(11).take(2).filter_map(|word| word.parse::<u64>().ok()).sum()
@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_texts_of_the_kernel_are_read() {
+    fn proc_files_are_parsed() {
         assert_eq!(ticks_of_machine("cpu  10 1 5 80 4 0 0 0 7 0\ncpu0 1 1 1 1"), (16, 100));
         assert_eq!(ticks_of_process("42 (a b) c) S 1 1 1 0 -1 4 5 6 7 8 30 12 0 0 20"), 42);
         assert_eq!(load_of("0.50 1.25 2 1/100 7"), [0.5, 1.25, 2.0]);
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn this_process_has_figures() {
+    fn this_process_has_statistics() {
         let machine = Machine::default();
         let figures = machine.figures();
         assert!(figures.resident > 0 && figures.memory_total > figures.resident && figures.threads > 0 && figures.open_files > 0);
@@ -182,10 +182,10 @@ mod tests {
     }
 
     #[test]
-    fn a_share_of_the_processors_is_the_difference_of_two_looks() {
+    fn cpu_usage_is_the_difference_of_two_samples() {
         let machine = Machine::default();
-        assert_eq!(machine.shares("cpu 50 0 0 50 0", 20), (50, 20));
+        assert_eq!(machine.cpu_percentages("cpu 50 0 0 50 0", 20), (50, 20));
         // Too soon: the last sample is reused.
-        assert_eq!(machine.shares("cpu 60 0 0 50 0", 20), (50, 20));
+        assert_eq!(machine.cpu_percentages("cpu 60 0 0 50 0", 20), (50, 20));
     }
 }

@@ -1,4 +1,4 @@
-//! How this process uses memory, and how much there is.
+//! The memory limit of this process, and its use of huge pages.
 
 /// The memory that is assumed if the machine does not report it.
 const ASSUMED_BYTES: u64 = 4 << 30;
@@ -11,7 +11,7 @@ pub fn use_ordinary_pages() {
     }
 }
 
-/// How much memory this process may use: what the machine has, or what its control group allows it if that is less.
+/// The memory that this process may use: the machine's total memory, or the cgroup limit if that is lower.
 pub fn total() -> u64 {
     let text = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
     let machine = total_of(&text("/proc/meminfo")).unwrap_or(ASSUMED_BYTES);
@@ -19,7 +19,7 @@ pub fn total() -> u64 {
     group.into_iter().filter_map(|path| text(path).trim().parse().ok()).fold(machine, u64::min)
 }
 
-/// The whole memory, from the text of `/proc/meminfo`.
+/// Parses the total memory from the text of `/proc/meminfo`.
 fn total_of(meminfo: &str) -> Option<u64> {
     let line = meminfo.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
     line.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()?.checked_mul(1024)

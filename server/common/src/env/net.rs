@@ -10,10 +10,10 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// The pause after a connection could not be accepted.
+/// The pause after a failed `accept`.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// A socket that others connect to.
+/// A listening socket.
 pub struct TcpListener(Listening);
 
 enum Listening {
@@ -32,7 +32,7 @@ enum Connected {
 /// Which side has opened a connection of the transport port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Direction {
-    /// The other side.
+    /// The peer.
     Accepted,
     /// This process.
     Connected,
@@ -45,11 +45,11 @@ pub struct TransportFigures {
     pub server_open: u64,
     /// The connections that this process has ever opened.
     pub outbound_total: u64,
-    /// The reads that brought bytes.
+    /// The number of reads that returned data.
     pub rx_count: u64,
     /// The bytes received.
     pub rx_bytes: u64,
-    /// The writes.
+    /// The number of writes.
     pub tx_count: u64,
     /// The bytes sent.
     pub tx_bytes: u64,
@@ -57,11 +57,11 @@ pub struct TransportFigures {
 
 static SERVER_OPEN: AtomicU64 = AtomicU64::new(0);
 static OUTBOUND_TOTAL: AtomicU64 = AtomicU64::new(0);
-/// Each holds calls and bytes.
+/// Each array holds the number of calls and the number of bytes.
 static RECEIVED: [AtomicU64; 2] = [const { AtomicU64::new(0) }; 2];
 static SENT: [AtomicU64; 2] = [const { AtomicU64::new(0) }; 2];
 
-/// Returns what the [metered](TcpStream::metered) connections have carried.
+/// Returns the traffic statistics of the [metered](TcpStream::metered) connections.
 pub fn transport_figures() -> TransportFigures {
     let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
     TransportFigures {
@@ -83,7 +83,7 @@ pub async fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     listening.map(TcpListener).map_err(|error| io::Error::new(error.kind(), format!("cannot listen on {address}: {error}")))
 }
 
-/// Connects to `host:port`, with small packets sent at once.
+/// Connects to `host:port` with `TCP_NODELAY` set.
 pub async fn connect(address: &str) -> io::Result<TcpStream> {
     let connected = match simulation::world() {
         Some(world) => match world.resolve(address) {
@@ -124,7 +124,8 @@ impl fmt::Debug for TcpListener {
 }
 
 impl TcpListener {
-    /// The next connection, however long accepting fails: out of file descriptors it fails at once until one is closed. Cancel-safe.
+    /// Accepts the next connection, retrying after each error. Retries are paced, because without free file descriptors `accept` fails
+    /// immediately until one is closed. Cancel-safe.
     pub async fn next_connection(&self) -> (TcpStream, SocketAddr) {
         let mut logged = false;
         loop {
@@ -137,7 +138,7 @@ impl TcpListener {
         }
     }
 
-    /// The next connection, and where it comes from. Cancel-safe.
+    /// Accepts the next connection, and returns it with the peer's address. Cancel-safe.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         match &self.0 {
             Listening::Real(listener) => {
@@ -151,7 +152,7 @@ impl TcpListener {
         }
     }
 
-    /// Where it listens.
+    /// The local address.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         match &self.0 {
             Listening::Real(listener) => listener.local_addr(),
@@ -205,14 +206,14 @@ impl TcpStream {
         }
     }
 
-    /// Waits for the next byte, and leaves it to be read.
+    /// Waits for the next byte, and returns it without consuming it.
     pub async fn peek_byte(&mut self) -> io::Result<u8> {
         let Connected::Real(stream) = &mut self.0 else { return Err(io::ErrorKind::Unsupported.into()) };
         let mut byte = [0];
         if stream.peek(&mut byte).await? == 0 { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(byte[0]) }
     }
 
-    /// Whether small packets are sent at once.
+    /// Sets `TCP_NODELAY`.
     pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
         match &self.0 {
             Connected::Real(stream) => stream.set_nodelay(nodelay),

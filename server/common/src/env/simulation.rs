@@ -1,8 +1,8 @@
 //! The interface through which a simulation replaces sockets, the wall clock, randomness and threads.
 //!
-//! Nothing is installed in production, where each check costs one load of a pointer that never changes. A world applies to the whole
+//! Nothing is installed in production, where each check costs one load of a pointer that never changes. A [`World`] applies to the whole
 //! process and is never removed, because a seeded run must not depend on what ran before it in the same process. Monotonic time is tokio's,
-//! which a simulation pauses and advances itself. Files stay real, below a [`super::disk::TestDisk`].
+//! which a simulation pauses and advances itself. Files are real, and are accessed through a [`super::disk::TestDisk`].
 
 use super::fs::DiskSpace;
 use std::io;
@@ -22,15 +22,15 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 
-/// A socket that others connect to.
+/// A listening socket.
 pub trait Listener: Send + Sync {
-    /// The next connection, and where it comes from.
+    /// Accepts the next connection, and returns it with the peer's address.
     fn accept(&self) -> Later<'_, io::Result<(Box<dyn Stream>, SocketAddr)>>;
 
-    /// Where it listens.
+    /// The local address.
     ///
     /// # Errors
-    /// A socket that is gone.
+    /// The socket is closed.
     fn local_addr(&self) -> io::Result<SocketAddr>;
 }
 
@@ -45,7 +45,7 @@ pub trait World: Send + Sync {
     /// Resolves `host:port`.
     ///
     /// # Errors
-    /// A host that is not there.
+    /// The host is unknown.
     fn resolve(&self, address: &str) -> io::Result<SocketAddr>;
 
     /// Epoch milliseconds.
@@ -54,10 +54,10 @@ pub trait World: Send + Sync {
     /// Fills `bytes` with pseudorandom data.
     fn fill(&self, bytes: &mut [u8]);
 
-    /// The delay before the next piece of blocking work, which itself takes no simulated time.
+    /// The delay before the next blocking task. The task itself takes no simulated time.
     fn work_wait(&self) -> Duration;
 
-    /// How much room each disk has.
+    /// The simulated space of each disk.
     fn disk_space(&self) -> DiskSpace;
 }
 
@@ -66,13 +66,13 @@ pub fn install(world: Box<dyn World>) -> bool {
     WORLD.set(world).is_ok()
 }
 
-/// The world that is simulated, if any is.
+/// Returns the installed world, if any.
 #[inline]
 pub fn world() -> Option<&'static dyn World> {
     WORLD.get().map(|world| &**world)
 }
 
-/// Whether a world is simulated.
+/// Whether a simulation is running.
 #[inline]
 pub fn is_active() -> bool {
     WORLD.get().is_some()

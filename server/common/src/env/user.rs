@@ -1,4 +1,4 @@
-//! Who may read and write: giving up root, and the modes of files.
+//! Dropping root privileges, and setting file owners and permissions.
 
 use super::fs;
 use nix::unistd::{self, AccessFlags, Gid, Uid};
@@ -6,14 +6,14 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, lchown};
 use std::path::Path;
 
-/// A user and a group, by their numbers.
+/// A numeric user id and group id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct User {
     uid: u32,
     gid: u32,
 }
 
-/// Whether this process has the rights of root.
+/// Whether this process runs as root.
 pub fn is_root() -> bool {
     Uid::effective().is_root()
 }
@@ -26,12 +26,12 @@ pub fn may_write(folder: &Path) -> bool {
 /// Sets the permission bits of a file or folder.
 ///
 /// # Errors
-/// It is missing, or belongs to another user.
+/// The path does not exist, or belongs to another user.
 pub fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
-    std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).map_err(|error| named(path, &error))
+    std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).map_err(|error| write_error(path, &error))
 }
 
-/// Replaces a file durably with one that no other user can read at any moment. Creates its folder.
+/// Durably replaces a file with one that is never readable by other users. Creates the parent folder.
 ///
 /// # Errors
 /// The folder cannot be written.
@@ -42,34 +42,34 @@ pub fn write_secret(path: &Path, bytes: &[u8]) -> io::Result<()> {
     fs::remove_file_if_exists(&temporary)?;
     let created = std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temporary);
     let written = created.and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()));
-    written.map_err(|error| named(path, &error))?;
+    written.map_err(|error| write_error(path, &error))?;
     fs::rename(&temporary, path)?;
     fs::sync_folder(folder)
 }
 
-fn named(path: &Path, error: &io::Error) -> io::Error {
+fn write_error(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("cannot write [{}]: {error}", path.display()))
 }
 
 impl User {
     /// Reads `UID:GID`.
     pub fn parse(text: &str) -> Option<Self> {
-        // To the kernel the highest number means "no change".
+        // The kernel interprets `u32::MAX` as "no change".
         let id = |text: &str| text.parse().ok().filter(|id| *id != u32::MAX);
         let (uid, gid) = text.split_once(':')?;
         Some(Self { uid: id(uid)?, gid: id(gid)? })
     }
 
-    /// Gives `folder` and all in it to this user, and makes every thread of the process run as that user for good.
+    /// Makes this user the owner of `folder` and its contents, and permanently switches every thread of the process to that user.
     ///
     /// # Errors
-    /// Root lacks a capability for it, or the user could not reach the folder. The process is still root then.
+    /// Root lacks a required capability, or the user cannot access the folder. The process then still runs as root.
     pub fn take_over(self, folder: &Path) -> io::Result<()> {
         fs::create_folders(folder)?;
         let folder = folder.canonicalize()?;
         unistd::setgroups(&[])?;
         unistd::setgid(Gid::from_raw(self.gid))?;
-        // A trial, before any file changes hands.
+        // Check that the user can access the folder before changing any owner.
         unistd::seteuid(Uid::from_raw(self.uid))?;
         let reached = folder.metadata();
         unistd::seteuid(unistd::ROOT)?;
@@ -78,8 +78,8 @@ impl User {
         Ok(unistd::setuid(Uid::from_raw(self.uid))?)
     }
 
-    /// Gives `path` and all in it to this user. Looks at every file, because a folder of the user may hold files of root. Symbolic links
-    /// are not followed.
+    /// Makes this user the owner of `path` and its contents. Visits every file, because a folder that the user owns may contain files that
+    /// root owns. Symbolic links are not followed.
     ///
     /// # Errors
     /// The process may not change owners.

@@ -4,7 +4,7 @@ use super::tree::location;
 use crate::error::{Error, Result};
 use bytes::Bytes;
 
-/// The text with blanks in the place of its comments, so that errors still name the line and column of what was sent.
+/// Replaces comments with spaces, so that errors still report the line and column in the original text.
 ///
 /// # Errors
 /// A comment that is not closed.
@@ -35,7 +35,7 @@ pub fn without_comments(text: Bytes) -> Result<Bytes> {
     Ok(blanked.map_or(text, Bytes::from))
 }
 
-/// The length of the comment that a text begins with.
+/// The length of the comment at the start of a text.
 fn comment_length(text: &[u8]) -> Option<usize> {
     match text.strip_prefix(b"/*") {
         Some(inside) => memchr::memmem::find(inside, b"*/").map(|end| end + "/**/".len()),

@@ -5,14 +5,14 @@ fn reason(source: &str) -> String {
 }
 
 #[test]
-fn a_tree_holds_what_serde_reads() {
+fn a_tree_has_the_same_values_as_in_serde() {
     let source = r#" {"a": [1, -2.50, "x\u00e9\n\ud83d\ude00", null, true], "b": {}, "c": "plain"} "#;
     let node = parse(source.as_bytes()).unwrap();
     assert_eq!(node.preview(), "{a=[1, -2.5, xé\n😀, null, true], b={}, c=plain}");
 }
 
 #[test]
-fn errors_name_the_place() {
+fn errors_report_line_and_column() {
     assert!(reason(r#"{"a":1,"a":2}"#).starts_with("Duplicate field 'a'\n at "));
     assert!(reason(r#"{"a":1,"a":2}"#).ends_with("line: 1, column: 11]"));
     assert!(reason(r#"{"a":}"#).starts_with("Unexpected character ('}' (code 125)): expected a value"));
@@ -24,7 +24,7 @@ fn errors_name_the_place() {
 }
 
 #[test]
-fn a_broken_text_is_read_up_to_its_break() {
+fn invalid_json_is_parsed_up_to_the_syntax_error() {
     for text in [r#"{"a":1,"b":[2,{"c":"#, r#"{"a":1,"b":[2,{"c":tru"#, r#"{"a":1,"b":[2,{"c":3 5"#] {
         let (root, extra) = parse_partial(text.as_bytes());
         assert!(extra.is_none());
@@ -40,7 +40,7 @@ fn a_broken_text_is_read_up_to_its_break() {
 }
 
 #[test]
-fn values_and_keys_know_their_places() {
+fn values_and_keys_have_locations() {
     let root = parse(b" {\"a\": 5,\n  \"b\" : [1,\n2 ]}").unwrap();
     let places: Vec<_> = root.fields().map(|field| field.unwrap().1).map(|node| (node.key_place, node.place, node.close)).collect();
     assert_eq!(places, [((1, 3), (1, 8), (1, 8)), ((2, 3), (2, 9), (3, 3))]);
@@ -48,7 +48,7 @@ fn values_and_keys_know_their_places() {
 }
 
 #[test]
-fn many_keys_are_still_compared() {
+fn duplicate_keys_are_found_in_large_objects() {
     let fields: String = (0..40).map(|number| format!("\"k{number}\":1,")).collect();
     assert!(parse(format!("{{{fields}\"z\":1}}").as_bytes()).is_ok());
     assert!(reason(&format!("{{{fields}\"k39\":1}}")).starts_with("Duplicate field 'k39'"));

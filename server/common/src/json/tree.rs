@@ -283,7 +283,7 @@ pub fn java_double(value: f64) -> String {
     if size == 0.0 || (1e-3..1e7).contains(&size) {
         let text = format!("{value}");
         let Some((_, decimals)) = text.split_once('.') else { return format!("{text}.0") };
-        // Of two equally near last digits Java takes the even one, as formatting with a precision does.
+        // On a tie, Java rounds the last digit to even, as Rust's formatting with a precision does.
         let even = format!("{value:.*}", decimals.len());
         return if even.parse() == Ok(value) { even } else { text };
     }

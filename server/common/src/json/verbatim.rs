@@ -1,6 +1,6 @@
-//! A tree written back as JSON, every number with the text that it came with.
+//! Serializes a tree to JSON, preserving the original text of every number.
 //!
-//! Whatever rebuilds a document goes through [`Node`]: `serde_json::Value` rounds what does not fit 64 bits.
+//! Code that rebuilds a document must use [`Node`], because `serde_json::Value` rounds numbers that do not fit in 64 bits.
 
 use super::tree::{Node, NodeValue};
 use serde::ser::{Error as _, Serialize, Serializer};

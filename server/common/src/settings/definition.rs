@@ -67,7 +67,7 @@ pub enum SettingKind {
     TimeWithin(&'static str, &'static str),
     /// A byte size between a minimum and a maximum, all written with units.
     BytesWithin(&'static str, &'static str),
-    /// A size with a unit, or a share of the memory such as `10%`.
+    /// A size with a unit, or a percentage of the memory such as `10%`.
     Memory,
     /// `false`, or a range of replica counts such as `0-1` or `0-all`.
     Replicas,

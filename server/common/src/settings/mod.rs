@@ -285,7 +285,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_group_of_settings_is_told_from_keys_that_only_begin_alike() {
+    fn a_settings_group_excludes_keys_that_only_share_its_prefix() {
         let mut settings = Settings::new();
         settings.set("a.b-c", "1").set("a.bc", "1").set("a.b", "1");
         assert!(!settings.has_below("a.b") && settings.has_below("a"));
@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn the_nearest_key_is_offered() {
+    fn the_closest_key_is_suggested() {
         assert_eq!(nearest(["cluster.name", "node.name"], "cluster.nam"), Some("cluster.name"));
         assert_eq!(nearest(["cluster.name", "node.name"], "path.repo.whatever"), None);
     }

@@ -5,7 +5,7 @@ use super::catalogue::{CONSOLE_CLUSTERS, CONSOLE_DEMO_URL, CORS_ALLOW_ORIGIN};
 use crate::error::{Error, Result};
 use regex::Regex;
 
-/// The most URLs in `console.clusters`. All of them go into one response header.
+/// The maximum number of URLs in `console.clusters`. All of them go into one response header.
 const URLS_MAX: usize = 64;
 /// The longest host name in DNS.
 const HOST_BYTES_MAX: usize = 253;
@@ -38,7 +38,7 @@ pub enum AllowedOrigins {
     Any,
     /// `/regex/`, which must match a whole origin.
     Matching(Regex),
-    /// Origins with commas between them.
+    /// A comma-separated list of origins.
     Listed(Vec<String>),
 }
 

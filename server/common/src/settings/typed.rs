@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn values_and_defaults_come_in_their_types() {
+    fn values_and_defaults_are_typed() {
         let set = settings(&json!({"index.gc_deletes": -1, "cluster.remote.east.seeds": "a:1, b:2"}));
         assert_eq!((GC_DELETES.get(&set), GC_DELETES.default_value()), (None, Some(Duration::from_secs(60))));
         assert_eq!((FLUSH_THRESHOLD.get(&set), FLUSH_THRESHOLD.explicit(&set)), (512 << 20, None));

@@ -10,27 +10,27 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_rustls::{TlsAcceptor, TlsStream};
 
-/// How long a client may take for its handshake.
+/// The timeout of a client's handshake.
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
 /// The first byte of every TLS connection.
 const HANDSHAKE_RECORD: u8 = 0x16;
-/// How much of a plain request is read, so that the client gets to read the hint and not a reset.
+/// How much of a plain HTTP request is drained, so that the client receives the hint instead of a connection reset.
 const DRAINED_BYTES_MAX: u64 = 1 << 20;
 const HINT: &str = "{\"error\":{\"type\":\"illegal_argument_exception\",\"reason\":\"this port speaks TLS: use https:// instead of http://\"},\"status\":400}\n";
 
-/// What a caller has shown on the transport port.
+/// How a client on the transport port has identified itself.
 #[derive(Clone, Debug)]
 pub enum Caller {
     /// It does not use TLS.
     Plain,
     /// It has no certificate.
     Anonymous,
-    /// It holds the key of a certificate, which is not judged yet.
+    /// It holds the key of a certificate that is not verified yet.
     Certified(Box<Chain>),
 }
 
 impl Tls {
-    /// Takes a connection of the REST port, and returns the client's certificate if it has shown one.
+    /// Accepts a connection on the REST port, and returns the client's certificate if it presented one.
     ///
     /// # Errors
     /// The handshake fails or takes too long. Plain HTTP is answered with a hint first.
@@ -39,7 +39,7 @@ impl Tls {
         let Some(loaded) = &self.http else { return Ok((Stream::plain(socket), None)) };
         let handshake = async move {
             if socket.peek_byte().await? != HANDSHAKE_RECORD {
-                hint(socket).await;
+                send_https_hint(socket).await;
                 return Err(io::Error::other("plain HTTP was sent to the HTTPS port"));
             }
             let acceptor = TlsAcceptor::from(Arc::clone(&loaded.load().server));
@@ -47,10 +47,10 @@ impl Tls {
             let peer = client_chain(stream.get_ref().1).map(|chain| PeerCertificate { subject_dn: chain.leaf.subject_dn });
             Ok((Stream::encrypted(TlsStream::Server(stream)), peer))
         };
-        clock::timeout(HANDSHAKE_LIMIT, handshake).await.unwrap_or_else(|| Err(too_slow()))
+        clock::timeout(HANDSHAKE_LIMIT, handshake).await.unwrap_or_else(|| Err(handshake_timeout_error()))
     }
 
-    /// Takes a connection of the transport port. Whoever serves it must judge the caller.
+    /// Accepts a connection on the transport port. The code that serves the connection must verify the returned [`Caller`].
     ///
     /// # Errors
     /// The handshake fails or takes too long.
@@ -66,7 +66,7 @@ impl Tls {
             let caller = client_chain(stream.get_ref().1).map_or(Caller::Anonymous, |chain| Caller::Certified(Box::new(chain)));
             Ok::<_, io::Error>((Stream::encrypted(TlsStream::Server(stream)), caller))
         };
-        clock::timeout(HANDSHAKE_LIMIT, handshake).await.unwrap_or_else(|| Err(too_slow()))
+        clock::timeout(HANDSHAKE_LIMIT, handshake).await.unwrap_or_else(|| Err(handshake_timeout_error()))
     }
 }
 
@@ -74,11 +74,11 @@ fn client_chain(connection: &rustls::ServerConnection) -> Option<Chain> {
     Chain::new(connection.peer_certificates()?, Side::Client)
 }
 
-fn too_slow() -> io::Error {
+fn handshake_timeout_error() -> io::Error {
     io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake took too long")
 }
 
-async fn hint(mut socket: TcpStream) {
+async fn send_https_hint(mut socket: TcpStream) {
     let length = HINT.len();
     let answer = format!(
         "HTTP/1.1 400 Bad Request\r\ncontent-type: application/json\r\ncontent-length: {length}\r\nconnection: close\r\n\r\n{HINT}"

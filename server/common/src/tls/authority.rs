@@ -1,4 +1,4 @@
-//! The certificate authority that a cluster makes for itself. Every node holds its key, and issues its own certificates.
+//! The certificate authority that a cluster generates for itself. Every node holds its key, and issues its own certificates.
 
 use super::{random_hex, read_certificates, sha256};
 use crate::env::clock;
@@ -12,7 +12,7 @@ use std::time::Duration;
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 /// The authority is never replaced, because clients and paired clusters have pinned it.
 const AUTHORITY_LIFETIME: Duration = DAY.saturating_mul(30 * 365);
-/// A certificate is valid from this long before it was made, for machines whose clocks are behind.
+/// Certificates are backdated by this much, for machines whose clocks are behind.
 const CLOCK_SKEW_MAX: Duration = DAY;
 const ORGANIZATION: &str = "Tandem";
 /// The subjects of the certificates that are issued to nodes.
@@ -41,10 +41,10 @@ pub struct Authority {
 }
 
 impl Authority {
-    /// Makes a new authority.
+    /// Generates a new authority.
     ///
     /// # Errors
-    /// The system has no random numbers.
+    /// The system's random number generator failed.
     pub fn generate() -> Result<Self> {
         // Clients that trust several clusters find an authority by its name.
         let mut params = params(&format!("Tandem CA {}", random_hex(6)), "authority", &[], clock::wall_millis(), AUTHORITY_LIFETIME)?;
@@ -54,7 +54,7 @@ impl Authority {
         Self::of(Issued { certificate: params.self_signed(&key).map_err(failed)?.pem(), key: key.serialize_pem() })
     }
 
-    /// Takes an existing authority.
+    /// Loads an existing authority.
     ///
     /// # Errors
     /// The certificate or the key cannot be read.
@@ -84,10 +84,10 @@ impl Authority {
         self.issue(params(name, "node", hosts, from_millis, lifetime)?, usages)
     }
 
-    /// Issues a certificate for a REST client, with the subject `CN=<name>,OU=client,O=Tandem`. No node takes it for a node's.
+    /// Issues a certificate for a REST client, with the subject `CN=<name>,OU=client,O=Tandem`. It is never accepted as a node certificate.
     ///
     /// # Errors
-    /// The system has no random numbers.
+    /// The system's random number generator failed.
     pub fn issue_client(&self, name: &str, lifetime: Duration) -> Result<Issued> {
         self.issue(params(name, "client", &[], clock::wall_millis(), lifetime)?, vec![ExtendedKeyUsagePurpose::ClientAuth])
     }
@@ -120,7 +120,7 @@ fn params(name: &str, unit: &str, hosts: &[String], from_millis: i64, lifetime: 
     Ok(params)
 }
 
-/// P-256: every client knows it, and a handshake with it is cheap.
+/// Generates a P-256 key: every client supports that curve, and its handshakes are cheap.
 fn new_key() -> Result<KeyPair> {
     KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(failed)
 }
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_says_what_it_was_issued_for() {
+    fn a_certificate_has_the_requested_attributes() {
         let hosts = ["a.example".to_owned(), "::1".to_owned()];
         let node = described(&Authority::generate().unwrap().issue_node("a", &hosts, 1_800_000_000_000, DAY).unwrap());
         assert_eq!(node.subject_dn, "CN=a,OU=node,O=Tandem");
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn no_name_makes_a_client_a_node() {
+    fn a_client_certificate_never_passes_as_a_node_certificate() {
         let client = described(&Authority::generate().unwrap().issue_client("x,OU=node,O=Tandem", DAY).unwrap());
         assert_eq!(client.subject_dn, "CN=x\\,OU\\=node\\,O\\=Tandem,OU=client,O=Tandem");
         assert!(!names::matches(&[NODE_NAMES.to_owned()], &client.subject_dn));

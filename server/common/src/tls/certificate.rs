@@ -10,15 +10,15 @@ use std::net::IpAddr;
 use x509_parser::extensions::GeneralName;
 use x509_parser::x509::{AttributeTypeAndValue, X509Name};
 
-/// What a certificate says.
+/// The parsed fields of a certificate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Description {
-    /// The subject, as RFC 2253 writes it.
+    /// The subject, in RFC 2253 format.
     pub subject_dn: String,
-    /// The issuer, likewise.
+    /// The issuer, in RFC 2253 format.
     pub issuer_dn: String,
-    /// The alternative names, each with the number of its kind in RFC 5280.
+    /// The subject alternative names, each with its type tag from RFC 5280.
     pub alternative_names: Vec<(u8, String)>,
     /// The serial number, in decimal.
     pub serial_number: String,
@@ -30,9 +30,9 @@ pub struct Description {
     pub fingerprint: String,
 }
 
-/// The kind of an alternative name that is a host name.
+/// The type tag of a DNS name among the subject alternative names.
 pub(super) const DNS_NAME: u8 = 2;
-/// The kind of an alternative name that is an object identifier.
+/// The type tag of a registered object identifier among the subject alternative names.
 pub(super) const REGISTERED_ID: u8 = 8;
 
 impl Description {
@@ -82,7 +82,7 @@ pub fn read_certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>> {
     Ok(certificates)
 }
 
-/// Reads a SHA-256 fingerprint as people write it: in either case, with or without colons.
+/// Parses a SHA-256 fingerprint in upper or lower case, with or without colons.
 pub fn fingerprint_of(text: &str) -> Option<String> {
     let digits = text.trim().replace(':', "").to_ascii_lowercase();
     (digits.len() == 64 && digits.bytes().all(|digit| digit.is_ascii_hexdigit())).then_some(digits)

@@ -1,4 +1,4 @@
-//! The certificates that a peer has shown, and the checks of them.
+//! The certificate chain that a peer has presented, and its verification.
 
 use super::{Description, PROVIDER};
 use crate::env::clock;
@@ -23,14 +23,14 @@ pub struct RemoteCertificates {
     pub nodes_dn: Vec<String>,
 }
 
-/// The end of the connection that a certificate was shown for.
+/// The side of the connection that presented a certificate.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Side {
     Client,
     Server,
 }
 
-/// The certificates of a peer that has proved to hold the key of the first. Nothing else about them is checked yet.
+/// The certificate chain of a peer that has proved that it holds the leaf certificate's key. Nothing else is verified yet.
 #[derive(Clone, Debug)]
 pub struct Chain {
     pub(super) certificates: Vec<CertificateDer<'static>>,
@@ -41,7 +41,7 @@ pub struct Chain {
 }
 
 impl Chain {
-    /// Returns `None` if there is no certificate that can be read.
+    /// Returns `None` if there is no parsable certificate.
     pub(super) fn new(certificates: &[CertificateDer<'static>], side: Side) -> Option<Self> {
         let leaf = Description::of(certificates.first()?).ok()?;
         Some(Self { certificates: certificates.to_vec(), leaf, side, shown_millis: clock::wall_millis() })
@@ -84,7 +84,7 @@ impl Chain {
         }
     }
 
-    /// Whether the certificate names this host or address.
+    /// Whether the certificate is valid for this host name or address.
     pub(super) fn names(&self, host: &ServerName<'_>) -> bool {
         let parsed = self.certificates.first().and_then(|leaf| ParsedCertificate::try_from(leaf).ok());
         parsed.is_some_and(|parsed| rustls::client::verify_server_name(&parsed, host).is_ok())
@@ -99,8 +99,8 @@ pub(super) fn roots(authorities: &[CertificateDer<'static>]) -> RootCertStore {
 
 /// Lets a handshake of the transport port succeed with any certificate whose key the peer holds.
 ///
-/// Who is trusted depends on the cluster state, changes while a connection is open, and may need a name lookup, so the [`Chain`] is judged
-/// after the handshake. A peer that is refused then also learns why.
+/// Trust depends on the cluster state, changes while a connection is open, and may need a DNS lookup, so the [`Chain`] is verified after
+/// the handshake. This also lets a rejected peer learn the reason.
 #[derive(Debug)]
 pub(super) struct JudgedLater;
 
@@ -132,7 +132,7 @@ impl ServerCertVerifier for JudgedLater {
 }
 
 impl ClientCertVerifier for JudgedLater {
-    /// A node that comes with a join token has no certificate yet.
+    /// A node that joins with a token has no certificate yet.
     fn client_auth_mandatory(&self) -> bool {
         false
     }

@@ -1,4 +1,4 @@
-//! The client's side of a handshake. Nothing is sent over a connection before the server's certificate is judged.
+//! The client's side of a handshake. Nothing is sent over a connection before the server's certificate is verified.
 
 use super::authority::NODE_NAMES;
 use super::certificate::DNS_NAME;
@@ -15,10 +15,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use tokio_rustls::{TlsConnector, TlsStream};
 
-/// How many host names of a certificate are looked up.
+/// The maximum number of host names in a certificate that are resolved.
 const LOOKUPS_MAX: usize = 8;
 
-/// Whom a node takes for a remote cluster.
+/// The certificates that a node accepts from a remote cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RemoteTrust {
     /// The fingerprints of its authorities, or of its nodes' certificates.
@@ -27,7 +27,7 @@ pub struct RemoteTrust {
     pub trusted_cas: String,
     /// The name that is sent and checked instead of the host; may be empty.
     pub server_name: String,
-    /// The clusters that this one trusts. Without fingerprints and authorities, any of them is taken.
+    /// The clusters that this one trusts. If no fingerprints or authorities are set, any of these clusters is accepted.
     pub known: Vec<RemoteCertificates>,
 }
 
@@ -37,7 +37,7 @@ impl RemoteTrust {
     }
 }
 
-/// How to connect to a transport port, and whom to expect there.
+/// How to connect to a transport port, and which peer to expect.
 #[derive(Clone, Debug, Default)]
 pub enum Dialer {
     /// Without TLS.
@@ -47,9 +47,9 @@ pub enum Dialer {
     Node(Arc<Tls>),
     /// A node of another cluster.
     Remote(Arc<Tls>, Arc<RemoteTrust>),
-    /// A node of the authority with this fingerprint. The caller has no certificate yet.
+    /// A node whose certificate was issued by the authority with this fingerprint. The caller has no certificate yet.
     Enrolment(String),
-    /// Anybody, reached under this server name if it is not empty. The messages of a pairing carry their own proofs.
+    /// Any server. The string is the TLS server name to send, unless it is empty. Pairing messages carry their own proofs.
     Pairing(String),
 }
 
@@ -57,7 +57,7 @@ impl Dialer {
     /// Connects to `host:port`.
     ///
     /// # Errors
-    /// There is no connection, or the server is not who it should be.
+    /// The connection fails, or the server's certificate is rejected.
     #[crate::boxed]
     pub async fn connect(&self, address: &str) -> io::Result<Stream> {
         let socket = open(address).await?;
@@ -74,7 +74,7 @@ impl Dialer {
             Ok(stream) => {
                 let chain = stream.get_ref().1.peer_certificates().and_then(|shown| Chain::new(shown, Side::Server));
                 let chain = chain.ok_or_else(|| io::Error::other("the server's certificate cannot be read"))?;
-                match self.judge(&chain, &host).await {
+                match self.verify_server(&chain, &host).await {
                     Ok(()) => return Ok(Stream::encrypted(TlsStream::Client(stream))),
                     Err(why) => (false, why),
                 }
@@ -83,7 +83,7 @@ impl Dialer {
         };
         match self {
             Dialer::Node(tls) if tls.is_dual_mode() && is_open_node => Ok(Stream::tolerated(open(address).await?, &tls.dual_mode)),
-            // Two clusters in dual mode go on without TLS until they are paired.
+            // Two clusters in dual mode continue without TLS until they are paired.
             Dialer::Remote(tls, trust) if tls.is_dual_mode() && !trust.is_pinned() => {
                 Ok(Stream::tolerated(open(address).await?, &tls.dual_mode))
             }
@@ -91,7 +91,7 @@ impl Dialer {
         }
     }
 
-    async fn judge(&self, chain: &Chain, host: &ServerName<'static>) -> Result<(), String> {
+    async fn verify_server(&self, chain: &Chain, host: &ServerName<'static>) -> Result<(), String> {
         match self {
             Dialer::Plain | Dialer::Pairing(_) => Ok(()),
             Dialer::Enrolment(fingerprint) => {
@@ -100,10 +100,11 @@ impl Dialer {
             }
             Dialer::Node(tls) => {
                 tls.check_node(chain)?;
-                // The cluster's own authority issues to no other servers, and a node's address may change at any time.
+                // No host check with the cluster's own authority: it certifies no other servers, and a node's address may change at any
+                // time.
                 if tls.options.needs_authority() { Ok(()) } else { check_host(tls, chain, host).await }
             }
-            Dialer::Remote(tls, trust) => judge_remote(tls, trust, chain, host).await,
+            Dialer::Remote(tls, trust) => verify_remote(tls, trust, chain, host).await,
         }
     }
 }
@@ -112,7 +113,7 @@ async fn open(address: &str) -> io::Result<net::TcpStream> {
     Ok(net::connect(address).await?.metered(net::Direction::Connected))
 }
 
-async fn judge_remote(tls: &Tls, trust: &RemoteTrust, chain: &Chain, host: &ServerName<'static>) -> Result<(), String> {
+async fn verify_remote(tls: &Tls, trust: &RemoteTrust, chain: &Chain, host: &ServerName<'static>) -> Result<(), String> {
     if trust.fingerprints.contains(&chain.leaf.fingerprint) {
         return chain.check_time();
     }
@@ -140,7 +141,7 @@ fn pinned<'a>(certificates: impl Iterator<Item = &'a CertificateDer<'static>>, f
     certificates.filter(|certificate| fingerprints.contains(&sha256(certificate))).cloned().collect()
 }
 
-/// Nodes call each other by address, so a certificate also fits if one of its host names has that address.
+/// Nodes connect by address, so a certificate also matches if one of its host names resolves to that address.
 async fn check_host(tls: &Tls, chain: &Chain, host: &ServerName<'static>) -> Result<(), String> {
     if !tls.options.verifies_hostname || chain.names(host) {
         return Ok(());
@@ -173,7 +174,7 @@ fn transport_config(own: Option<&Arc<Tls>>) -> io::Result<ClientConfig> {
 /// or else from one that the system trusts.
 ///
 /// # Errors
-/// There is no connection; the certificates cannot be read; the server is not trusted.
+/// The connection fails, the certificates cannot be parsed, or the server is not trusted.
 #[crate::boxed]
 pub async fn connect_https(address: &str, trusted_pem: Option<&[u8]>, own: Option<&Issued>) -> io::Result<Stream> {
     let mut config = http::tls_config(trusted_pem).map_err(io::Error::other)?;

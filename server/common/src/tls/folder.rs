@@ -1,6 +1,7 @@
-//! What a secured node keeps in its data directory, in the folder `tls`. That the folder exists says that the node is secured.
+//! The security files of a node, in the folder `tls` of its data directory. A node is secured if that folder exists, and open otherwise.
 //!
-//! A join token is a file of the node that made it, not a part of the cluster state: nodes need tokens before their cluster has a quorum.
+//! A join token is stored in a file on the node that created it, not in the cluster state, because nodes need tokens before their cluster
+//! has a quorum.
 
 use super::{Authority, Issued, JoinToken, sha256};
 use crate::env::{clock, fs, user};
@@ -8,9 +9,9 @@ use crate::{Error, Result};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// The first password of `admin`, relative to the data directory.
+/// The file with the initial password of `admin`, relative to the data directory.
 pub const PASSWORD_FILE: &str = "security/admin-password";
-/// Beside the folder: lets an open node listen beyond loopback, as `--insecure` does.
+/// A marker file next to the `tls` folder. It lets an open node listen on non-loopback addresses, as `--insecure` does.
 const STAYS_OPEN: &str = "stays-open";
 const DUAL_MODE: &str = "dual-mode";
 const TOKEN_PREFIX: &str = "token-";
@@ -37,7 +38,7 @@ impl Folder {
         self.path().join("ca.pem")
     }
 
-    /// The first password of `admin`.
+    /// The file with the initial password of `admin`.
     pub fn password_file(&self) -> PathBuf {
         self.data.join(PASSWORD_FILE)
     }
@@ -57,7 +58,7 @@ impl Folder {
         fs::exists(&self.data.join(STAYS_OPEN))
     }
 
-    /// Lets an open node on this directory listen beyond loopback.
+    /// Lets an open node on this directory listen on non-loopback addresses.
     ///
     /// # Errors
     /// The directory cannot be written.
@@ -65,7 +66,8 @@ impl Folder {
         Ok(fs::write_durably(&self.data.join(STAYS_OPEN), b"`tandem certs init --used secure` turns security on.\n")?)
     }
 
-    /// Marks the directory as secured. Where an open node has run on it, dual mode begins: the other nodes are still open.
+    /// Marks the directory as secured. If an open node has run on it, this also starts dual mode (TLS and plain connections), because the
+    /// other nodes are still open.
     ///
     /// # Errors
     /// The directory cannot be written.
@@ -75,7 +77,7 @@ impl Folder {
         if was_open { self.remember_dual_mode("true") } else { Ok(()) }
     }
 
-    /// Marks the directory of a node that has no others as secured.
+    /// Marks the directory as secured without starting dual mode, for a node that has no peers.
     ///
     /// # Errors
     /// The directory cannot be written.
@@ -84,7 +86,7 @@ impl Folder {
         Ok(fs::remove_file_if_exists(&self.data.join(STAYS_OPEN))?)
     }
 
-    /// Whether dual mode has begun (`true`) or ended (`false`) here. A node must know that before it has reached its cluster.
+    /// Whether dual mode has started (`true`) or ended (`false`) on this node. The node needs this before it can reach its cluster.
     pub(super) fn dual_mode(&self) -> Result<Option<bool>> {
         Ok(fs::read_if_exists(&self.path().join(DUAL_MODE))?.map(|text| text == b"true"))
     }
@@ -93,7 +95,7 @@ impl Folder {
         Ok(fs::write_durably(&self.path().join(DUAL_MODE), text.as_bytes())?)
     }
 
-    /// Forgets dual mode, so that the settings alone decide when security is turned on again.
+    /// Deletes the stored dual mode state, so that only the settings decide it the next time security is turned on.
     ///
     /// # Errors
     /// The directory cannot be written.
@@ -117,12 +119,12 @@ impl Folder {
     /// # Errors
     /// The directory cannot be written.
     pub fn store(&self, authority: &Authority) -> Result<()> {
-        // The key first: the certificate says that both are there.
+        // Write the key first, so that the presence of the certificate implies that both files exist.
         user::write_secret(&self.path().join("ca.key"), authority.own().key.as_bytes())?;
         Ok(fs::write_durably(&self.authority_file(), authority.own().certificate.as_bytes())?)
     }
 
-    /// Makes a join token that the node of this directory takes once, within `lifetime`. Only its hash is stored.
+    /// Creates a single-use join token that this directory's node accepts within `lifetime`. Only its hash is stored.
     ///
     /// # Errors
     /// The directory cannot be written.
@@ -137,15 +139,15 @@ impl Folder {
         let expires = clock::wall_millis().saturating_add(i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX));
         let path = self.token_file(&token.secret);
         fs::write_durably(&path, expires.to_string().as_bytes())?;
-        // Root may have made the token for a node that runs as another user.
+        // Root may have created the token for a node that runs as another user.
         user::set_mode(&path, 0o644)?;
         Ok(token)
     }
 
-    /// Uses up a token. Returns whether it was valid.
+    /// Consumes a token. Returns whether it was valid.
     pub(super) fn redeem(&self, secret: &str) -> Result<bool> {
         let path = self.token_file(secret);
-        // Of two callers with one token, only one removes the file.
+        // If two callers race with the same token, only one succeeds in removing the file.
         if !is_valid(&path)? || fs::remove_file(&path).is_err() {
             return Ok(false);
         }
@@ -168,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_is_taken_once_and_not_after_its_time() {
+    fn a_token_is_single_use_and_expires() {
         let data = tempfile::tempdir().unwrap();
         let (folder, authority) = (Folder::of(data.path()), Authority::generate().unwrap());
         folder.secure().unwrap();

@@ -1,9 +1,9 @@
-//! Distinguished names: how they are read from settings and compared. As in OpenSearch, case and blanks do not count.
+//! Reads distinguished names from settings and compares them. As in OpenSearch, case and whitespace are ignored.
 
 use crate::pattern;
 use crate::settings::{Setting, SettingSource};
 
-/// Reads a list of names. A name has commas in it, so a single text is split at `;` only.
+/// Reads a list of names. Names contain commas, so a single string is split only at `;`.
 pub fn list(setting: &Setting<Vec<String>>, source: &impl SettingSource) -> Vec<String> {
     match setting.explicit_text(source) {
         Some(text) => text.split(';').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect(),
@@ -16,7 +16,7 @@ pub fn same(one: &str, other: &str) -> bool {
     plain(one) == plain(other)
 }
 
-/// Whether `name` fits one of `patterns`. Each is a name, in which `*` stands for anything, or a `/regular expression/`.
+/// Whether `name` matches one of `patterns`. Each is a name with optional `*` wildcards, or a `/regular expression/`.
 pub fn matches(patterns: &[String], name: &str) -> bool {
     let plain_name = plain(name);
     patterns.iter().any(|wanted| match expression(wanted) {
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_fits_by_wildcard_or_expression_whatever_its_case_and_blanks() {
+    fn names_match_by_wildcard_or_regex_ignoring_case_and_whitespace() {
         let name = "CN=node-1,OU=Ops,O=My Company";
         for (wanted, expected) in [
             ("cn=node-1, ou=ops, o=my company", true),

@@ -1,4 +1,4 @@
-//! What the settings of a node say about TLS.
+//! Parses the TLS settings of a node.
 
 use super::authority::NODE_NAMES;
 use super::names;
@@ -85,15 +85,15 @@ impl Options {
     /// Reads the settings.
     ///
     /// # Errors
-    /// A setting is invalid, or lacks another that belongs to it.
+    /// A setting is invalid, or requires another that is missing.
     pub fn of(config: &Config) -> Result<Self> {
         let http_files = files(config, &HTTP_CERTIFICATE, &HTTP_KEY)?;
         let transport_files = files(config, &TRANSPORT_CERTIFICATE, &TRANSPORT_KEY)?;
         let transport_trusted = path(config, &TRANSPORT_TRUSTED);
         if transport_files.is_some() != transport_trusted.is_some() {
-            return Err(together(&TRANSPORT_CERTIFICATE, &TRANSPORT_TRUSTED));
+            return Err(unpaired_settings_error(&TRANSPORT_CERTIFICATE, &TRANSPORT_TRUSTED));
         }
-        // A configuration of OpenSearch that names only the files of the transport port serves plain HTTP.
+        // As in OpenSearch, a configuration with files for only the transport port serves plain HTTP.
         let is_https = HTTP_TLS.explicit(config).unwrap_or(http_files.is_some() || transport_files.is_none());
         if !versions(config, &TRANSPORT_PROTOCOLS)?.contains(&&TLS13) {
             return Err(Error::Settings { reason: format!("[{TRANSPORT_PROTOCOLS}] must hold TLSv1.3, the only version between nodes") });
@@ -148,7 +148,7 @@ impl Options {
     }
 }
 
-/// A relative path starts at the folder of the configuration.
+/// Resolves a path setting relative to the configuration folder.
 fn path(config: &Config, setting: &Setting<String>) -> Option<PathBuf> {
     Some(setting.get(config)).filter(|path| !path.is_empty()).map(|path| config.folder().join(path))
 }
@@ -157,11 +157,11 @@ fn files(config: &Config, certificate: &Setting<String>, key: &Setting<String>) 
     match (path(config, certificate), path(config, key)) {
         (Some(certificate), Some(key)) => Ok(Some(Files { certificate, key })),
         (None, None) => Ok(None),
-        _ => Err(together(certificate, key)),
+        _ => Err(unpaired_settings_error(certificate, key)),
     }
 }
 
-fn together(one: &Setting<String>, other: &Setting<String>) -> Error {
+fn unpaired_settings_error(one: &Setting<String>, other: &Setting<String>) -> Error {
     Error::Settings { reason: format!("[{one}] and [{other}] must be set together") }
 }
 
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_obeyed_is_refused() {
+    fn unsupported_settings_are_rejected() {
         for (key, value, part) in [
             ("ssl.http.keystore_filepath", "a.jks", "PEM"),
             ("ssl.transport.pemkey_password", "hush", "encrypted"),

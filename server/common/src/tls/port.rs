@@ -103,7 +103,7 @@ fn server_config(port: Port, options: &Options, own: &Arc<CertifiedKey>, trusted
     let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(own))));
     config.alpn_protocols = protocols;
     if port == Port::Transport {
-        // Every connection shows its certificate anew.
+        // Disable session resumption, so that every connection presents its certificate.
         config.send_tls13_tickets = 0;
     }
     Ok(config)

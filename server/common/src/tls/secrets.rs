@@ -1,4 +1,4 @@
-//! The secrets that people carry from one machine to another: join tokens and pairing codes.
+//! Join tokens and pairing codes: the secrets that an operator copies from one machine to another.
 
 use super::{fingerprint_of, random_hex, sha256};
 use crate::env::rng;
@@ -9,7 +9,7 @@ use std::fmt;
 /// Lets one node fetch the certificate authority of a cluster.
 #[derive(Clone, PartialEq, Eq)]
 pub struct JoinToken {
-    /// The fingerprint of the authority. The node shows the secret only to a server that has a certificate of it.
+    /// The fingerprint of the authority. The node sends the secret only to a server whose certificate that authority issued.
     pub fingerprint: String,
     /// The secret.
     pub secret: String,
@@ -30,7 +30,7 @@ impl JoinToken {
         Ok(Self { fingerprint, secret })
     }
 
-    /// The token as people copy it.
+    /// The text form of the token.
     pub fn text(&self) -> String {
         format!("{}.{}", self.fingerprint, self.secret)
     }
@@ -44,7 +44,7 @@ impl fmt::Debug for JoinToken {
 
 /// Crockford's base 32, which has no letters that look like digits.
 const ALPHABET: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
-/// 100 bits. Whoever is between the two clusters sees a proof and can try codes against it, so a short code would not do.
+/// 100 bits. A man in the middle sees a proof and can guess codes against it offline, so a short code would be unsafe.
 const CODE_LETTERS: usize = 20;
 
 /// The key that two clusters derive from a pairing code. Each proves with it that the authority it sends is its own.
@@ -61,7 +61,7 @@ impl PairingKey {
         (groups.join("-"), Self(sha256(&letters)))
     }
 
-    /// Derives the key from a code as somebody has typed it.
+    /// Derives the key from a code as a user typed it.
     ///
     /// # Errors
     /// The text is not a code.
@@ -94,7 +94,7 @@ impl PairingKey {
     }
 }
 
-/// With the length of each part, so that the proof of a request is never that of a response.
+/// Prefixes each part with its length, so that the proof of a request can never be valid for a response.
 fn framed(parts: &[&[u8]]) -> Vec<u8> {
     parts.iter().flat_map(|part| (part.len() as u64).to_be_bytes().into_iter().chain(part.iter().copied())).collect()
 }
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_holds_for_one_key_and_one_message() {
+    fn a_proof_is_valid_for_only_one_key_and_message() {
         let ((_, key), (_, other)) = (PairingKey::generate(), PairingKey::generate());
         let proof = key.prove(&[b"ab", b"c"]);
         assert!(key.verify(&[b"ab", b"c"], &proof));

@@ -1,4 +1,4 @@
-//! The TLS of a running node: its current certificates, their renewal, dual mode, and who counts as a node.
+//! The TLS state of a running node: its current certificates, their renewal, dual mode, and the verification of node certificates.
 
 use super::certificate::{REGISTERED_ID, to_pem};
 use super::port::{self, Loaded};
@@ -11,23 +11,23 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// How often files and the expiry of generated certificates are looked at.
+/// How often certificate files are checked for changes, and generated certificates for expiry.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
-/// A certificate that does not renew itself is reported from this long before it expires.
+/// How long before its expiry a certificate that is not renewed automatically causes a warning.
 const WARNING_MILLIS: i64 = 30 * 24 * 3_600_000;
 
-/// The TLS of one node.
+/// The TLS state of one node.
 #[derive(Debug)]
 pub struct Tls {
     pub(super) options: Options,
     pub(super) transport: ArcSwap<Loaded>,
     /// `None` when REST is plain.
     pub(super) http: Option<ArcSwap<Loaded>>,
-    /// Shared with the plain connections, which end when it turns false.
+    /// Shared with the plain connections, which close when it becomes false.
     pub(super) dual_mode: Arc<AtomicBool>,
     authority: Option<Authority>,
     folder: Folder,
-    /// The stamps of the files before they were first loaded, by port.
+    /// The hashes of each port's files, taken before they were first loaded.
     first_stamps: Vec<(Port, String)>,
 }
 
@@ -35,14 +35,14 @@ impl Tls {
     /// Loads or issues the certificates. Blocks.
     ///
     /// # Errors
-    /// A file is missing or invalid; a certificate has expired or does not fit its key or the trusted authorities.
+    /// A file is missing or invalid, or a certificate has expired or does not match its key or the trusted authorities.
     pub fn open(options: Options, folder: Folder, authority: Option<Authority>) -> Result<Self> {
         let ports = [Port::Transport, Port::Http].into_iter().filter(|port| *port == Port::Transport || options.is_https);
         let first_stamps = ports.map(|port| (port, port::stamp(port, &options))).collect();
         let load = |port| port::load(port, &options, authority.as_ref()).map(ArcSwap::from_pointee);
         let (transport, http) = (load(Port::Transport)?, options.is_https.then(|| load(Port::Http)).transpose()?);
         let dual_mode = match folder.dual_mode()? {
-            // The cluster has ended it. A line that is left in the configuration must not open the port at each start.
+            // The cluster has ended dual mode. A leftover setting must not allow plain connections again at each restart.
             Some(false) => false,
             remembered => options.dual_mode.or(remembered).unwrap_or(false),
         };
@@ -59,7 +59,7 @@ impl Tls {
         self.authority.as_ref()
     }
 
-    /// Uses up a join token, and returns the authority if the token was valid. Blocks.
+    /// Consumes a join token, and returns the authority if the token was valid. Blocks.
     ///
     /// # Errors
     /// The data directory cannot be read.
@@ -67,7 +67,7 @@ impl Tls {
         Ok(if self.folder.redeem(secret)? { self.authority() } else { None })
     }
 
-    /// Whether the transport port also takes and makes connections without TLS.
+    /// Whether the transport port also accepts and opens connections without TLS.
     pub fn is_dual_mode(&self) -> bool {
         self.dual_mode.load(Ordering::Relaxed)
     }
@@ -77,10 +77,10 @@ impl Tls {
         self.dual_mode.store(true, Ordering::Relaxed);
     }
 
-    /// Ends dual mode and every plain connection, also for later starts. Blocks.
+    /// Ends dual mode and closes every plain connection. The mode stays off after a restart. Blocks.
     ///
     /// # Errors
-    /// The data directory cannot be written; the mode has ended all the same.
+    /// The data directory cannot be written. The mode has ended regardless.
     pub fn end_dual_mode(&self) -> Result<()> {
         self.dual_mode.store(false, Ordering::Relaxed);
         self.folder.remember_dual_mode("false")
@@ -118,15 +118,16 @@ impl Tls {
             clock::sleep(WATCH_INTERVAL).await;
             for (port, known) in &mut stamps {
                 let (tls, port, before) = (Arc::clone(&self), *port, known.clone());
-                if let Ok(now) = blocking::run(move || Ok(tls.look_after(port, before))).await {
+                if let Ok(now) = blocking::run(move || Ok(tls.reload_if_needed(port, before))).await {
                     *known = now;
                 }
             }
         }
     }
 
-    /// Returns the stamp of the files. Files that cannot be used are tried again when they change, so the log names them once.
-    fn look_after(&self, port: Port, before: String) -> String {
+    /// Reloads the certificate if its files changed or its renewal is due, and returns the hash of the files. Invalid files are retried
+    /// only when they change, so the error is logged once.
+    fn reload_if_needed(&self, port: Port, before: String) -> String {
         let now = if self.options.watches_files { port::stamp(port, &self.options) } else { before.clone() };
         let left = self.slot(port).map_or(i64::MAX, |slot| slot.load().leaf.not_after_millis - clock::wall_millis());
         let is_due = self.is_generated(port) && u128::try_from(left).unwrap_or(0) < self.options.lifetime.as_millis() / 3;
@@ -150,7 +151,7 @@ impl Tls {
         self.slot(port).map(|slot| slot.load().leaf.not_after_millis)
     }
 
-    /// Returns a sentence for each certificate that somebody has to replace soon.
+    /// Returns a warning for each certificate that an operator must replace soon.
     pub fn expiry_warnings(&self) -> Vec<String> {
         let soon = clock::wall_millis() + WARNING_MILLIS;
         let mut warnings = Vec::new();
@@ -174,10 +175,10 @@ impl Tls {
         RemoteCertificates { trusted_cas: to_pem(&loaded.trusted), nodes_dn }
     }
 
-    /// Checks that `chain` is that of a node of this cluster.
+    /// Checks that `chain` belongs to a node of this cluster.
     ///
     /// # Errors
-    /// A sentence that says why not.
+    /// The reason why the chain is rejected.
     pub fn check_node(&self, chain: &Chain) -> std::result::Result<(), String> {
         let loaded = self.transport.load();
         chain.check_issuer(&loaded.trusted)?;
@@ -190,7 +191,7 @@ impl Tls {
         Err(format!("the certificate [{subject}] is not that of a node: its subject is not among [{NODES_DN}]"))
     }
 
-    /// Whether `chain` is that of a node of the cluster that `remote` describes.
+    /// Whether `chain` belongs to a node of the cluster that `remote` describes.
     pub fn is_of_remote(&self, chain: &Chain, remote: &RemoteCertificates) -> bool {
         if !names::matches(&remote.nodes_dn, chain.subject_dn()) {
             return false;

@@ -14,7 +14,7 @@ pub struct Stream(Kind);
 
 enum Kind {
     Plain(TcpStream),
-    /// Plain, for as long as the flag is true.
+    /// A plain connection that is usable only while the dual mode flag is true.
     Tolerated(TcpStream, Arc<AtomicBool>),
     Encrypted(Box<TlsStream<TcpStream>>),
 }

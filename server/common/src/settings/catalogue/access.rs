@@ -1,4 +1,4 @@
-//! Node settings of how roles are evaluated.
+//! Node settings that control how roles are evaluated.
 
 use crate::settings::Definition;
 use crate::settings::SettingKind::{Bool, List, OneOf, Text};

@@ -1,7 +1,7 @@
 //! Every setting, defined once. Code reads a setting through its constant, and `docs/settings.md` is generated from these lists.
 //!
-//! To obey a setting of `refused`, `warned` or `no_effect`, move its line to the file of its subject and give it a name and a text.
-//! Keys, types and defaults in those three files are those of OpenSearch 3.1.
+//! To implement a setting that is listed in `refused`, `warned` or `no_effect`, move its line to the file for its topic, and give it a
+//! constant name and a doc comment. Keys, types and defaults in those three files are those of OpenSearch 3.1.
 
 /// Defines a [`super::Setting`] for each line, and a list of them all. The doc comment is also the text that users read.
 macro_rules! settings {
@@ -89,7 +89,7 @@ const fn long(min: i64) -> SettingKind {
     SettingKind::Int { min, max: i64::MAX }
 }
 
-/// Every definition. The first that matches a key counts, so a pattern comes after the keys that it also matches.
+/// Every definition. The first match for a key wins, so a pattern must come after the keys that it also matches.
 #[allow(unused_qualifications, reason = "the lists are told apart by their modules")]
 pub fn all() -> impl Iterator<Item = &'static Definition> {
     const SUBJECTS: &[&[&[Definition]]] = &[
@@ -117,7 +117,7 @@ pub fn of_index() -> impl Iterator<Item = &'static Definition> {
     all().filter(|setting| setting.scope.is_index())
 }
 
-/// The settings that the configuration of a node may hold. A cluster setting there holds until the cluster state overrides it.
+/// The settings that a node's configuration may contain. A cluster setting there applies until the cluster state overrides it.
 pub fn of_configuration() -> impl Iterator<Item = &'static Definition> {
     let only_in_state = [CLUSTER_READ_ONLY.key, CLUSTER_READ_ONLY_ALLOW_DELETE.key, USER_METADATA.key];
     all().filter(move |setting| !setting.scope.is_index() && !only_in_state.contains(&setting.key))
@@ -128,7 +128,7 @@ pub fn find(key: &str) -> Option<&'static Definition> {
     all().find(|setting| setting.matches(key))
 }
 
-/// The scope of a key that is known.
+/// The scope of a known key.
 pub fn scope_of(key: &str) -> Option<SettingScope> {
     find(key).map(|setting| setting.scope)
 }

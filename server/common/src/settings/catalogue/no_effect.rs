@@ -1,4 +1,4 @@
-//! Settings of OpenSearch that have nothing to act on here. They are stored, so that templates and runbooks work unchanged.
+//! OpenSearch settings for features that Tandem does not have. They are stored, so that templates and runbooks work unchanged.
 
 use super::{int, long};
 use crate::settings::SettingKind::{self, Bool, Bytes, Float, Int, List, OneOf, Text, Time, TimeWithin};

@@ -1,4 +1,4 @@
-//! Settings of OpenSearch that are stored but not obeyed, and whose effect a user would miss: setting one draws a warning.
+//! OpenSearch settings that are stored but ignored, although a user would notice the missing effect. Setting one returns a warning.
 
 use super::int;
 use crate::settings::SettingKind::{Bool, Float, Int, List, Memory, Text, Time};
