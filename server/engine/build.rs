@@ -1,5 +1,5 @@
-//! Writes the headwords that the `kstem` filter knows, one per line, which are taken from the Moby thesaurus.
-//! Doing this while building keeps eleven megabytes of synonyms out of the program.
+//! Extracts the dictionary of the `kstem` filter from the Moby thesaurus, one headword per line. Doing this at build time keeps eleven
+//! megabytes of synonyms out of the binary.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -46,7 +46,7 @@ fn is_plain(word: &str) -> bool {
 fn is_participle(word: &str, words: &HashMap<&str, usize>) -> bool {
     ["ed", "ing"].iter().filter_map(|ending| word.strip_suffix(ending)).filter(|stem| stem.len() > 1).any(|stem| {
         let (shorter, last) = stem.split_at(stem.len() - 1);
-        // Walked is walk, hoped is hope, stopped is stop and carried is carry.
+        // "walked" comes from "walk", "hoped" from "hope", "stopped" from "stop", and "carried" from "carry".
         words.contains_key(stem)
             || words.contains_key(format!("{stem}e").as_str())
             || (shorter.ends_with(last) && words.contains_key(shorter))

@@ -33,7 +33,7 @@ const BATCH_MAX: i64 = 24;
 
 /// The progress of a writer.
 #[derive(Clone, Copy)]
-struct Reached {
+struct Progress {
     /// The last acknowledged operation. All operations up to and including it must survive.
     acknowledged: i64,
     /// The highest operation ever printed. Up to one more batch may have survived.
@@ -43,7 +43,7 @@ struct Reached {
 /// The timeout of an operation on a healthy disk.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-fn say(line: &str) -> Result<()> {
+fn print_line(line: &str) -> Result<()> {
     let mut out = std::io::stdout().lock();
     writeln!(out, "{line}")?;
     Ok(out.flush()?)
@@ -76,28 +76,28 @@ fn open_shard(folder: &str) -> Result<OpenShard> {
     })
 }
 
-fn wrong(reason: String) -> Error {
+fn illegal_state(reason: String) -> Error {
     Error::IllegalState { reason }
 }
 
 /// Verifies the shard's contents against the acknowledged operations.
-async fn check(shard: &IndexShard, reached: &HashMap<u64, Reached>) -> Result<()> {
+async fn check(shard: &IndexShard, reached: &HashMap<u64, Progress>) -> Result<()> {
     let history = shard.history();
     let mut next = history.lowest_retained;
     while next <= history.max_seq_no {
         let operations = shard.operations(next, 1 << 20).await?;
         for operation in &operations {
             if operation.seq_no != next {
-                return Err(wrong(format!("the log has [{}] where [{next}] should be", operation.seq_no)));
+                return Err(illegal_state(format!("the log has [{}] where [{next}] should be", operation.seq_no)));
             }
             next = next.next();
         }
         if operations.is_empty() {
-            return Err(wrong(format!("the log has a gap at [{next}]")));
+            return Err(illegal_state(format!("the log has a gap at [{next}]")));
         }
     }
     shard.refresh().await?;
-    for (writer, Reached { acknowledged: last, highest }) in reached {
+    for (writer, Progress { acknowledged: last, highest }) in reached {
         for slot in 0..IDS {
             // The last acknowledged operation on this document.
             let newest = last - (last - slot).rem_euclid(IDS);
@@ -113,7 +113,7 @@ async fn check(shard: &IndexShard, reached: &HashMap<u64, Reached>) -> Result<()
                 if !nothing_yet && !possible.iter().any(is) {
                     let logged = last_logged(shard, &id(*writer, slot)).await?;
                     let state = shard.stats();
-                    return Err(wrong(format!(
+                    return Err(illegal_state(format!(
                         "writer [{writer}] was acknowledged up to [{last}]; document [{slot}] (realtime {realtime}) is {found:?}, not one of \
                          {possible:?}; in the log, from [{}] to [{}], it was last {logged:?}; the index is at [{}]",
                         history.lowest_retained, history.max_seq_no, state.refreshed_checkpoint
@@ -140,7 +140,7 @@ async fn write(shard: Arc<IndexShard>, writer: u64, mut number: i64) -> Result<(
             result?;
         }
         number += batch;
-        say(&format!("{writer} {}", number - 1))?;
+        print_line(&format!("{writer} {}", number - 1))?;
         match number % 11 {
             0 => shard.flush().await?,
             1 => shard.refresh().await?,
@@ -158,7 +158,7 @@ async fn write(shard: Arc<IndexShard>, writer: u64, mut number: i64) -> Result<(
     }
 }
 
-async fn live(folder: &str) -> Result<()> {
+async fn verify_and_write(folder: &str) -> Result<()> {
     let mut reached = HashMap::new();
     for line in std::io::stdin().lock().lines() {
         let line = line?;
@@ -167,8 +167,8 @@ async fn live(folder: &str) -> Result<()> {
             [writer, acknowledged, highest] => Some((u64::try_from(*writer).ok()?, *acknowledged, *highest)),
             _ => None,
         });
-        let (writer, acknowledged, highest) = parsed.ok_or_else(|| wrong(format!("[{line}] is no acknowledgement")))?;
-        reached.insert(writer, Reached { acknowledged, highest });
+        let (writer, acknowledged, highest) = parsed.ok_or_else(|| illegal_state(format!("[{line}] is no acknowledgement")))?;
+        reached.insert(writer, Progress { acknowledged, highest });
     }
     let exists = fs::exists(&PathBuf::from(folder).join("shard/translog/translog.ckp"));
     let shard = if exists || !reached.is_empty() {
@@ -180,7 +180,7 @@ async fn live(folder: &str) -> Result<()> {
     let primary_term = PrimaryTerm(u64::try_from(shard.history().max_seq_no.0 + 2).unwrap_or(1));
     shard.activate_primary(primary_term, &std::collections::BTreeSet::new()).await?;
     check(&shard, &reached).await?;
-    say(&format!("checked {} operations", shard.history().max_seq_no.next()))?;
+    print_line(&format!("checked {} operations", shard.history().max_seq_no.next()))?;
     let writers = (0..WRITERS).map(|writer| {
         // Repeat the operations that may have been in flight, with the same batch boundaries.
         let next = reached.get(&writer).map_or(1, |reached| reached.acknowledged + 1);
@@ -204,12 +204,12 @@ fn main() -> std::process::ExitCode {
         Ok(runtime) => runtime,
         Err(_) => return std::process::ExitCode::from(2),
     };
-    let outcome = runtime.block_on(live(&folder));
+    let outcome = runtime.block_on(verify_and_write(&folder));
     runtime.shutdown_background();
     match outcome {
         Ok(()) => std::process::ExitCode::SUCCESS,
         Err(error) => {
-            let _ = say(&format!("ended {error}"));
+            let _ = print_line(&format!("ended {error}"));
             std::process::ExitCode::FAILURE
         }
     }

@@ -38,7 +38,7 @@ pub enum FieldAnalysis {
 /// An `_analyze` request. The precedence is: `analyzer`, custom components, `normalizer`, `field`, the index's `default` analyzer.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct AnalyzeRequest {
-    /// The texts; positions and offsets run on from one to the next.
+    /// The texts. Positions and offsets continue from one text to the next.
     pub texts: Vec<String>,
     /// The name of an analyzer.
     pub analyzer: Option<String>,
@@ -102,7 +102,7 @@ impl AnalyzerRegistry {
     /// # Errors
     /// An unknown or invalid component, or too many tokens.
     pub fn answer(&self, request: &AnalyzeRequest) -> Result<AnalyzeOutcome> {
-        let (name, analyzer, gap) = self.chosen(request)?;
+        let (name, analyzer, gap) = self.resolve_analyzer(request)?;
         if !request.explain {
             return Ok(AnalyzeOutcome::Tokens(tokens(&analyzer, request, gap)?));
         }
@@ -117,7 +117,7 @@ impl AnalyzerRegistry {
     }
 
     /// Resolves the request's analyzer. Returns its name, the analyzer and the position increment gap.
-    fn chosen(&self, request: &AnalyzeRequest) -> Result<(String, Arc<Analyzer>, usize)> {
+    fn resolve_analyzer(&self, request: &AnalyzeRequest) -> Result<(String, Arc<Analyzer>, usize)> {
         let global = if request.of_index { "" } else { "global " };
         let named = |name: &str| {
             let analyzer = self.analyzer(name);
@@ -129,11 +129,11 @@ impl AnalyzerRegistry {
             return Ok((name.clone(), analyzer, gap));
         }
         if let Some(tokenizer) = &request.tokenizer {
-            let analyzer = Temporary::new(self, request).analyzer(tokenizer)?;
+            let analyzer = RequestAnalyzerBuilder::new(self, request).analyzer(tokenizer)?;
             return Ok((String::new(), Arc::new(analyzer), POSITION_INCREMENT_GAP));
         }
         if !request.filters.is_empty() || !request.char_filters.is_empty() {
-            let analyzer = Temporary::new(self, request).normalizer()?;
+            let analyzer = RequestAnalyzerBuilder::new(self, request).normalizer()?;
             return Ok((String::new(), Arc::new(analyzer), 0));
         }
         let normalizer = |name: &str| {
@@ -220,17 +220,17 @@ fn explained(parts: &Arc<AnalyzerComponents>, request: &AnalyzeRequest, gap: usi
 }
 
 /// Builds an analyzer for one request.
-struct Temporary<'a> {
+struct RequestAnalyzerBuilder<'a> {
     request: &'a AnalyzeRequest,
     settings: &'a Settings,
     bare: Bare,
 }
 
-impl<'a> Temporary<'a> {
-    fn new(registry: &'a AnalyzerRegistry, request: &'a AnalyzeRequest) -> Temporary<'a> {
+impl<'a> RequestAnalyzerBuilder<'a> {
+    fn new(registry: &'a AnalyzerRegistry, request: &'a AnalyzeRequest) -> RequestAnalyzerBuilder<'a> {
         // With an index, a bare name means a filter type. Without one, it means a pre-configured filter.
         let bare = if request.of_index { Bare::Type } else { Bare::PreConfigured };
-        Temporary { request, settings: registry.settings(), bare }
+        RequestAnalyzerBuilder { request, settings: registry.settings(), bare }
     }
 
     fn missing(&self, kind: &str, name: &str) -> Error {

@@ -28,7 +28,7 @@ impl Analyzer {
     /// Returns the tokens of `text`, with byte offsets.
     pub fn tokens(&self, text: &str) -> Vec<Token> {
         let mut chain = Chain::new(self, text, true);
-        let mut bytes = Bytes { text, byte: 0, unit: 0, is_plain: text.is_ascii() };
+        let mut bytes = ByteOffsets { text, byte: 0, unit: 0, is_plain: text.is_ascii() };
         let (mut word, mut tokens, mut next_position) = (Word::default(), Vec::new(), 0);
         while chain.next(&mut word) {
             next_position += word.increment;
@@ -65,14 +65,14 @@ impl Analyzer {
 }
 
 /// Converts UTF-16 offsets to byte offsets. Efficient when the offsets are mostly ascending.
-struct Bytes<'t> {
+struct ByteOffsets<'t> {
     text: &'t str,
     byte: usize,
     unit: usize,
     is_plain: bool,
 }
 
-impl Bytes<'_> {
+impl ByteOffsets<'_> {
     fn byte_of(&mut self, unit: usize) -> usize {
         if self.is_plain {
             return unit.min(self.text.len());

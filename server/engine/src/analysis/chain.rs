@@ -42,7 +42,7 @@ pub(super) type Queue = VecDeque<Word>;
 
 /// The state, for one text, of a token filter that buffers, adds or reorders tokens.
 pub(super) trait Expander: Send {
-    /// Takes a token and puts what is ready into `out`.
+    /// Consumes a token, and appends any finished tokens to `out`.
     fn push(&mut self, word: Word, out: &mut Queue);
     /// Puts the remaining tokens into `out`.
     fn finish(&mut self, _out: &mut Queue, _end: &mut End) {}
@@ -71,7 +71,7 @@ pub(super) trait ExpanderFactory: Send + Sync + std::fmt::Debug {
 pub(super) enum Filter {
     Word(std::sync::Arc<dyn WordFilter>),
     Expand(std::sync::Arc<dyn ExpanderFactory>),
-    /// Several filters in a row under one name.
+    /// A sequence of filters under one name.
     Both(Vec<Filter>),
 }
 
@@ -142,7 +142,7 @@ impl Offsets {
     }
 }
 
-/// How many UTF-16 units a text has.
+/// The length of a text in UTF-16 units.
 pub(super) fn utf16_length(text: &str) -> usize {
     if text.is_ascii() { text.len() } else { text.chars().map(char::len_utf16).sum() }
 }

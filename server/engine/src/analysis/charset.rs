@@ -26,7 +26,7 @@ impl CharSet {
         CharSet { bits }
     }
 
-    /// Whether the character is one of them.
+    /// Whether the set contains the character.
     pub(super) fn contains(&self, letter: char) -> bool {
         let code = letter as usize;
         self.bits.get(code / 64).is_some_and(|word| word >> (code % 64) & 1 == 1)
@@ -65,7 +65,7 @@ pub(super) fn is_blank(letter: char) -> bool {
 
 /// Lowercases one character as Java does, always to one character.
 pub(super) fn lowercase(letter: char) -> char {
-    // The dotted capital I is the one letter whose lowercase is two.
+    // The dotted capital I is the only letter whose lower case has two characters.
     letter.to_lowercase().next().unwrap_or(letter)
 }
 
@@ -74,7 +74,7 @@ pub(super) fn uppercase(letter: char) -> char {
     let mut upper = letter.to_uppercase();
     match (upper.next(), upper.next()) {
         (Some(single), None) => single,
-        // The letters with a small iota have a capital of one letter too.
+        // Greek letters with an iota subscript also have a single-character upper case.
         _ => match letter {
             'ᾀ'..='ᾇ' | 'ᾐ'..='ᾗ' | 'ᾠ'..='ᾧ' => char::from_u32(u32::from(letter) + 8).unwrap_or(letter),
             'ᾳ' | 'ῃ' | 'ῳ' => char::from_u32(u32::from(letter) + 9).unwrap_or(letter),

@@ -146,7 +146,7 @@ impl<'s> AnalyzerFactory<'s> {
                 }
                 for chain in chains {
                     let undefined = |inner: &str| format!("Multiplexing filter [{name}] refers to undefined tokenfilter [{inner}]");
-                    made.push(self.row(chain.split(','), before, nesting, undefined)?);
+                    made.push(self.inner_chain(chain.split(','), before, nesting, undefined)?);
                 }
                 Ok(Filter::expand(Multiplexer { chains: made }))
             }
@@ -155,14 +155,14 @@ impl<'s> AnalyzerFactory<'s> {
                     return Err(Error::illegal_argument(format!("ScriptedConditionTokenFilter [{name}] refers to itself")));
                 }
                 let undefined = |inner: &str| format!("ScriptedConditionTokenFilter [{name}] refers to undefined token filter [{inner}]");
-                let filters = self.row(filters.iter().flat_map(|names| names.split(',')), before, nesting, undefined)?;
+                let filters = self.inner_chain(filters.iter().flat_map(|names| names.split(',')), before, nesting, undefined)?;
                 Ok(Filter::expand(Condition { script, filters }))
             }
         }
     }
 
     /// Builds the inner filter chain of a `multiplexer` or `condition` filter.
-    fn row<'n>(
+    fn inner_chain<'n>(
         &self,
         names: impl Iterator<Item = &'n str>,
         before: Before<'_>,

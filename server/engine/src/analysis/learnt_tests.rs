@@ -15,7 +15,7 @@ fn components(case: &Value, key: &str) -> Vec<ComponentRef> {
     case.get(key).and_then(Value::as_array).into_iter().flatten().map(component).collect()
 }
 
-/// The tokens of a text: term, offsets, position, length where it is not 1, type.
+/// Returns the tokens of a text: term, offsets, position, position length unless it is 1, and type.
 fn answer(registry: &AnalyzerRegistry, case: &Value, text: &str) -> String {
     let request = AnalyzeRequest {
         texts: vec![text.to_owned()],
@@ -41,7 +41,7 @@ fn registry() -> AnalyzerRegistry {
 }
 
 #[test]
-fn every_part_gives_the_tokens_that_opensearch_gives() {
+fn every_component_gives_the_same_tokens_as_opensearch() {
     let registry = registry();
     let mut count = 0;
     for line in include_str!("learnt.jsonl").lines() {
@@ -54,7 +54,7 @@ fn every_part_gives_the_tokens_that_opensearch_gives() {
 }
 
 #[test]
-fn long_and_odd_texts_take_time_in_proportion() {
+fn long_and_unusual_texts_take_linear_time() {
     let registry = registry();
     let texts = ["a".repeat(60_000), "aA1-".repeat(8_000), "é\u{301}".repeat(8_000), "the ".repeat(8_000), "\u{FFFF}😀".repeat(8_000)];
     let cases = [

@@ -13,9 +13,9 @@ fn shown(registry: &AnalyzerRegistry, analyzer: &str, text: &str) -> String {
 }
 
 #[test]
-fn the_built_in_analyzers_cut_as_opensearch_cuts() {
+fn the_built_in_analyzers_tokenize_as_in_opensearch() {
     let registry = AnalyzerRegistry::default();
-    // Term, position and type as `_analyze` answers them.
+    // Term, position and type as `_analyze` returns them.
     let cases = [
         (
             "standard",
@@ -139,13 +139,13 @@ fn the_built_in_analyzers_cut_as_opensearch_cuts() {
 }
 
 #[test]
-fn long_words_are_cut_in_pieces() {
+fn long_tokens_are_split() {
     let tokens = AnalyzerRegistry::default().analyze("standard", &"x".repeat(300)).unwrap();
     assert_eq!(tokens.iter().map(|token| (token.text.len(), token.position)).collect::<Vec<_>>(), [(255, 0), (45, 1)]);
 }
 
 #[test]
-fn settings_make_analyzers() {
+fn analyzers_are_built_from_settings() {
     let body = json!({
         "analyzer": {
             "st": {"type": "standard", "stopwords": ["the"]}, "en": {"type": "english", "stopwords": "_none_"},
@@ -183,7 +183,7 @@ fn settings_make_analyzers() {
 }
 
 #[test]
-fn settings_that_make_no_analyzer_are_refused() {
+fn invalid_analyzer_settings_are_rejected() {
     for (body, expected) in [
         (
             json!({"analyzer": {"x": {"type": "custom", "tokenizer": "nope"}}}),

@@ -175,7 +175,7 @@ impl Model {
         Model::Bm25 { k1, b, factor: 1.0 }
     }
 
-    /// `LegacyBM25`, with the factor that has no influence on the order.
+    /// `LegacyBM25`, which has the constant factor `k1 + 1`. The factor does not affect the ranking.
     pub const fn legacy_bm25(k1: f32, b: f32) -> Model {
         Model::Bm25 { k1, b, factor: k1 + 1.0 }
     }

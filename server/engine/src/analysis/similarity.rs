@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_find_theirs_by_name() {
+    fn similarities_are_looked_up_by_name() {
         let found = read(json!({"flat": {"type": "BM25", "b": "0"}, "default": {"type": "boolean"}})).unwrap();
         assert_eq!(found.of(Some("flat")), Similarity::Model(Model::bm25(1.2, 0.0)));
         assert_eq!(found.of(Some("BM25")), Similarity::default());
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_none_is_refused_in_opensearchs_words() {
+    fn invalid_similarities_are_rejected_with_opensearchs_messages() {
         for (body, expected) in [
             (json!({"x": {"b": 1}}), "Similarity [x] must have an associated type"),
             (json!({"x": {"type": "nosuch"}}), "Unknown Similarity type [nosuch] for [x]"),

@@ -67,9 +67,9 @@ pub struct Token {
     pub position: usize,
     /// How many positions it spans, from 1.
     pub position_length: usize,
-    /// Where it starts: in bytes from [`super::AnalyzerRegistry::analyze`], in UTF-16 units in the answer of `_analyze`.
+    /// The start offset: in bytes from [`super::AnalyzerRegistry::analyze`], in UTF-16 units in the response of `_analyze`.
     pub start_offset: usize,
-    /// Where it ends, likewise.
+    /// The end offset, in the same unit.
     pub end_offset: usize,
     /// The token type.
     pub kind: TokenKind,
@@ -100,7 +100,7 @@ impl Default for Word {
 }
 
 impl Word {
-    /// Fills it with a piece of a text.
+    /// Sets the token to a slice of a text.
     pub(super) fn set(&mut self, piece: &str, start: usize, end: usize, kind: TokenKind) {
         self.text.clear();
         self.text.push_str(piece);

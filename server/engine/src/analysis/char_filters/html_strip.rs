@@ -27,10 +27,10 @@ const ENTITY_NAME_MAX: usize = 8;
 /// The longest number in an entity, in digits.
 const ENTITY_DIGITS_MAX: usize = 8;
 
-/// Takes tags out.
+/// Removes HTML tags.
 #[derive(Debug)]
 pub(super) struct HtmlStrip {
-    /// Tags that stay as they are, in lowercase.
+    /// The tags to keep (`escaped_tags`), in lowercase.
     kept: Vec<String>,
 }
 
@@ -99,7 +99,7 @@ fn blanks(text: &str) -> usize {
     text.len() - text.trim_start().len()
 }
 
-/// A tag that was read: its length in bytes, its name, whether it ends or has ended.
+/// A parsed tag: its length in bytes, its name, and whether it is a closing or a self-closing tag.
 struct Tag<'t> {
     length: usize,
     name: &'t str,
@@ -215,7 +215,7 @@ fn number_of(text: &str) -> Option<(u32, usize)> {
     Some((code, length + 1 + (text.len() - digits.len())))
 }
 
-/// The bytes of `</name >` at the beginning of a text.
+/// The length in bytes of the `</name >` at the start of a text.
 fn end_tag(text: &str, name: &str) -> Option<usize> {
     let rest = text.strip_prefix("</")?;
     let found = rest.get(..name.len())?;
@@ -290,7 +290,7 @@ impl HtmlStrip {
 mod tests {
     use super::*;
 
-    /// The text, and where its first and last unit came from.
+    /// Returns the stripped text, and the original offsets of its start and end.
     fn stripped(html: &str) -> (String, usize, usize) {
         let filtered = HtmlStrip::new(Vec::new()).apply(html);
         let length = utf16_length(&filtered.text);
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn tags_go_and_entities_are_read_as_opensearch_does() {
+    fn tags_are_removed_and_entities_decoded_as_in_opensearch() {
         for (html, text, start, end) in [
             ("a<b>c</b>d", "acd", 0, 10),
             ("<p>x</p>", "\nx\n", 0, 8),
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_of_open_tags_takes_no_longer_than_its_length() {
+    fn unclosed_tags_take_linear_time() {
         for piece in ["<a \"", "<a b='", "&#", "<!", "</script", "<script>", "<"] {
             let filtered = HtmlStrip::new(Vec::new()).apply(&piece.repeat(200_000));
             assert!(filtered.text.len() <= piece.len() * 200_000);

@@ -18,14 +18,14 @@ struct Node {
 }
 
 impl Mapping {
-    /// Rules like `a => b`.
+    /// Parses rules like `a => b`.
     ///
     /// # Errors
-    /// A rule without `=>`, or the same text twice.
+    /// A rule has no `=>`, or two rules have the same left side.
     pub(super) fn new(rules: &[String]) -> Result<Mapping> {
         let mut mapping = Mapping { nodes: vec![Node::default()] };
         for rule in rules {
-            // The last arrow counts, as with a greedy expression.
+            // Split at the last arrow, as a greedy regular expression would.
             let Some((from, to)) = rule.rsplit_once("=>") else {
                 return Err(Error::illegal_argument(format!("Invalid mapping rule : [{rule}]")));
             };
@@ -58,7 +58,7 @@ impl Mapping {
         }
     }
 
-    /// The longest match at the beginning of a text: its bytes and its replacement.
+    /// Returns the longest match at the start of a text: its length in bytes and its replacement.
     fn longest(&self, text: &str) -> Option<(usize, &str)> {
         let (mut node, mut best) = (self.nodes.first()?, None);
         for (byte, letter) in text.char_indices() {
@@ -72,7 +72,7 @@ impl Mapping {
     }
 }
 
-/// `\n`, `\u0041` and the like.
+/// Decodes escapes such as `\n` and `\u0041`.
 fn unescape(text: &str) -> Result<String> {
     let mut out = String::new();
     let mut letters = text.chars();
@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_longest_text_is_replaced_and_offsets_are_kept() {
+    fn the_longest_match_is_replaced_and_offsets_are_kept() {
         let rules = ["a => x", "ab => yyyy", "ph => f", "\\u0041 => "].map(str::to_owned);
         let filtered = Mapping::new(&rules).unwrap().apply("ab phA ac");
         assert_eq!(filtered.text, "yyyy f xc");
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_that_are_none_are_refused() {
+    fn invalid_rules_are_rejected() {
         for (rule, reason) in [("ab", "Invalid mapping rule : [ab]"), ("a\\ => b", "match \"a \" was already added")] {
             let rules = [rule.to_owned(), "a\\u0020 => c".to_owned()];
             let refused = Mapping::new(&rules);

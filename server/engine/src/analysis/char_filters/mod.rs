@@ -12,7 +12,7 @@ use super::section::Section;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// A text after a filter.
+/// The output of a char filter.
 #[derive(Debug)]
 pub(super) struct Filtered {
     pub(super) text: String,
@@ -58,7 +58,7 @@ pub fn strip_html(text: &str) -> String {
     html_strip::HtmlStrip::new(Vec::new()).apply(text).text
 }
 
-/// The filter that a section of settings describes; `None` for a type that does not exist.
+/// Builds a char filter from its settings; `None` if the type is unknown.
 ///
 /// # Errors
 /// A setting is missing or invalid.

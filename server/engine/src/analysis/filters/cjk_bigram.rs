@@ -10,7 +10,7 @@ pub(in crate::analysis) struct CjkBigram {
     pub(in crate::analysis) unigrams: bool,
 }
 
-struct CjkBigramAtWork<'a> {
+struct CjkBigramExpander<'a> {
     settings: &'a CjkBigram,
     /// The last character of a run, and whether it is already in a bigram.
     pending: Option<(char, usize, usize)>,
@@ -20,11 +20,11 @@ struct CjkBigramAtWork<'a> {
 
 impl ExpanderFactory for CjkBigram {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(CjkBigramAtWork { settings: self, pending: None, is_paired: false, last_end: None })
+        Box::new(CjkBigramExpander { settings: self, pending: None, is_paired: false, last_end: None })
     }
 }
 
-impl CjkBigramAtWork<'_> {
+impl CjkBigramExpander<'_> {
     fn single(&mut self, out: &mut Queue) {
         if let Some((letter, start, end)) = self.pending
             && (self.settings.unigrams || !self.is_paired)
@@ -41,7 +41,7 @@ impl CjkBigramAtWork<'_> {
     }
 }
 
-impl Expander for CjkBigramAtWork<'_> {
+impl Expander for CjkBigramExpander<'_> {
     fn push(&mut self, word: Word, out: &mut Queue) {
         if !self.settings.kinds.contains(&word.kind) {
             // Any other token ends the run.

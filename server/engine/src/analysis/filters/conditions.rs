@@ -18,13 +18,13 @@ pub(in crate::analysis) struct Condition {
 }
 
 /// Evaluates a script on the tokens of one text.
-struct Judge {
+struct ScriptEvaluator {
     script: Runner,
     /// The position of the last token, counted from 1.
     places: usize,
 }
 
-impl Judge {
+impl ScriptEvaluator {
     fn holds(&mut self, word: &Word) -> bool {
         self.places += word.increment;
         let token = TokenView {
@@ -42,19 +42,19 @@ impl Judge {
     }
 }
 
-struct KeepAtWork {
-    judge: Judge,
+struct KeepExpander {
+    judge: ScriptEvaluator,
     /// The positions of removed tokens, to be added to the increment of the next kept token.
     empty: usize,
 }
 
 impl ExpanderFactory for Keep {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(KeepAtWork { judge: Judge { script: self.0.runner(), places: 0 }, empty: 0 })
+        Box::new(KeepExpander { judge: ScriptEvaluator { script: self.0.runner(), places: 0 }, empty: 0 })
     }
 }
 
-impl Expander for KeepAtWork {
+impl Expander for KeepExpander {
     fn push(&mut self, mut word: Word, out: &mut Queue) {
         if self.judge.holds(&word) {
             word.increment += std::mem::take(&mut self.empty);
@@ -69,8 +69,8 @@ impl Expander for KeepAtWork {
     }
 }
 
-struct ConditionAtWork<'a> {
-    judge: Judge,
+struct ConditionExpander<'a> {
+    judge: ScriptEvaluator,
     filters: &'a [Filter],
     /// The latest consecutive tokens that satisfy the script. The filters see them as a token stream of their own.
     run: Vec<Word>,
@@ -80,12 +80,12 @@ struct ConditionAtWork<'a> {
 
 impl ExpanderFactory for Condition {
     fn start(&self) -> Box<dyn Expander + '_> {
-        let judge = Judge { script: self.script.runner(), places: 0 };
-        Box::new(ConditionAtWork { judge, filters: &self.filters, run: Vec::new(), empty: 0 })
+        let judge = ScriptEvaluator { script: self.script.runner(), places: 0 };
+        Box::new(ConditionExpander { judge, filters: &self.filters, run: Vec::new(), empty: 0 })
     }
 }
 
-impl ConditionAtWork<'_> {
+impl ConditionExpander<'_> {
     fn put(&mut self, mut word: Word, out: &mut Queue) {
         word.increment += std::mem::take(&mut self.empty);
         out.push_back(word);
@@ -103,7 +103,7 @@ impl ConditionAtWork<'_> {
     }
 }
 
-impl Expander for ConditionAtWork<'_> {
+impl Expander for ConditionExpander<'_> {
     fn push(&mut self, word: Word, out: &mut Queue) {
         if self.judge.holds(&word) {
             self.run.push(word);
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn scripts_answer_as_in_opensearch() {
+    fn scripts_select_the_same_tokens_as_in_opensearch() {
         for (script, words) in [
             ("token.getTerm().length() > 3", "quick1"),
             ("token.term.length()>1&&token.type=='<NUM>'", "12"),
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn what_opensearch_refuses_is_refused() {
+    fn scripts_that_opensearch_rejects_are_rejected() {
         for (script, reason) in [
             ("token.term.length()", "Cannot cast from [int] to [boolean]."),
             ("token.term =~ /^a/", "Cannot cast from [java.lang.CharSequence] to [java.lang.String]."),

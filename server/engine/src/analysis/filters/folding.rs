@@ -5,7 +5,7 @@ use crate::analysis::token::Word;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// What each letter folds to. A line of the file holds the plain text and the letters that fold to it.
+/// The ASCII replacement of each character. Each line of the file has a replacement and the characters that fold to it.
 static TABLE: LazyLock<HashMap<char, &'static str>> = LazyLock::new(|| {
     let lines = include_str!("folding.txt").lines().filter_map(|line| line.split_once('\t'));
     lines.flat_map(|(plain, letters)| letters.chars().map(move |letter| (letter, plain))).collect()
@@ -15,7 +15,7 @@ static TABLE: LazyLock<HashMap<char, &'static str>> = LazyLock::new(|| {
 #[derive(Debug)]
 pub(in crate::analysis) struct AsciiFolding;
 
-/// The folded text; `None` where nothing folds.
+/// Returns the folded text, or `None` if it is unchanged.
 pub(in crate::analysis) fn folded(text: &str) -> Option<String> {
     if text.is_ascii() || !text.chars().any(|letter| !letter.is_ascii() && TABLE.contains_key(&letter)) {
         return None;
@@ -47,15 +47,15 @@ impl WordFilter for AsciiFolding {
 #[derive(Debug)]
 pub(in crate::analysis) struct FoldingBeside;
 
-struct Beside;
+struct PreserveOriginalExpander;
 
 impl ExpanderFactory for FoldingBeside {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(Beside)
+        Box::new(PreserveOriginalExpander)
     }
 }
 
-impl Expander for Beside {
+impl Expander for PreserveOriginalExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
         match folded(&word.text) {
             Some(text) => {
@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn marks_are_dropped() {
+    fn diacritics_are_removed() {
         for (word, expected) in [("Café", "Cafe"), ("Straße", "Strasse"), ("Ærø", "AEro"), ("⑴", "(1)")] {
             assert_eq!(folded(word).as_deref(), Some(expected));
         }

@@ -14,7 +14,7 @@ pub(in crate::analysis) struct Grams {
     pub(in crate::analysis) preserve_original: bool,
 }
 
-struct GramsAtWork {
+struct GramsExpander {
     grams: Grams,
     /// The position increment since the last n-gram.
     increment: usize,
@@ -22,11 +22,11 @@ struct GramsAtWork {
 
 impl ExpanderFactory for Grams {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(GramsAtWork { grams: *self, increment: 0 })
+        Box::new(GramsExpander { grams: *self, increment: 0 })
     }
 }
 
-impl Expander for GramsAtWork {
+impl Expander for GramsExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
         let Grams { min, max, only_edges, preserve_original } = self.grams;
         self.increment += word.increment;

@@ -176,7 +176,7 @@ impl WordFilter for Length {
     }
 }
 
-/// Digits of every script become ASCII.
+/// Converts the digits of every script to ASCII.
 #[derive(Debug)]
 pub(in crate::analysis) struct DecimalDigit;
 
@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn languages_have_their_own_small_letters() {
+    fn lowercase_follows_the_rules_of_the_language() {
         assert_eq!(after(&Lowercase::Turkish, "ISPARTA İZMİR I\u{307}x"), "ısparta izmir ix");
         assert_eq!(after(&Lowercase::Greek, "ΆΪΣς"), "αισσ");
         assert_eq!(after(&Lowercase::Irish, "nAthair tSEAN"), "n-athair tsean");
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn letters_are_cut_and_folded() {
+    fn characters_are_removed_and_folded() {
         assert_eq!(after(&Truncate(3), "a😀bc"), "a😀");
         assert_eq!(after(&DecimalDigit, "१२٣𝟙"), "1231");
         assert_eq!(after(&Apostrophe, "Türkiye'de"), "Türkiye");

@@ -4,7 +4,7 @@ use crate::analysis::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::analysis::token::{TokenKind, Word};
 use std::collections::BTreeSet;
 
-/// How many hashes are kept.
+/// The settings of the filter.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct MinHash {
     pub(super) hashes: usize,
@@ -17,9 +17,9 @@ pub(super) struct MinHash {
 /// The high and the low half, in the order in which they are compared.
 type Hash = (u64, u64);
 
-struct MinHashAtWork {
+struct MinHashExpander {
     settings: MinHash,
-    /// For each hash its buckets.
+    /// The buckets of each hash function.
     sets: Vec<Vec<BTreeSet<Hash>>>,
     any: bool,
     end: usize,
@@ -27,11 +27,11 @@ struct MinHashAtWork {
 
 impl ExpanderFactory for MinHash {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(MinHashAtWork { settings: *self, sets: vec![vec![BTreeSet::new(); self.buckets]; self.hashes], any: false, end: 0 })
+        Box::new(MinHashExpander { settings: *self, sets: vec![vec![BTreeSet::new(); self.buckets]; self.hashes], any: false, end: 0 })
     }
 }
 
-impl Expander for MinHashAtWork {
+impl Expander for MinHashExpander {
     fn push(&mut self, word: Word, _out: &mut Queue) {
         (self.any, self.end) = (true, word.end);
         let bytes: Vec<u8> = word.text.encode_utf16().flat_map(u16::to_le_bytes).collect();

@@ -1,10 +1,9 @@
 //! Token filters, which change, remove or add tokens after the tokenizer.
 //!
-//! *What it is*: a catalogue, one file per family. · *Types to know*: [`Part`] (a filter that is ready, or that must know the filters
-//! before it), [`super::chain::Filter`]. · **Invariants**: a filter is made from settings alone and never fails on a text; it takes time
-//! linear in the text and in its output; a removed token leaves a position gap unless the filter says otherwise. · *How it fails*: bad
-//! settings when the index is created. · *How it is tested*: tables beside the code and in `analysis/registry_tests.rs`, with what
-//! OpenSearch answers.
+//! *What it is*: a catalogue, one file per family. · *Types to know*: [`Part`] (a filter that may still depend on other filters),
+//! [`super::chain::Filter`]. · **Invariants**: a filter is built from settings alone and never fails on a text; it takes time linear in the
+//! text and in its output; a removed token leaves a position gap unless the filter says otherwise. · *How it fails*: bad settings when the
+//! index is created. · *How it is tested*: table tests beside the code and in `analysis/registry_tests.rs`, against OpenSearch's output.
 
 mod cjk_bigram;
 mod conditions;
@@ -55,7 +54,7 @@ pub(super) enum Part {
     Condition { script: Compiled, filters: Vec<String> },
 }
 
-/// How many hashes `min_hash` keeps of a text.
+/// The maximum number of hashes that `min_hash` keeps per text.
 const MIN_HASHES_MAX: i64 = 1 << 20;
 
 /// The filters that cannot be used without settings.
@@ -127,7 +126,7 @@ fn missing(reason: impl Into<String>) -> Error {
     Error::illegal_argument(reason.into())
 }
 
-/// The filter that a section of settings describes; `None` for a type that does not exist.
+/// Builds a token filter from its settings; `None` if the type is unknown.
 ///
 /// # Errors
 /// A setting is missing or invalid.

@@ -9,15 +9,15 @@ pub(in crate::analysis) struct Multiplexer {
     pub(in crate::analysis) chains: Vec<Vec<Filter>>,
 }
 
-struct MultiplexerAtWork<'a>(&'a Multiplexer);
+struct MultiplexerExpander<'a>(&'a Multiplexer);
 
 impl ExpanderFactory for Multiplexer {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(MultiplexerAtWork(self))
+        Box::new(MultiplexerExpander(self))
     }
 }
 
-impl Expander for MultiplexerAtWork<'_> {
+impl Expander for MultiplexerExpander<'_> {
     fn push(&mut self, word: Word, out: &mut Queue) {
         let mut given: Vec<String> = Vec::new();
         for chain in &self.0.chains {

@@ -19,7 +19,7 @@ pub(in crate::analysis) enum Normalization {
 }
 
 impl Normalization {
-    /// The filter with a name.
+    /// Returns the filter with this name.
     pub(in crate::analysis) fn named(name: &str) -> Option<Normalization> {
         Some(match name {
             "arabic_normalization" => Normalization::Arabic,

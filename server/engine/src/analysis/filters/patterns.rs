@@ -39,11 +39,11 @@ pub(in crate::analysis) struct PatternCapture {
     pub(in crate::analysis) preserve_original: bool,
 }
 
-struct PatternCaptureAtWork<'a>(&'a PatternCapture);
+struct PatternCaptureExpander<'a>(&'a PatternCapture);
 
 impl ExpanderFactory for PatternCapture {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(PatternCaptureAtWork(self))
+        Box::new(PatternCaptureExpander(self))
     }
 }
 
@@ -72,7 +72,7 @@ impl PatternCapture {
     }
 }
 
-impl Expander for PatternCaptureAtWork<'_> {
+impl Expander for PatternCaptureExpander<'_> {
     fn push(&mut self, word: Word, out: &mut Queue) {
         let captured = self.0.captured(&word.text);
         if self.0.preserve_original || captured.is_empty() {

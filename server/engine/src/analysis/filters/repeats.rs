@@ -11,18 +11,18 @@ pub(in crate::analysis) struct Unique {
     pub(in crate::analysis) only_on_same_position: bool,
 }
 
-struct UniqueAtWork {
+struct UniqueExpander {
     only_on_same_position: bool,
     seen: HashSet<String>,
 }
 
 impl ExpanderFactory for Unique {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(UniqueAtWork { only_on_same_position: self.only_on_same_position, seen: HashSet::new() })
+        Box::new(UniqueExpander { only_on_same_position: self.only_on_same_position, seen: HashSet::new() })
     }
 }
 
-impl Expander for UniqueAtWork {
+impl Expander for UniqueExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
         if self.only_on_same_position {
             if word.increment > 0 {
@@ -42,15 +42,15 @@ impl Expander for UniqueAtWork {
 #[derive(Debug)]
 pub(in crate::analysis) struct KeywordRepeat;
 
-struct KeywordRepeatAtWork;
+struct KeywordRepeatExpander;
 
 impl ExpanderFactory for KeywordRepeat {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(KeywordRepeatAtWork)
+        Box::new(KeywordRepeatExpander)
     }
 }
 
-impl Expander for KeywordRepeatAtWork {
+impl Expander for KeywordRepeatExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
         out.push_back(Word { keyword: true, ..word.clone() });
         out.push_back(Word { keyword: false, increment: 0, ..word });
@@ -63,17 +63,17 @@ pub(in crate::analysis) struct Limit {
     pub(in crate::analysis) words_max: usize,
 }
 
-struct LimitAtWork {
+struct LimitExpander {
     left: usize,
 }
 
 impl ExpanderFactory for Limit {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(LimitAtWork { left: self.words_max })
+        Box::new(LimitExpander { left: self.words_max })
     }
 }
 
-impl Expander for LimitAtWork {
+impl Expander for LimitExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
         if self.left > 0 {
             self.left -= 1;
@@ -94,7 +94,7 @@ pub(in crate::analysis) struct Fingerprint {
     pub(in crate::analysis) output_max: usize,
 }
 
-struct FingerprintAtWork<'a> {
+struct FingerprintExpander<'a> {
     settings: &'a Fingerprint,
     words: HashSet<String>,
     units: usize,
@@ -102,7 +102,7 @@ struct FingerprintAtWork<'a> {
 
 impl ExpanderFactory for Fingerprint {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(FingerprintAtWork { settings: self, words: HashSet::new(), units: 0 })
+        Box::new(FingerprintExpander { settings: self, words: HashSet::new(), units: 0 })
     }
 }
 
@@ -111,7 +111,7 @@ pub(in crate::analysis) fn java_order(first: &str, second: &str) -> Ordering {
     first.encode_utf16().cmp(second.encode_utf16())
 }
 
-impl Expander for FingerprintAtWork<'_> {
+impl Expander for FingerprintExpander<'_> {
     fn push(&mut self, word: Word, _out: &mut Queue) {
         if self.units > self.settings.output_max || self.words.contains(&word.text) {
             return;

@@ -17,7 +17,7 @@ pub(in crate::analysis) struct Shingles {
     pub(in crate::analysis) filler: String,
 }
 
-struct ShinglesAtWork<'a> {
+struct ShinglesExpander<'a> {
     settings: &'a Shingles,
     /// The tokens that may still start a shingle, and whether each is a filler.
     window: VecDeque<(Word, bool)>,
@@ -26,20 +26,20 @@ struct ShinglesAtWork<'a> {
 
 impl ExpanderFactory for Shingles {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(ShinglesAtWork { settings: self, window: VecDeque::new(), any_shingle: false })
+        Box::new(ShinglesExpander { settings: self, window: VecDeque::new(), any_shingle: false })
     }
 }
 
-impl ShinglesAtWork<'_> {
+impl ShinglesExpander<'_> {
     fn add(&mut self, word: Word, is_filler: bool, out: &mut Queue) {
         self.window.push_back((word, is_filler));
         if self.window.len() >= self.settings.max {
-            self.give(out, false);
+            self.emit(out, false);
         }
     }
 
     /// Emits every shingle that starts with the first token of the window, and removes that token.
-    fn give(&mut self, out: &mut Queue, unigrams: bool) {
+    fn emit(&mut self, out: &mut Queue, unigrams: bool) {
         let Some((first, first_is_filler)) = self.window.front() else { return };
         let mut given = 0;
         let mut one = |text: String, end: usize, kind: TokenKind, length: usize| {
@@ -75,7 +75,7 @@ impl ShinglesAtWork<'_> {
     }
 }
 
-impl Expander for ShinglesAtWork<'_> {
+impl Expander for ShinglesExpander<'_> {
     fn push(&mut self, word: Word, out: &mut Queue) {
         self.fillers(word.increment.saturating_sub(1), word.start, &word, out);
         self.add(word, false, out);
@@ -87,7 +87,7 @@ impl Expander for ShinglesAtWork<'_> {
         }
         let too_few = !self.any_shingle && self.window.len() < self.settings.min && self.settings.unigrams_if_no_shingles;
         while self.window.iter().any(|(_, is_filler)| !is_filler) {
-            self.give(out, too_few);
+            self.emit(out, too_few);
         }
     }
 }
@@ -98,7 +98,7 @@ pub(in crate::analysis) struct CommonGrams {
     pub(in crate::analysis) common: WordSet,
 }
 
-struct CommonGramsAtWork<'a> {
+struct CommonGramsExpander<'a> {
     common: &'a WordSet,
     /// The previous token, its start offset and whether it is a common word.
     before: Option<(String, usize, bool)>,
@@ -106,11 +106,11 @@ struct CommonGramsAtWork<'a> {
 
 impl ExpanderFactory for CommonGrams {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(CommonGramsAtWork { common: &self.common, before: None })
+        Box::new(CommonGramsExpander { common: &self.common, before: None })
     }
 }
 
-impl Expander for CommonGramsAtWork<'_> {
+impl Expander for CommonGramsExpander<'_> {
     fn push(&mut self, word: Word, out: &mut Queue) {
         let is_common = self.common.contains(&word.text);
         let start = word.start;
@@ -130,19 +130,19 @@ impl Expander for CommonGramsAtWork<'_> {
 #[derive(Debug)]
 pub(in crate::analysis) struct OnlyGrams;
 
-struct OnlyGramsAtWork {
+struct OnlyGramsExpander {
     previous: Option<Word>,
     given: Option<TokenKind>,
 }
 
 impl ExpanderFactory for OnlyGrams {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(OnlyGramsAtWork { previous: None, given: None })
+        Box::new(OnlyGramsExpander { previous: None, given: None })
     }
 }
 
-impl OnlyGramsAtWork {
-    fn give(&mut self, mut word: Word, out: &mut Queue) {
+impl OnlyGramsExpander {
+    fn emit(&mut self, mut word: Word, out: &mut Queue) {
         if word.kind == TokenKind::GRAM {
             // The bigram now replaces its first token.
             (word.increment, word.length) = (1, 1);
@@ -152,13 +152,13 @@ impl OnlyGramsAtWork {
     }
 }
 
-impl Expander for OnlyGramsAtWork {
+impl Expander for OnlyGramsExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
         let is_gram = word.kind == TokenKind::GRAM;
         if let Some(previous) = self.previous.replace(word)
             && !is_gram
         {
-            self.give(previous, out);
+            self.emit(previous, out);
         }
     }
 
@@ -166,7 +166,7 @@ impl Expander for OnlyGramsAtWork {
         if let Some(previous) = self.previous.take()
             && self.given != Some(TokenKind::GRAM)
         {
-            self.give(previous, out);
+            self.emit(previous, out);
         }
     }
 }

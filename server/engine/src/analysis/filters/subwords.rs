@@ -133,7 +133,7 @@ fn unescaped(text: &str) -> String {
 pub(super) struct Subwords<'a> {
     types: &'a Types,
     letters: Vec<(char, u8)>,
-    /// The UTF-16 unit at which each character begins, and the end.
+    /// The UTF-16 offset of each character, followed by the end offset.
     units: Vec<usize>,
     /// The bounds of the token without leading and trailing delimiters.
     first: usize,

@@ -68,29 +68,29 @@ struct FlatSynonyms(Arc<SynonymMap>);
 
 impl ExpanderFactory for FlatSynonyms {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(FlatAtWork { map: &self.0, ahead: VecDeque::new(), skip: 0, keeps: false, future: VecDeque::new(), last: (0, 0) })
+        Box::new(FlatExpander { map: &self.0, ahead: VecDeque::new(), skip: 0, keeps: false, future: VecDeque::new(), last: (0, 0) })
     }
 }
 
 /// A synonym token that is still to be emitted, with its end offset if it is a whole synonym, and its position length.
-struct Future {
+struct PendingSynonym {
     text: String,
     end: Option<usize>,
     length: usize,
 }
 
-struct FlatAtWork<'a> {
+struct FlatExpander<'a> {
     map: &'a SynonymMap,
     ahead: VecDeque<Word>,
     /// How many of the buffered tokens belong to a match, and whether they are kept.
     skip: usize,
     keeps: bool,
     /// The synonym tokens to stack on the next positions.
-    future: VecDeque<Vec<Future>>,
+    future: VecDeque<Vec<PendingSynonym>>,
     last: (usize, usize),
 }
 
-impl FlatAtWork<'_> {
+impl FlatExpander<'_> {
     fn step(&mut self, out: &mut Queue) {
         if self.skip == 0
             && let Some((length, synonyms)) = self.map.longest_match(self.ahead.iter().map(|word| word.text.as_str()))
@@ -104,7 +104,7 @@ impl FlatAtWork<'_> {
                     }
                     let spans = if is_single && synonyms.keeps_original { length } else { 1 };
                     if let Some(there) = self.future.get_mut(place) {
-                        there.push(Future { text: text.clone(), end: is_single.then_some(end), length: spans });
+                        there.push(PendingSynonym { text: text.clone(), end: is_single.then_some(end), length: spans });
                     }
                 }
             }
@@ -132,7 +132,7 @@ fn synonym(text: String, increment: usize, length: usize, start: usize, end: usi
     Word { text, increment, length, start, end, kind: TokenKind::SYNONYM, keyword: false }
 }
 
-impl Expander for FlatAtWork<'_> {
+impl Expander for FlatExpander<'_> {
     fn push(&mut self, word: Word, out: &mut Queue) {
         self.ahead.push_back(word);
         if self.ahead.len() >= self.map.longest.max(1) {
@@ -161,11 +161,11 @@ struct SynonymGraph(Arc<SynonymMap>);
 
 impl ExpanderFactory for SynonymGraph {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(GraphAtWork { map: &self.0, ahead: VecDeque::new(), last_node: None, next_node: 0 })
+        Box::new(GraphExpander { map: &self.0, ahead: VecDeque::new(), last_node: None, next_node: 0 })
     }
 }
 
-struct GraphAtWork<'a> {
+struct GraphExpander<'a> {
     map: &'a SynonymMap,
     ahead: VecDeque<Word>,
     /// The start node of the last token; `None` before the first.
@@ -174,8 +174,8 @@ struct GraphAtWork<'a> {
     next_node: usize,
 }
 
-impl GraphAtWork<'_> {
-    fn give(&mut self, mut word: Word, from: usize, to: usize, out: &mut Queue) {
+impl GraphExpander<'_> {
+    fn emit(&mut self, mut word: Word, from: usize, to: usize, out: &mut Queue) {
         // The first token is at position 0, which is an increment of 1.
         word.increment = self.last_node.map_or(from + 1, |last| from - last.min(from));
         word.length = to - from.min(to);
@@ -210,7 +210,7 @@ impl GraphAtWork<'_> {
             let mut path = path.into_iter();
             let Some(first) = path.next() else { continue };
             let first_to = if count == 1 { to } else { node + 1 };
-            self.give(first, from, first_to, out);
+            self.emit(first, from, first_to, out);
             if count > 1 {
                 rest.push((first_to, path));
                 node += count - 1;
@@ -220,7 +220,7 @@ impl GraphAtWork<'_> {
             let mut path = path.peekable();
             while let Some(word) = path.next() {
                 let next = if path.peek().is_some() { node + 1 } else { to };
-                self.give(word, node, next, out);
+                self.emit(word, node, next, out);
                 node = next;
             }
         }
@@ -228,7 +228,7 @@ impl GraphAtWork<'_> {
     }
 }
 
-impl Expander for GraphAtWork<'_> {
+impl Expander for GraphExpander<'_> {
     fn push(&mut self, word: Word, out: &mut Queue) {
         self.ahead.push_back(word);
         if self.ahead.len() >= self.map.longest.max(1) {
@@ -249,11 +249,11 @@ pub(super) struct FlattenGraph;
 
 impl ExpanderFactory for FlattenGraph {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(FlattenAtWork { node: None, reaches: 0, held: Vec::new(), last: 0, base: 0 })
+        Box::new(FlattenExpander { node: None, reaches: 0, held: Vec::new(), last: 0, base: 0 })
     }
 }
 
-struct FlattenAtWork {
+struct FlattenExpander {
     /// The start node of the last token.
     node: Option<usize>,
     /// The furthest end node of a buffered token.
@@ -266,7 +266,7 @@ struct FlattenAtWork {
     base: usize,
 }
 
-impl FlattenAtWork {
+impl FlattenExpander {
     fn flush(&mut self, out: &mut Queue) {
         let held = std::mem::take(&mut self.held);
         let Some(first) = held.iter().map(|(from, ..)| *from).min() else { return };
@@ -302,7 +302,7 @@ impl FlattenAtWork {
     }
 }
 
-impl Expander for FlattenAtWork {
+impl Expander for FlattenExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
         let from = self.node.map_or(word.increment.saturating_sub(1), |node| node + word.increment);
         if self.held.is_empty() && self.node.is_none() {

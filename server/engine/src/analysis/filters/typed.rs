@@ -13,7 +13,7 @@ pub(in crate::analysis) struct TypedRuns {
     pub(in crate::analysis) beginnings: bool,
 }
 
-struct AtWork {
+struct TypedRunsExpander {
     runs: TypedRuns,
     /// The tokens of the next shingle; `None` for a position gap.
     words: VecDeque<Option<Word>>,
@@ -23,11 +23,11 @@ struct AtWork {
 
 impl ExpanderFactory for TypedRuns {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(AtWork { runs: *self, words: VecDeque::new(), increment: 0 })
+        Box::new(TypedRunsExpander { runs: *self, words: VecDeque::new(), increment: 0 })
     }
 }
 
-impl AtWork {
+impl TypedRunsExpander {
     fn add(&mut self, word: Option<Word>, out: &mut Queue) {
         self.words.push_back(word);
         if self.words.len() == self.runs.size {
@@ -58,7 +58,7 @@ impl AtWork {
     }
 }
 
-impl Expander for AtWork {
+impl Expander for TypedRunsExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
         if word.increment == 0 {
             // A second token at the same position is not part of any shingle.
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_begin_in_every_way_and_go_on_with_nothing_at_the_end() {
+    fn shingles_emit_every_prefix_and_are_padded_at_the_end() {
         let found = runs(true, &[("ab", 1), ("c", 1)]);
         assert_eq!(found, expected(&[("a", 1), ("ab", 0), ("ab ", 0), ("ab c", 0), ("c", 1), ("c ", 0)]));
         assert_eq!(runs(false, &[("a", 1), ("b", 1), ("c", 1)]), expected(&[("a b", 1), ("b c", 1)]));
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn no_run_starts_in_an_empty_place() {
+    fn no_shingle_starts_at_a_position_gap() {
         assert_eq!(runs(false, &[("a", 1), ("b", 2), ("c", 1)]), expected(&[("a ", 1), ("b c", 2)]));
         assert_eq!(runs(true, &[("a", 1), ("b", 5)]), expected(&[("a", 1), ("a ", 0), ("b", 5), ("b ", 0)]));
     }

@@ -16,7 +16,7 @@ pub(in crate::analysis) struct WordDelimiter {
     pub(in crate::analysis) join_numbers: bool,
     pub(in crate::analysis) join_all: bool,
     pub(in crate::analysis) preserve_original: bool,
-    /// Parts have offsets of their own.
+    /// Whether each subword gets its own offsets.
     pub(in crate::analysis) adjust_offsets: bool,
     /// Whether tokens marked as keywords are left alone.
     pub(in crate::analysis) ignore_keywords: bool,
@@ -71,20 +71,20 @@ struct Part {
 impl ExpanderFactory for WordDelimiter {
     fn start(&self) -> Box<dyn Expander + '_> {
         if self.graph {
-            Box::new(GraphAtWork { settings: self, increment: 0, last_start: 0 })
+            Box::new(GraphExpander { settings: self, increment: 0, last_start: 0 })
         } else {
-            Box::new(FlatAtWork { settings: self, increment: 0, first: true, has_output: false, after_original: true })
+            Box::new(FlatExpander { settings: self, increment: 0, first: true, has_output: false, after_original: true })
         }
     }
 }
 
-struct GraphAtWork<'a> {
+struct GraphExpander<'a> {
     settings: &'a WordDelimiter,
     increment: usize,
     last_start: usize,
 }
 
-impl GraphAtWork<'_> {
+impl GraphExpander<'_> {
     fn parts(&self, subwords: &mut Subwords<'_>, word: &Word) -> Vec<Part> {
         let settings = self.settings;
         let (mut parts, mut position, mut last_count) = (Vec::new(), 0, 0);
@@ -147,7 +147,7 @@ impl GraphAtWork<'_> {
     }
 }
 
-impl Expander for GraphAtWork<'_> {
+impl Expander for GraphExpander<'_> {
     fn push(&mut self, word: Word, out: &mut Queue) {
         let settings = self.settings;
         if settings.ignore_keywords && word.keyword {
@@ -186,7 +186,7 @@ impl Expander for GraphAtWork<'_> {
     }
 }
 
-struct FlatAtWork<'a> {
+struct FlatExpander<'a> {
     settings: &'a WordDelimiter,
     increment: usize,
     /// Whether no token has been emitted yet.
@@ -195,7 +195,7 @@ struct FlatAtWork<'a> {
     after_original: bool,
 }
 
-impl FlatAtWork<'_> {
+impl FlatExpander<'_> {
     fn position(&mut self, joined: bool) -> usize {
         let increment = self.increment;
         if self.has_output {
@@ -230,7 +230,7 @@ impl FlatAtWork<'_> {
     }
 }
 
-impl Expander for FlatAtWork<'_> {
+impl Expander for FlatExpander<'_> {
     fn push(&mut self, word: Word, out: &mut Queue) {
         let settings = self.settings;
         if settings.ignore_keywords && word.keyword {

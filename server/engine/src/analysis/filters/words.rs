@@ -47,18 +47,18 @@ impl WordFilter for Stop {
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct StopBefore(pub(in crate::analysis) WordSet);
 
-struct StopBeforeAtWork<'a> {
+struct StopBeforeExpander<'a> {
     words: &'a WordSet,
     last: Option<Word>,
 }
 
 impl ExpanderFactory for StopBefore {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(StopBeforeAtWork { words: &self.0, last: None })
+        Box::new(StopBeforeExpander { words: &self.0, last: None })
     }
 }
 
-impl Expander for StopBeforeAtWork<'_> {
+impl Expander for StopBeforeExpander<'_> {
     fn push(&mut self, mut word: Word, out: &mut Queue) {
         word.increment += self.last.take().map_or(0, |last| last.increment);
         if self.words.contains(&word.text) {

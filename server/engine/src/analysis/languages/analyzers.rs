@@ -1,4 +1,4 @@
-//! The analyzers of languages.
+//! The language analyzers.
 
 use super::stemmers::{Stemmer, named, stemming};
 use super::{CATALAN_ARTICLES, FRENCH_ARTICLES, IRISH_ARTICLES, ITALIAN_ARTICLES, elision, small};
@@ -14,7 +14,7 @@ use std::sync::Arc;
 use tandem_common::Result;
 use tandem_common::mapping::ANALYSIS_LANGUAGES;
 
-/// The analyzer of a language; `None` for one that has none.
+/// Builds the analyzer of a language; `None` if the language has none.
 ///
 /// # Errors
 /// A word list in a file cannot be read.

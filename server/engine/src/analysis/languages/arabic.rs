@@ -1,4 +1,4 @@
-//! Stemmers of languages in Arabic letters: Arabic, Persian, Sorani.
+//! Stemmers for languages in Arabic script: Arabic, Persian, Sorani.
 
 use super::endings::{begins, cut, ends};
 

@@ -46,7 +46,7 @@ const DERIVATIONS: &[(&str, &str)] = &[
     ("oso", ""),
 ];
 
-/// Endings of verbs, the longest first.
+/// Verb suffixes, longest first.
 const VERBS: &[&str] = &[
     "ariamos", "assemos", "eriamos", "essemos", "iriamos", "issemos", "aramos", "aremos", "arieis", "asseis", "avamos", "eramos", "eremos",
     "erieis", "esseis", "iramos", "iremos", "irieis", "isseis", "ardes", "areis", "ariam", "arias", "armos", "assem", "asses", "astes",
@@ -115,7 +115,7 @@ fn cut_endings(word: &mut Vec<char>) {
     }
 }
 
-/// Returns the index after the next vowel and consonant.
+/// Returns the index just past the next vowel-consonant pair.
 fn behind_syllable(word: &[char], from: usize) -> usize {
     let pairs = word.iter().zip(word.iter().skip(1)).enumerate().skip(from);
     pairs.filter(|(_, (one, next))| is_vowel(**one) && !is_vowel(**next)).map(|(at, _)| at + 2).next().unwrap_or(word.len())
@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_of_brazil_lose_accents_and_endings() {
+    fn brazilian_words_lose_accents_and_suffixes() {
         assert_stems(
             brazilian,
             "importante important, está est, população popul, experiência experiente, experiências experiente, \
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_word_of_brazil_only_loses_accents() {
+    fn other_tokens_only_lose_accents() {
         assert_stems(brazilian, "é é, já já, ação1 acao1, guarda-chuva guarda-chuva, -casa? cas, casa. cas, ?é? ?é?");
     }
 }

@@ -17,7 +17,7 @@ pub(super) fn back(word: &[char], from_end: usize) -> char {
     word.len().checked_sub(from_end).and_then(|at| word.get(at)).copied().unwrap_or_default()
 }
 
-/// Takes letters off the end.
+/// Removes letters from the end.
 pub(super) fn cut(word: &mut Vec<char>, letters: usize) {
     word.truncate(word.len().saturating_sub(letters));
 }

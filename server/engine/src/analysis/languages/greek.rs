@@ -19,10 +19,10 @@ pub(super) fn greek(word: &mut Vec<char>) {
             return cut(word, length - 2);
         }
     }
-    // No ending is written with an accent, a capital or the other sigma.
+    // Mask accented letters, capitals and the final sigma, so that they match no suffix.
     let mut shown: Vec<char> =
-        word.iter().map(|letter| if matches!(letter, 'α'..='ρ' | 'σ'..='ω') { *letter } else { hidden(*letter) }).collect();
-    let mut left = greek_endings(&shown);
+        word.iter().map(|letter| if matches!(letter, 'α'..='ρ' | 'σ'..='ω') { *letter } else { masked(*letter) }).collect();
+    let mut left = stem_length(&shown);
     // Finds the last letter of a derivational suffix, whose first letter may have stayed in the stem.
     let derived = [left, left.saturating_sub(1)].into_iter().find_map(|from| {
         let gone = word.get(from..)?;
@@ -31,22 +31,22 @@ pub(super) fn greek(word: &mut Vec<char>) {
     });
     // Some words consist only of suffixes.
     if let Some(letter) = derived.or((left == 0).then_some(1)).and_then(|at| shown.get_mut(at)) {
-        *letter = hidden(*letter);
-        left = greek_endings(&shown);
+        *letter = masked(*letter);
+        left = stem_length(&shown);
     }
     if left > 0 {
         word.truncate(left);
     }
 }
 
-/// How many letters are left of a word without its endings.
-fn greek_endings(word: &[char]) -> usize {
+/// Returns the length of the word's Snowball stem, in characters.
+fn stem_length(word: &[char]) -> usize {
     let text: String = word.iter().collect();
     waken_snowball::stem(waken_snowball::Algorithm::Greek, &text).chars().count()
 }
 
 /// Replaces a Greek letter with a character that occurs in no suffix.
-fn hidden(letter: char) -> char {
+fn masked(letter: char) -> char {
     if matches!(letter, '\u{370}'..='\u{3FF}') { '\u{E000}' } else { letter }
 }
 
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn accents_capitals_and_the_last_sigma_hide_greek_endings() {
+    fn suffixes_with_accents_capitals_or_a_final_sigma_are_kept() {
         assert_stems(greek, "παιδιά παιδιά, πίσω πίσ, σκυλος σκυλος, ΠΑΙΔΙΑ ΠΑΙΔΙΑ");
     }
 }

@@ -2,7 +2,7 @@
 
 use super::endings::cut_one;
 
-/// Endings of Hindi, the longest first.
+/// The Hindi suffixes, longest first.
 const HINDI: [&[&str]; 5] = [
     &["ाएंगी", "ाएंगे", "ाऊंगी", "ाऊंगा", "ाइयाँ", "ाइयों", "ाइयां"],
     &["ाएगी", "ाएगा", "ाओगी", "ाओगे", "एंगी", "ेंगी", "एंगे", "ेंगे", "ूंगी", "ूंगा", "ातीं", "नाओं", "नाएं", "ताओं", "ताएं", "ियाँ", "ियों", "ियां"],
@@ -11,7 +11,7 @@ const HINDI: [&[&str]; 5] = [
     &["ो", "े", "ू", "ु", "ी", "ि", "ा"],
 ];
 
-/// Takes the longest ending off that leaves two letters.
+/// Removes the longest suffix that leaves at least two letters.
 pub(super) fn hindi(word: &mut Vec<char>) {
     for endings in HINDI {
         if cut_one(word, endings, 2) {
@@ -63,7 +63,7 @@ const BENGALI: [(usize, &[&str]); 8] = [
     (2, &["ি", "ী", "া", "ো", "ে", "ব", "ত"]),
 ];
 
-/// Takes the longest ending off.
+/// Removes the longest suffix.
 pub(super) fn bengali(word: &mut Vec<char>) {
     for (length_min, endings) in BENGALI {
         if word.len() > length_min && cut_one(word, endings, 0) {

@@ -1,8 +1,8 @@
 //! The `kstem` filter: Robert Krovetz's stemmer, which checks each suffix removal against a dictionary.
 //!
-//! A headword of the dictionary is left alone. From any other word the endings are taken in a fixed order, inflections first, and the work
-//! stops at the first result that is a headword: "tokenizers" becomes "tokenizer", "tokenize" and then "token". That makes stems that are
-//! words, unlike those of the Porter family.
+//! A headword of the dictionary is left unchanged. From any other word, suffixes are removed in a fixed order, inflections first, until the
+//! result is a headword: "tokenizers" becomes "tokenizer", "tokenize" and then "token". So the stems are real words, unlike those of the
+//! Porter family.
 //!
 //! OpenSearch uses a different dictionary, so the stems of some words differ. The suffixes, their order and the treatment of words that are
 //! in neither dictionary are the same.
@@ -10,10 +10,10 @@
 use std::collections::HashSet;
 use std::sync::LazyLock;
 
-/// Other words are names or codes, and stay as they are.
+/// The lengths of the words that are stemmed. Other words are names or codes, and stay unchanged.
 const STEMMED_LENGTHS: std::ops::RangeInclusive<usize> = 3..=49;
 
-/// The words that keep their form, one per line, as the build script wrote them.
+/// The dictionary of words that are not stemmed. The build script generates it, one word per line.
 static HEADWORDS: LazyLock<HashSet<&'static str>> =
     LazyLock::new(|| include_str!(concat!(env!("OUT_DIR"), "/headwords.txt")).lines().chain(FUNCTION_WORDS.iter().copied()).collect());
 
@@ -77,9 +77,9 @@ const VERBS_IN_E: &[&str] = &["breath", "cloth", "past", "rout"];
 /// A suffix and its possible replacements.
 struct Ending {
     ending: &'static str,
-    /// The first of these that makes a headword is taken.
+    /// The first replacement that yields a headword is used.
     replacements: &'static [&'static str],
-    /// Taken when none makes one. Without it the word stays whole.
+    /// The fallback if no replacement yields a headword. With `None`, the word stays unchanged.
     otherwise: Option<&'static str>,
 }
 
@@ -87,7 +87,7 @@ enum Step {
     Plural,
     /// The ending of a past tense or of a present participle.
     Participle(&'static str),
-    /// The first of these endings that the word has and can lose is replaced.
+    /// Replaces the first of these suffixes that matches and has an applicable replacement.
     Derived(&'static [Ending]),
 }
 
@@ -197,7 +197,8 @@ fn infinitive(word: &str, ending: &str) -> Option<String> {
     Some(known.unwrap_or_else(|| if bare { stem.to_owned() } else { format!("{stem}e") }))
 }
 
-/// The first headword among the stem with each of the endings. Where nothing is added, a doubled last letter may also become single.
+/// Appends each of `endings` to the stem, and returns the first result that is a headword. For the empty ending, it also tries the stem
+/// with a doubled last letter reduced to one.
 fn headword(stem: &str, endings: &[&str]) -> Option<String> {
     let single = stem.char_indices().next_back().map(|(at, last)| (&stem[..at], last));
     let single = single.filter(|(single, last)| single.ends_with(*last)).map(|(single, _)| single);
@@ -210,7 +211,7 @@ fn headword(stem: &str, endings: &[&str]) -> Option<String> {
     })
 }
 
-/// Whether the letter at an index is a vowel. A "y" is one after a consonant.
+/// Whether the letter at an index is a vowel. A "y" counts as a vowel after a consonant.
 fn is_vowel(letters: &[u8], at: usize) -> bool {
     match letters[at] {
         b'a' | b'e' | b'i' | b'o' | b'u' => true,
@@ -239,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn forms_of_a_word_become_the_word() {
+    fn inflected_forms_stem_to_the_headword() {
         assert_stems(&[
             ("studies study", "study"),
             ("passes pass", "pass"),
@@ -281,14 +282,14 @@ mod tests {
     }
 
     #[test]
-    fn headwords_stay_whatever_they_end_in() {
+    fn headwords_are_never_stemmed() {
         for word in ["news", "this", "during", "running", "building", "easily", "university", "happiness", "government", "electric"] {
             assert_eq!(stemmed(word), word);
         }
     }
 
     #[test]
-    fn unknown_words_lose_what_can_hardly_be_anything_but_an_ending() {
+    fn unknown_words_lose_only_unambiguous_suffixes() {
         assert_stems(&[
             ("blorfs blorfing blorfness blorfism blorfly", "blorf"),
             ("blorfies", "blorfy"),
@@ -308,12 +309,12 @@ mod tests {
     }
 
     #[test]
-    fn peoples_stand_for_their_countries() {
+    fn nationalities_stem_to_their_countries() {
         assert_stems(&[("german", "germany"), ("french", "france"), ("chinese", "china")]);
     }
 
     #[test]
-    fn what_is_no_lower_case_word_of_a_usual_length_stays() {
+    fn only_lowercase_words_of_a_usual_length_are_stemmed() {
         let long = format!("{}s", "a".repeat(49));
         for word in ["", "s", "is", "Cats", "caf\u{e9}s", "x86s", "cat-dogs", &long] {
             assert_eq!(stemmed(word), word);

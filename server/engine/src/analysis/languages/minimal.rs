@@ -21,7 +21,7 @@ pub(super) fn english(word: &mut Vec<char>) {
     }
 }
 
-/// French: plurals, then one letter of gender, accents and doubles.
+/// French: removes plural and feminine endings, a final `r` or `é`, and one of two equal final letters.
 pub(super) fn french(word: &mut Vec<char>) {
     if word.len() < 6 {
         return;

@@ -1,9 +1,9 @@
 //! Language analyzers, stemmers and stop words.
 //!
 //! *What it is*: a catalogue of languages and one of stemmers. · *Types to know*: `Stemmer`, [`analyzer`]. · **Invariants**: everything
-//! here is data or a pure function of a word; a stemmer leaves tokens alone that are marked as keywords, and never makes a word empty. ·
-//! *How it fails*: a stemmer that does not exist is an error when the index is created. · *How it is tested*: tables of words beside the
-//! code, with what OpenSearch makes of them.
+//! here is data or a pure function of a word; a stemmer skips tokens that are marked as keywords, and never returns an empty word. · *How
+//! it fails*: an unknown stemmer is an error when the index is created. · *How it is tested*: tables of words beside the code, with
+//! OpenSearch's stems.
 
 mod analyzers;
 mod arabic;
@@ -31,7 +31,7 @@ pub(super) use stop::{has_stop_words, stop_words};
 use super::filters::letters::Elision;
 use std::sync::Arc;
 
-/// The articles that French puts before a vowel.
+/// The elided articles of French.
 const FRENCH_ARTICLES: &[&str] = &["l", "m", "t", "qu", "n", "s", "j", "d", "c", "jusqu", "quoiqu", "lorsqu", "puisqu"];
 /// The elided articles of Catalan.
 const CATALAN_ARTICLES: &[&str] = &["d", "l", "m", "n", "s", "t"];

@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn finnish_words_lose_case_and_question() {
+    fn finnish_words_lose_case_endings_and_clitics() {
         assert_stems(
             light_finnish,
             "talossa talo, taloissa talo, talokin talok, talollako talo, ihminen ihm, ihmisen ihmi, ihmisten ihmis, \

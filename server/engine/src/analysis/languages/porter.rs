@@ -63,7 +63,7 @@ impl Stemmer {
         }
     }
 
-    /// How often a vowel is followed by a consonant among the first `length` letters.
+    /// Porter's measure: the number of vowel-consonant sequences in the first `length` letters.
     fn measure(&self, length: usize) -> usize {
         (1..length).filter(|&at| self.is_consonant(at) && !self.is_consonant(at - 1)).count()
     }
@@ -133,7 +133,7 @@ impl Stemmer {
         }
     }
 
-    /// The longest suffix of the table decides, whether or not the measure then allows it.
+    /// Applies only the rule with the longest matching suffix. If its measure condition fails, no shorter suffix is tried.
     fn replace_by_table(&mut self, table: &[(&str, &str)], measure_min: usize) {
         let longest = table.iter().filter(|(suffix, _)| self.without(suffix).is_some()).max_by_key(|(suffix, _)| suffix.len());
         if let Some((suffix, ending)) = longest

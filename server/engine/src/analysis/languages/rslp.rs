@@ -78,7 +78,7 @@ static GALICIAN_PLURAL: LazyLock<Step> = LazyLock::new(|| {
     )
 });
 
-/// The spellings of Galician that follow Portuguese, as the official one has them.
+/// Converts Portuguese-style spellings of Galician to the official spelling.
 static GALICIAN_SPELLING: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[
@@ -185,7 +185,7 @@ static PORTUGUESE_PLURAL: LazyLock<Step> = LazyLock::new(|| {
     )
 });
 
-/// Portuguese feminine forms, as masculine ones.
+/// Converts Portuguese feminine forms to masculine ones.
 static PORTUGUESE_FEMININE: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[

@@ -37,7 +37,7 @@ fn is_vowel(letter: char) -> bool {
 
 /// The affixes already removed from an Indonesian word, which determine what else may be removed.
 #[derive(Default)]
-struct Lost {
+struct RemovedAffixes {
     ke: bool,
     peng: bool,
     di: bool,
@@ -67,7 +67,7 @@ pub(super) fn indonesian(word: &mut Vec<char>) {
     if count > 2 && cut_one(word, &["ku", "mu", "nya"], 0) {
         count -= 1;
     }
-    let mut lost = Lost::default();
+    let mut lost = RemovedAffixes::default();
     let first = count > 2 && first_prefix(word, &mut lost);
     count -= usize::from(first);
     if first {
@@ -86,7 +86,7 @@ pub(super) fn indonesian(word: &mut Vec<char>) {
     }
 }
 
-fn first_prefix(word: &mut Vec<char>, lost: &mut Lost) -> bool {
+fn first_prefix(word: &mut Vec<char>, lost: &mut RemovedAffixes) -> bool {
     let vowel_at = |word: &[char], at: usize| word.get(at).copied().is_some_and(is_vowel);
     if cut_beginning(word, &["meng"], 0) {
         lost.meng = true;
@@ -119,7 +119,7 @@ fn first_prefix(word: &mut Vec<char>, lost: &mut Lost) -> bool {
     true
 }
 
-fn second_prefix(word: &mut Vec<char>, lost: &mut Lost) -> bool {
+fn second_prefix(word: &mut Vec<char>, lost: &mut RemovedAffixes) -> bool {
     if cut_beginning(word, &["ber"], 0) || word.len() == 7 && begins(word, "belajar") && cut_beginning(word, &["bel"], 0) {
         lost.ber = true;
     } else if begins(word, "be")
@@ -138,7 +138,7 @@ fn second_prefix(word: &mut Vec<char>, lost: &mut Lost) -> bool {
     true
 }
 
-fn indonesian_suffix(word: &mut Vec<char>, lost: &Lost) -> bool {
+fn indonesian_suffix(word: &mut Vec<char>, lost: &RemovedAffixes) -> bool {
     if !lost.ke && !lost.peng && !lost.pe && cut_one(word, &["kan"], 0) {
         return true;
     }
@@ -155,12 +155,12 @@ const SWEDISH: &[&str] = &[
     "e",
 ];
 
-/// Swedish, in the form that the Snowball project first gave it.
+/// Swedish, with the original version of the Snowball algorithm.
 pub(super) fn swedish(word: &mut Vec<char>) {
     let is_vowel = |letter: &char| matches!(letter, 'a' | 'e' | 'i' | 'o' | 'u' | 'y' | 'ä' | 'å' | 'ö');
     let vowel = word.iter().position(is_vowel);
     let after = vowel.and_then(|from| word.iter().skip(from).position(|letter| !is_vowel(letter)).map(|at| from + at + 1));
-    // Suffixes must follow the first consonant after a vowel, and at least three letters.
+    // A suffix must start after the first consonant that follows a vowel, and leave at least three letters.
     let region = after.map_or(word.len(), |at| at.max(3));
     let cut_in_region = |word: &mut Vec<char>, endings: &[&str]| {
         let left = word.len().saturating_sub(region);

@@ -1,4 +1,4 @@
-//! The stemmers of the Snowball project, under the names of their classes.
+//! The Snowball stemmers, by their Java class names.
 //!
 //! OpenSearch has the algorithms from before Snowball 3. Where that release changed them, the older ones in `rust_stemmers` are closer, and
 //! the remaining differences are patched here.
@@ -51,7 +51,7 @@ fn older(algorithm: Older, word: &mut String) {
     *word = rust_stemmers::Stemmer::create(algorithm).stem(word).into_owned();
 }
 
-/// English. Of a short word like `adding` the doubled letter stays.
+/// English. A short word like `adding` keeps its doubled letter.
 fn english(word: &mut String) {
     let doubled = ["add", "egg", "off"].into_iter().find(|start| word.len() > start.len() && word.starts_with(start));
     older(Older::English, word);
@@ -60,7 +60,7 @@ fn english(word: &mut String) {
     }
 }
 
-/// French. Only the newer algorithm knows vowels with a diaeresis.
+/// French. Only the newer algorithm handles vowels with a diaeresis.
 pub(super) fn french(word: &mut String) {
     if word.contains(['ë', 'ï']) {
         *word = waken_snowball::stem(Algorithm::French, word).into_owned();

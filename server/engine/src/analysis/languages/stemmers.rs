@@ -7,14 +7,14 @@ use crate::analysis::token::Word;
 use tandem_common::{Error, Result};
 use waken_snowball::Algorithm;
 
-/// Changes a word to its stem.
+/// Reduces a word to its stem.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Stemmer {
-    /// One of the Snowball project.
+    /// A Snowball algorithm.
     Snowball(Algorithm),
-    /// One that works on the letters of the word.
+    /// A function that edits the word as a vector of characters.
     Letters(fn(&mut Vec<char>)),
-    /// One that works on the text of the word.
+    /// A function that edits the word as a string.
     Text(fn(&mut String)),
 }
 
@@ -45,7 +45,7 @@ impl WordFilter for Stemmer {
     }
 }
 
-/// The endings of the English possessive.
+/// Removes the English possessive suffix.
 pub(super) fn possessive_english(text: &mut String) {
     for ending in ["'s", "'S", "\u{2019}s", "\u{2019}S", "\u{FF07}s", "\u{FF07}S"] {
         if text.ends_with(ending) {
@@ -55,7 +55,7 @@ pub(super) fn possessive_english(text: &mut String) {
     }
 }
 
-/// The stemmer with a name in lower case, as `stemmer` takes it.
+/// Returns the stemmer for a lowercase language name of the `stemmer` filter.
 pub(super) fn named(name: &str) -> Option<Stemmer> {
     use Stemmer::{Letters, Text};
     Some(match name {
@@ -114,7 +114,7 @@ fn unknown(name: &str) -> Error {
     }
 }
 
-/// The stemming filter that a section of settings describes; `None` for a type that does not exist.
+/// Builds a stemming filter from its settings; `None` if the type is unknown.
 ///
 /// # Errors
 /// The stemmer does not exist.
@@ -142,7 +142,7 @@ pub(in crate::analysis) fn filter(type_name: &str, section: &Section<'_>) -> Res
     Ok(Some(Filter::word(stemmer)))
 }
 
-/// The stemmer as a filter.
+/// Wraps a stemmer in a filter.
 pub(super) fn stemming(stemmer: Stemmer) -> Filter {
     Filter::word(stemmer)
 }

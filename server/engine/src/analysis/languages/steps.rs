@@ -14,7 +14,7 @@ struct Rule {
     kept_endings: Vec<Vec<char>>,
 }
 
-/// One step: its rules by their endings.
+/// The rules of one step, by suffix.
 pub(super) struct Step {
     rules: HashMap<Vec<char>, Rule>,
     longest: usize,

@@ -49,7 +49,7 @@ pub(in crate::analysis) fn has_stop_words(language: &str) -> bool {
     LISTS.iter().any(|(name, _)| *name == language)
 }
 
-/// The stop words of a language; none for one that is not known.
+/// The stop words of a language; empty for an unknown language.
 pub(in crate::analysis) fn stop_words(language: &str) -> impl Iterator<Item = &'static str> {
     LISTS.iter().find(|(name, _)| *name == language).into_iter().flat_map(|(_, words)| words.split_whitespace())
 }

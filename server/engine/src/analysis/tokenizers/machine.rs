@@ -44,7 +44,7 @@ const CHINESE_OR_JAPANESE: &str = r"[\x{3100}-\x{312F}\x{3040}-\x{309F}\x{30A0}-
 
 static CLASSIC: LazyLock<Machine> = LazyLock::new(|| {
     let letter = LETTER;
-    // Thai letters and their marks count as letters of words, not of names.
+    // Thai letters and marks are part of `word`, but not of `name`.
     let letter_or_digit = format!("(?:{letter}|[\\x{{0E00}}-\\x{{0E59}}]|\\p{{Nd}})");
     let word = format!("{letter_or_digit}+");
     let name = format!("{letter}+");
@@ -172,14 +172,14 @@ impl Tokenizer for UrlEmail {
     }
 }
 
-/// Characters at which an address may begin.
+/// Whether a URL or an email address may start with this byte.
 fn begins_address(byte: u8) -> bool {
     byte.is_ascii_alphanumeric()
         || matches!(byte, b'"' | b'!' | b'#'..=b'\'' | b'*' | b'+' | b'/' | b'=' | b'?' | b'^'..=b'`' | b'{'..=b'~' | b'-')
 }
 
 impl UrlEmailCut {
-    /// The text up to where an address that begins here must have ended. An address is ASCII, but for its end.
+    /// Truncates the text at the maximum token length from the current offset, rounded down to a character boundary.
     fn window<'t>(&self, text: &'t str) -> &'t str {
         let mut end = self.at.saturating_add(self.length_max);
         while end < text.len() && !text.is_char_boundary(end) {
@@ -195,7 +195,7 @@ impl UrlEmailCut {
                 self.finished = self.ahead.is_none();
             }
             let word = self.ahead.filter(|(start, ..)| *start >= self.at);
-            // An address begins at a token or before it.
+            // An address starts at or before the next standard token.
             let limit = word.map_or(text.len(), |(start, ..)| start + 1);
             let bytes = text.as_bytes();
             let mut address = None;
@@ -229,7 +229,7 @@ impl Cut for UrlEmailCut {
     }
 }
 
-/// `simple_pattern` and `simple_pattern_split`: the longest matches of an expression, or what lies between.
+/// `simple_pattern` and `simple_pattern_split`: emit the longest matches of an expression, or the text between them.
 #[derive(Debug)]
 pub(in crate::analysis) struct SimplePattern {
     machine: Option<Machine>,
@@ -267,7 +267,7 @@ impl Tokenizer for SimplePattern {
 }
 
 impl SimpleCut<'_> {
-    /// The next match at or after a byte.
+    /// The next match at or after a byte offset.
     fn find(&mut self, text: &str, mut at: usize) -> Option<(usize, usize)> {
         let (Some(machine), Some(cache)) = (&self.pattern.machine, &mut self.cache) else { return None };
         while let Some(letter) = text.get(at..).and_then(|rest| rest.chars().next()) {

@@ -23,13 +23,13 @@ use standard::TOKEN_LENGTH_MAX;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
-/// The longest limit that may be set for a token, in UTF-16 units.
+/// The upper bound on `max_token_length`, in UTF-16 units.
 const TOKEN_LENGTH_LIMIT: i32 = 1 << 20;
 
 /// A tokenizer and the token filter that it implies, if any.
 pub(super) type Made = (Arc<dyn Tokenizer>, Option<Filter>);
 
-/// The tokenizer that a section of settings describes; `None` for a type that does not exist.
+/// Builds a tokenizer from its settings; `None` if the type is unknown.
 ///
 /// # Errors
 /// A setting is missing or invalid.

@@ -3,12 +3,12 @@
 use crate::analysis::chain::{Cut, Tokenizer};
 use crate::analysis::token::{TokenKind, Word};
 
-/// Paths and the paths above them.
+/// Emits a path and each of its ancestors.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct PathHierarchy {
     pub(in crate::analysis) delimiter: char,
     pub(in crate::analysis) replacement: char,
-    /// How many parts are left out.
+    /// The number of path components to skip.
     pub(in crate::analysis) skip: usize,
     pub(in crate::analysis) reverse: bool,
 }
@@ -27,7 +27,7 @@ struct PathCut<'a> {
 }
 
 impl PathHierarchy {
-    /// The ranges of the parts, from the beginning: each with the delimiter before it.
+    /// Returns the token ranges in forward mode, where each component includes the delimiter before it.
     fn forward(&self, text: &str) -> Vec<(usize, usize)> {
         let mut ends: Vec<usize> = text.match_indices(self.delimiter).map(|(at, _)| at).filter(|at| *at > 0).collect();
         if !text.is_empty() {
@@ -43,7 +43,7 @@ impl PathHierarchy {
         ends.into_iter().skip(self.skip).map(|end| (start, end)).collect()
     }
 
-    /// The ranges of the parts, from the end: each with the delimiter after it.
+    /// Returns the token ranges in reverse mode, where each component includes the delimiter after it.
     fn backward(&self, text: &str) -> Vec<(usize, usize)> {
         let mut bounds = vec![0];
         bounds.extend(text.match_indices(self.delimiter).map(|(at, found)| at + found.len()));

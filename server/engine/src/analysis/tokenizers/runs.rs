@@ -5,7 +5,7 @@ use crate::analysis::chain::{Cut, Tokenizer};
 use crate::analysis::charset::{is_blank, is_digit, is_letter, is_punctuation, is_symbol};
 use crate::analysis::token::{TokenKind, Word};
 
-/// The whole text.
+/// Emits the whole text as one token.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::analysis) struct Keyword;
 
@@ -35,11 +35,11 @@ pub(in crate::analysis) enum Sort {
     NoBlanks,
     /// Letters.
     Letters,
-    /// All but those of these groups and these characters.
+    /// All characters except those in `groups` and `characters`.
     Not { groups: Vec<Group>, characters: Vec<char> },
 }
 
-/// A group of characters that settings name.
+/// A character class that settings can name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::analysis) enum Group {
     Letter,
@@ -71,7 +71,7 @@ impl Sort {
     }
 }
 
-/// Runs of characters of one sort.
+/// Emits maximal runs of the characters that a [`Sort`] accepts.
 #[derive(Clone, Debug)]
 pub(in crate::analysis) struct Runs {
     pub(in crate::analysis) sort: Sort,
