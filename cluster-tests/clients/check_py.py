@@ -1,4 +1,4 @@
-"""Walks opensearch-py through a server, and through replication when a second cluster is given.
+"""Tests opensearch-py against a server, and against replication when a second cluster is given.
 
     check_py.py LEADER_URL [FOLLOWER_URL LEADER_SEED]
 
@@ -34,7 +34,7 @@ def expect_error(kind, status, error_type, call):
 
 
 def eventually(look, good):
-    """Looks until it is good; the last look is the one that counts."""
+    """Polls until the check passes or the time is up. Only the last result counts."""
     deadline = time.monotonic() + WAIT_SECONDS
     while True:
         found = look()
@@ -158,7 +158,7 @@ class Replication:
     def check_start_copies_everything(self):
         self.follower.cluster.put_settings(body={"persistent": {f"cluster.remote.{ALIAS}.seeds": [self.seed]}})
         self.start()
-        # The checkpoint of the leader is that of its last write, of the documents as well as of deletes and updates.
+        # The leader's checkpoint is that of its last write, counting deletes and updates too.
         last = self.leader.index(index=INDEX, id="last", body=document(5), refresh=True)["_seq_no"]
         found = eventually(self.status, lambda found: found.get("syncing_details", {}).get("follower_checkpoint") == last)
         expect({key: found[key] for key in ("status", "reason", "leader_alias", "leader_index", "follower_index")},
@@ -233,7 +233,7 @@ def main(arguments):
     if len(arguments) not in (1, 3):
         print(__doc__)
         return 2
-    # Nothing is tried twice: an answer that needs a second try is a fault here.
+    # No retries: a request that needs one counts as a failure.
     leader = OpenSearch([arguments[0]], timeout=60, max_retries=0)
     follower = OpenSearch([arguments[1]], timeout=60, max_retries=0) if len(arguments) == 3 else None
     clean(leader, follower)

@@ -18,7 +18,7 @@ DOCUMENTS = {str(number): document(number) for number in range(1_200)}
 
 
 def expect_all(hits):
-    """Each document once, unchanged."""
+    """Expects each document exactly once, unchanged."""
     hits = list(hits)
     expect(len(hits), len(DOCUMENTS))
     expect({hit["_id"]: hit["_source"] for hit in hits}, DOCUMENTS)

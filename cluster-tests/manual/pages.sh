@@ -1,11 +1,11 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# What each page of the manual takes for granted: nodes, indices, files, and values for its placeholders. run.sh has the functions.
+# The prerequisites of each manual page: nodes, indices, files, and values for its placeholders. The helper functions are in run.sh.
 
 export LEADER=127.0.0.1:9200 FOLLOWER=127.0.0.1:9210 WITNESS=127.0.0.1:9220 SEED=127.0.0.1:9300 WITNESS_SEED=127.0.0.1:9320
 
 secured() { start -E plugins.security.disabled=false && "$BINARY" health --ready; }
 
-# An index with every field that the examples of searches name, under every name that they use.
+# Creates an index with every field that the search examples use, under every index name that they use.
 examples() {
   local index
   request PUT /_template/examples '{"index_patterns": ["example", "books", "logs*", "visits"], "mappings": {"properties": {
@@ -23,7 +23,7 @@ examples() {
   request PUT '/people/_doc/7?refresh' '{"teams": ["a"]}'
 }
 
-# Three nodes as on three hosts: the command for b starts c as well, each with a token of the first.
+# Simulates three hosts. The command that starts node b also starts c, each with a join token from the first node.
 three_hosts() {
   hosts host-a host-b host-c
   tandem() {
@@ -49,7 +49,7 @@ stop_nodes() {
 
 case $PAGE in
   README.md | docs/quickstart.md)
-    # scripts/package-check.sh installs, and scripts/check.sh is what runs this.
+    # Skipped: scripts/package-check.sh tests the installation, and scripts/check.sh is the caller of this script.
     cargo() { :; }
     values[scripts/check.sh]=:
     ;;

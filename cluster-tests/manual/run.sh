@@ -21,7 +21,7 @@ start() {
 # cluster NAME HTTP_PORT [ARGUMENT...]: starts a cluster of one node, whose transport port is 100 higher.
 cluster() { start -E "cluster.name=$1" -E "path.data=$PWD/$1" -E "http.port=$2" -E "transport.port=$(($2 + 100))" "${@:3}"; }
 
-# What a reader runs in a terminal of its own runs in the background.
+# A command that the reader would run in a separate terminal runs in the background.
 as_typed() {
   case ${1:--} in
     -* | witness) start "$@" ;;
@@ -42,7 +42,7 @@ request() {
   echo "$answer"
 }
 
-# hosts NAME...: gives this machine more names, each with an address beyond loopback.
+# hosts NAME...: adds host names for this machine, each with a non-loopback address.
 hosts() {
   local number=0 name
   echo "127.0.0.1 localhost" > .hosts

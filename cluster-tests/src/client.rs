@@ -1,9 +1,8 @@
 //! A small blocking HTTP/1.1 client for tests.
 //!
-//! One connection per request, always with `Connection: close`: the answer is then the whole stream, so that a wrong
-//! `Content-Length`, a body after HEAD or a connection left open is an error here and not a puzzle in the next request.
-//! It adds no header that was not asked for besides `Host`, `Connection` and `Content-Length`, because what a server
-//! does *without* a content type is one of the things under test.
+//! Each request uses its own connection with `Connection: close`, so the response is the whole stream. A wrong `Content-Length`, a body
+//! after HEAD or a connection left open therefore fails this request instead of the next one. The client adds only `Host`, `Connection` and
+//! `Content-Length`, because the tests also cover requests *without* a content type.
 
 use std::{
     fmt, io,
@@ -21,10 +20,10 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use serde_json::Value;
 use tandem_common::tls::Issued;
 
-/// The longest that a connection may stay silent.
+/// The idle timeout of a connection.
 const SILENCE_LIMIT: Duration = Duration::from_secs(60);
 
-/// A server to talk to.
+/// A client for one server.
 #[derive(Clone, Debug)]
 pub struct Client {
     address: String,
@@ -34,7 +33,7 @@ pub struct Client {
     /// The certificate authorities, in PEM.
     trusted: String,
     certificate: Option<Issued>,
-    /// Sent with every request that does not name them itself.
+    /// Default headers, which a request may override.
     headers: Vec<(String, String)>,
 }
 
@@ -43,7 +42,7 @@ pub trait Way: fmt::Debug + Send + Sync {
     /// Sends a request to `host:port` and waits for the response, up to the timeout.
     ///
     /// # Errors
-    /// No answer.
+    /// No response.
     fn send(&self, address: &str, request: &Request, limit: Duration) -> io::Result<Response>;
 
     /// Waits.
@@ -60,7 +59,7 @@ pub struct Request {
     pub target: String,
     pub headers: Vec<(String, String)>,
     pub body: Option<Vec<u8>>,
-    /// Send the body in chunks, without telling its length ahead.
+    /// Whether to send the body with chunked encoding instead of a `Content-Length`.
     pub chunked: bool,
 }
 
@@ -91,19 +90,19 @@ impl Client {
         })
     }
 
-    /// The same, trusting these certificate authorities.
+    /// Returns a client that trusts these certificate authorities.
     #[must_use]
     pub fn trusting(self, pem: &str) -> Self {
         Self { trusted: pem.to_owned(), ..self }
     }
 
-    /// The same, showing a client certificate.
+    /// Returns a client that presents a client certificate.
     #[must_use]
     pub fn with_certificate(self, issued: &Issued) -> Self {
         Self { certificate: Some(issued.clone()), ..self }
     }
 
-    /// The same, sending this header with every request.
+    /// Returns a client that sends this header with every request.
     #[must_use]
     pub fn with_header(mut self, name: &str, value: &str) -> Self {
         self.headers.retain(|(before, _)| !before.eq_ignore_ascii_case(name));
@@ -111,20 +110,20 @@ impl Client {
         self
     }
 
-    /// The same, signing in with a password.
+    /// Returns a client that signs in with a password.
     #[must_use]
     pub fn as_user(self, name: &str, password: &str) -> Self {
         let pair = base64::engine::general_purpose::STANDARD.encode(format!("{name}:{password}"));
         self.with_header("Authorization", &format!("Basic {pair}"))
     }
 
-    /// The same, with this timeout.
+    /// Returns a client with this idle timeout.
     #[must_use]
     pub fn with_silence_limit(self, silence_limit: Duration) -> Self {
         Self { silence_limit, ..self }
     }
 
-    /// The same, connected to a simulation.
+    /// Returns a client that is connected to a simulation.
     #[must_use]
     pub fn through(self, way: Arc<dyn Way>) -> Self {
         Self { way: Some(way), ..self }
@@ -172,7 +171,7 @@ impl Client {
         Response::read(request, &answer)
     }
 
-    /// Sends JSON or no body, and returns the answer. One that is not JSON becomes a string.
+    /// Sends JSON or no body, and returns the response body. A body that is not JSON is returned as a string.
     ///
     /// # Panics
     /// When the request fails, or is not answered with `status`.
@@ -182,7 +181,7 @@ impl Client {
         serde_json::from_slice(&response.body).unwrap_or_else(|_| Value::String(response.text()))
     }
 
-    /// A request with a JSON body, or none, and a JSON answer.
+    /// Sends JSON or no body, and parses the response as JSON.
     pub fn json(&self, method: &str, target: &str, body: Option<&Value>) -> io::Result<(u16, Value)> {
         let response = self.send(&json_request(method, target, body))?;
         let value = if response.body.is_empty() { Value::Null } else { serde_json::from_slice(&response.body)? };
@@ -199,7 +198,7 @@ fn json_request(method: &str, target: &str, body: Option<&Value>) -> Request {
     request
 }
 
-/// The configuration of a TLS client that trusts the authorities in `trusted`, and shows `own`.
+/// Returns a TLS client configuration that trusts the authorities in `trusted` and presents the certificate `own`.
 ///
 /// # Errors
 /// A certificate or the key cannot be read.
@@ -362,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_cut_into_chunks_can_be_joined() {
+    fn chunked_encoding_round_trips() {
         for body in [&b""[..], b"short", b"a body of several chunks"] {
             assert_eq!(join_chunks(&cut_into_chunks(body)).unwrap(), body);
         }
@@ -382,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn only_urls_with_a_port_are_taken() {
+    fn only_urls_with_a_port_are_accepted() {
         assert!(Client::new("http://127.0.0.1:9200/").is_ok());
         assert!(Client::new("127.0.0.1:9200").is_err());
         assert!(Client::new("http://localhost").is_err());

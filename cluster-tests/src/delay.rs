@@ -59,7 +59,7 @@ impl Drop for Delay {
     }
 }
 
-/// Moves this thread to the namespace for good and opens its queue.
+/// Moves this thread permanently into the namespace and opens its queue.
 fn open(namespace: &str) -> io::Result<Queue> {
     setns(File::open(namespace)?, CloneFlags::CLONE_NEWNET)?;
     let mut queue = Queue::open()?;

@@ -14,7 +14,7 @@ pub struct SmallDisk {
 }
 
 impl SmallDisk {
-    /// Mounts one of this size in megabytes at a new folder.
+    /// Mounts a disk of this size in megabytes at a new folder.
     ///
     /// # Errors
     /// The process lacks the privilege.
@@ -28,7 +28,7 @@ impl SmallDisk {
         Ok(Self { folder })
     }
 
-    /// Where it is.
+    /// Returns the mount point.
     pub fn folder(&self) -> &Path {
         &self.folder
     }
@@ -42,7 +42,7 @@ impl SmallDisk {
         }
     }
 
-    /// Gives the space back.
+    /// Frees the filled space.
     ///
     /// # Panics
     /// When the filler file cannot be truncated.
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_filled_disk_takes_nothing_until_it_is_freed() {
+    fn a_filled_disk_rejects_writes_until_it_is_freed() {
         let parent = tempfile::tempdir().unwrap();
         let disk = SmallDisk::create(parent.path().join("disk"), 1).unwrap();
         let file = disk.folder().join("file");

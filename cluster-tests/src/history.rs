@@ -1,8 +1,8 @@
 //! The requests of clients and their outcomes, as input for the checkers.
 //!
-//! Times are microseconds since the run began, taken by the clients around each request, so that what was answered before
-//! something else was sent is known. A request without an answer, or with one that does not say what became of it, stays
-//! *unknown*: it may be applied now, later or never, but at most once.
+//! Times are microseconds since the run began. Clients record them before and after each request, which gives the real-time order of the
+//! requests. If a request gets no response, or an inconclusive one, its outcome is *unknown*: it may be applied now, later or never, but at
+//! most once.
 
 use crate::client::Way;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ pub struct Span {
 }
 
 impl Span {
-    /// A request that took from one moment to another.
+    /// Creates a span from its two timestamps.
     pub const fn new(sent: Micros, answered: Micros) -> Self {
         Self { sent, answered }
     }
@@ -36,7 +36,7 @@ pub enum Outcome {
     Conflict,
     /// It is not applied.
     Refused,
-    /// Nobody knows.
+    /// It may or may not be applied.
     Unknown,
 }
 
@@ -109,7 +109,7 @@ impl RunClock {
         }
     }
 
-    /// The same in microseconds.
+    /// The time since the start, in microseconds.
     pub fn now(&self) -> Micros {
         u64::try_from(self.elapsed().as_micros()).unwrap_or(Micros::MAX)
     }

@@ -24,7 +24,7 @@ pub struct Shape {
 /// Sees the bytes sent to the node and decides whether they pass. If not, their connection is closed.
 type Filter = Box<dyn FnMut(&str) -> bool + Send>;
 
-/// Takes connections until it is dropped.
+/// A proxy that accepts connections until it is dropped.
 pub struct Link {
     port: u16,
     inbound: Arc<Direction>,
@@ -39,7 +39,7 @@ struct Direction {
 }
 
 impl Link {
-    /// Has the other nodes reach `node` through a link from its next start on.
+    /// Routes the other nodes' traffic to `node` through a link, starting with its next start.
     ///
     /// # Panics
     /// When the port is taken.
@@ -52,7 +52,7 @@ impl Link {
         let (inbound, outbound, closed) = (Arc::clone(&link.inbound), direction(), Arc::clone(&link.closed));
         thread::spawn(move || {
             for caller in listener.incoming().flatten().take_while(|_| !closed.load(Ordering::Relaxed)) {
-                // Where the node is down, the caller's connection is closed.
+                // If the node is down, the caller's connection is closed.
                 let _ = TcpStream::connect(&target).and_then(|node| inbound.carry(&caller, &node).and(outbound.carry(&node, &caller)));
             }
         });

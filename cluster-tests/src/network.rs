@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn packets_arrive_twice_while_they_are_to() {
+    fn packets_arrive_twice_only_while_duplication_is_on() {
         let network = Network::create(2).unwrap();
         let heard = || {
             network.tables(1, &["-Z"]).unwrap();

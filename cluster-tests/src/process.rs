@@ -340,7 +340,7 @@ impl TestNode {
         self.anonymous().as_user(name, password)
     }
 
-    /// Returns a REST client that trusts the node and shows nothing.
+    /// Returns a REST client that trusts the node and sends no credentials.
     pub fn anonymous(&self) -> Client {
         let client = Client::new(&self.url()).expect("a URL of our own");
         if self.is_secured { client.trusting(&std::fs::read_to_string(self.ca_file()).unwrap_or_default()) } else { client }
@@ -466,7 +466,7 @@ pub fn pair(leader: &TestNode, follower: &TestNode) {
     follower.must(200, "POST", "/_remote/_add", Some(&remote));
 }
 
-/// Sets the roles that the calls of the paired cluster `follower` have at `leader`.
+/// Sets the roles that `leader` grants to calls from the paired cluster `follower`.
 ///
 /// # Panics
 /// When a request fails.

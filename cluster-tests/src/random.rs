@@ -30,7 +30,7 @@ impl Random {
         self.below(100) < percent
     }
 
-    /// One of several.
+    /// Picks a random element.
     ///
     /// # Panics
     /// When the list is empty.

@@ -9,12 +9,13 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 const CLIENTS: usize = 4;
-/// After each write.
+/// The number of searches after each write.
 const SEARCHES: usize = 8;
 /// Requests that must be answered between one node's return and the next one's stop.
 const REQUESTS_BETWEEN: usize = 40;
 
-/// Sends to one node, and to the next one when that fails, as official clients do; the node that answered is kept.
+/// Sends a request to one node and retries on the next if it fails, as the official clients do. Later requests go to the node that
+/// answered.
 fn send(clients: &[Client], at: &mut usize, method: &str, target: &str, body: Option<&Value>) -> Result<Value, String> {
     let mut failures = Vec::new();
     for _ in 0..2 {

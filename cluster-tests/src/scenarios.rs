@@ -1,9 +1,8 @@
-//! Scenarios: sequences of requests with what must come back, kept as YAML under `scenarios/` (see its README).
+//! Scenarios: sequences of requests and expected responses, stored as YAML under `scenarios/` (see its README).
 //!
-//! A scenario talks to a server over HTTP only, so the same file judges Tandem and any server that Tandem wants to be
-//! like. Loading is strict (an unknown key is an error), because a misspelt expectation would be one that cannot fail.
-//! Nothing is tried twice: a step is sent once, or, where it says `within_seconds`, again and again until its
-//! expectations hold or the time is over.
+//! A scenario uses only HTTP, so the same file tests both Tandem and OpenSearch. Loading is strict (an unknown key is an error), because a
+//! misspelt expectation could never fail. There are no retries: a step is sent once, unless it has `within_seconds`. Such a step is
+//! repeated until its expectations hold or the time is up.
 
 mod expect;
 mod file;

@@ -28,7 +28,7 @@ fn main() -> ExitCode {
         options.faults.retain(named);
     }
     if let Some(registers) = arguments.next().and_then(|text| text.parse().ok()) {
-        // Many clients of few documents instead of many documents.
+        // Use many clients on few documents instead of writing many documents.
         options.load.registers = registers;
         options.load.set = 1;
         options.load.pause = Duration::from_millis(30);

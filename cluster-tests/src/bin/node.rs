@@ -1,4 +1,4 @@
-//! The server, so that tests can start and kill real processes. A test may set its wall clock off.
+//! The server binary that tests start and kill as a real process. A test may give its wall clock an offset.
 
 use nix::libc::{CLOCK_REALTIME, SYS_clock_gettime, c_int, clockid_t, syscall, timespec};
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -15,14 +15,14 @@ fn main() -> std::process::ExitCode {
 }
 
 #[allow(unsafe_code, reason = "the kernel has one wall clock for all processes, so only the C library's can be set off")]
-/// Takes the place of the C library's function of this name in this program.
+/// Overrides the C library's function in this program.
 ///
 /// # Safety
-/// As the C library has it: `time` points to a time that may be written.
-// SAFETY: the name is that of the C library, and so are the parameters and the meaning.
+/// As in the C library, `time` must be valid for writes.
+// SAFETY: the name, signature and semantics match the C library's function.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_int {
-    // SAFETY: the arguments are passed on as they came, to the call that they are for.
+    // SAFETY: the arguments are passed unchanged to the corresponding system call.
     let outcome = unsafe { syscall(SYS_clock_gettime, clock, time) };
     if outcome == 0 && clock == CLOCK_REALTIME {
         // SAFETY: the call has just written a time there.

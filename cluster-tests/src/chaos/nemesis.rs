@@ -34,13 +34,13 @@ pub enum Fault {
     KillManager,
     /// `kill -9` of any node.
     KillRandom,
-    /// `kill -9` of two nodes at once: nothing can be agreed on meanwhile.
+    /// `kill -9` of two nodes at once, which loses the quorum.
     KillTwo,
     /// `kill -9` of all nodes at once.
     KillAll,
     /// The replica's node is killed, then the primary's. The stale replica restarts first.
     KillInTurn,
-    /// A node is killed whenever it comes up.
+    /// A node is killed repeatedly, each time shortly after it starts.
     CrashLoop,
     /// A node is shut down gracefully and restarted.
     Restart,
@@ -71,7 +71,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// All of them.
+    /// All faults.
     pub const ALL: [Fault; 21] = [
         Fault::KillPrimary,
         Fault::KillReplica,

@@ -23,9 +23,9 @@ const LOG_LINES: usize = 60;
 pub struct Report {
     /// Its seed.
     pub seed: u64,
-    /// Rounds.
+    /// The number of rounds.
     pub rounds: usize,
-    /// How long they took.
+    /// The duration of the run.
     pub elapsed: Duration,
     /// How often each fault happened.
     pub faults: BTreeMap<Fault, usize>,
@@ -33,11 +33,11 @@ pub struct Report {
     pub acknowledged: u64,
     /// The numbers of successful requests and of all requests.
     pub requests: (u64, u64),
-    /// Changes of a primary that were seen in answers.
+    /// The number of primary changes seen in responses.
     pub failovers: usize,
-    /// The longest time without an acknowledged write in a round: by fault.
+    /// The longest time without an acknowledged write in a round, by fault.
     pub gaps: BTreeMap<Fault, Duration>,
-    /// The same without a fault.
+    /// The longest such time without a fault.
     pub calm_gap: Duration,
     /// The longest time until the cluster was green again.
     pub green: Duration,

@@ -54,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_may_keep_more_than_is_needed_and_a_log_more_than_its_leases() {
+    fn leases_and_translogs_may_retain_more_than_needed() {
         let copies = [keeper("n1", 3, &[("f", 5)]), keeper("n2", 0, &[("f", 4)])];
         assert_eq!(check(0, &copies, &[9]), []);
         assert_eq!(check(0, &[keeper("n1", 3, &[])], &[]), []);
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_of_nobody_is_found() {
+    fn a_lease_without_a_follower_is_found() {
         assert_eq!(kinds(&check(0, &[keeper("n1", 0, &[("f", 5)])], &[])), [Kind::LeftBehind]);
         assert_eq!(kinds(&check(0, &[keeper("n1", 0, &[("f", 5), ("g", 5)])], &[9])), [Kind::LeftBehind]);
     }

@@ -2,7 +2,7 @@
 
 use super::{Kind, Violation};
 
-/// What the answer of a promotion says about a shard.
+/// The promotion response for one shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reported {
     /// Whether the leader answered.

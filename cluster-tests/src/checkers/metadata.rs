@@ -36,7 +36,7 @@ mod tests {
     }
 
     #[test]
-    fn an_addition_that_was_agreed_on_is_on_every_node() {
+    fn an_acknowledged_alias_is_on_every_node() {
         let added = BTreeMap::from([("a".to_owned(), Outcome::Acknowledged(NAMED)), ("b".to_owned(), Outcome::Unknown)]);
         let known = |one: &[&str], two: &[&str]| BTreeMap::from([("n1".to_owned(), names(one)), ("n2".to_owned(), names(two))]);
         assert_eq!(check(&added, &known(&["a"], &["a"])), []);

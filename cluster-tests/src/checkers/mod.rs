@@ -1,10 +1,10 @@
-//! Checkers: what a history of requests proves about the cluster that answered them.
+//! Checkers: find consistency violations in a recorded history of requests.
 //!
-//! *What it is*: pure functions from a recorded history, and the state that was found afterwards, to violations. · *Types to
-//! know*: [`Violation`], [`crate::history::Outcome`]. · **Invariants**: a checker never accuses on an unknown outcome; what it
-//! reports is impossible whatever became of the requests without an answer. · *How it fails*: it does not; a history that
-//! makes no sense is a violation. · *How it is tested*: hand-made bad histories, each with the one violation that it is made
-//! for, beside good ones that look similar.
+//! - *What it is*: pure functions from a recorded history and the final state to violations.
+//! - *Types to know*: [`Violation`], [`crate::history::Outcome`].
+//! - **Invariants**: a reported violation holds whether or not the requests with an unknown outcome were applied.
+//! - *How it fails*: it does not; an inconsistent history is a violation.
+//! - *How it is tested*: fixed bad histories that each cause one specific violation, next to similar good ones.
 
 pub mod convergence;
 pub mod leases;
@@ -18,55 +18,55 @@ pub mod set;
 
 use std::fmt;
 
-/// Which promise was broken.
+/// The guarantee that was violated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    /// Acknowledged and not there.
+    /// An acknowledged write is missing.
     Lost,
-    /// Deleted, acknowledged, and there.
+    /// A document exists after its deletion was acknowledged.
     Resurrected,
-    /// There, and never written, or refused.
+    /// A document exists although it was never written or its write was rejected.
     Phantom,
     /// Applied more than once.
     AppliedTwice,
-    /// Refused as a conflict, with nobody to be in conflict with.
+    /// A write was rejected as a conflict, but no conflicting write exists.
     FalseConflict,
-    /// One place in a log has two operations, or one operation two places.
+    /// Two operations share a sequence number, or one operation has two.
     OrderForked,
-    /// Acknowledged before another was sent, and sequenced behind it.
+    /// A write was acknowledged before another was sent, but has the higher sequence number.
     OrderAgainstTime,
-    /// A condition held of something else than what was named.
+    /// A conditional write succeeded although its condition was false.
     ConditionBroken,
-    /// A read returned what is not in the history.
+    /// A read returned a value that is not in the history.
     DirtyRead,
-    /// A read returned less than what was known before it began.
+    /// A read missed a write that was known before the read began.
     StaleRead,
-    /// A session went back in time.
+    /// A session read an older state than it had read before.
     WentBack,
     /// Copies of a shard, or nodes, do not agree.
     Diverged,
     /// A follower showed a state that its leader was never in.
     NotAPrefix,
-    /// History that somebody still needs is not kept, or not on every copy.
+    /// A copy does not retain history that is still needed.
     LeaseBroken,
-    /// A lease or a task has outlived what it was for.
+    /// A retention lease or a task remains although it is no longer needed.
     LeftBehind,
-    /// What a promotion says about what was lost is not so.
+    /// A promotion reported the wrong data loss.
     LossMisreported,
-    /// An index that follows another took a write, or refused it in another way than it should.
+    /// A follower index accepted a write, or rejected it with the wrong error.
     NotReadOnly,
     /// Two clusters led one replication group at the same time.
     TwoLeaders,
-    /// What goes on by itself once nothing is in the way did not.
+    /// The system did not make progress after the faults were healed.
     Stuck,
 }
 
-/// One broken promise, with what shows it.
+/// A violated guarantee, with the evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The promise.
+    /// The guarantee.
     pub kind: Kind,
-    /// What was seen.
+    /// The evidence.
     pub detail: String,
 }
 

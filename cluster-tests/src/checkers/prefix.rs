@@ -1,4 +1,4 @@
-//! Prefix: every state that a follower shows is a state of its leader, and a follower never goes back.
+//! Prefix: every state that a follower shows is a past state of its leader, and a follower's checkpoint never decreases.
 
 use super::{Kind, Violation};
 use crate::history::Written;
@@ -23,7 +23,7 @@ pub type Histories = BTreeMap<(String, u32), Vec<Operation>>;
 /// Documents by id: the last operation and the value.
 pub type Documents = BTreeMap<String, (Written, u64)>;
 
-/// What one copy of a shard showed to one search.
+/// The contents of one shard copy, as seen by one search.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Snapshot {
     /// The copy. Its snapshots are in order.
@@ -34,7 +34,7 @@ pub struct Snapshot {
     pub history: String,
     /// The checkpoint that it reported.
     pub checkpoint: i64,
-    /// Everything that it showed.
+    /// All documents that it returned.
     pub documents: Documents,
 }
 
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn every_state_that_the_leader_was_in_is_fine_in_any_order() {
+    fn past_states_of_the_leader_pass_in_any_order() {
         let snapshots = [
             snapshot(4, &[("a", 2, 2, 3), ("c", 4, 1, 4)]),
             snapshot(-1, &[]),
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn an_acknowledged_write_is_in_the_history_where_it_was_said_to_be() {
+    fn an_acknowledged_write_is_at_its_reported_sequence_number() {
         let histories = histories();
         let histories: Vec<&[Operation]> = histories.values().map(Vec::as_slice).collect();
         let written = |seq_no, version| Written { seq_no, primary_term: 1, version };

@@ -1,7 +1,6 @@
-//! Checks what two clusters have answered for one replication group, across promotions.
+//! Checks the responses of two clusters for one replication group, across promotions.
 //!
-//! Every document is written once, under an id of its own. So a document that is missing was lost, and one with a version above 1 was
-//! written twice.
+//! Every document is written once, under a unique id. So a missing document was lost, and one with a version above 1 was written twice.
 
 use super::{Kind, Violation};
 use crate::history::{Micros, Outcome, Span, Written};
@@ -29,7 +28,7 @@ pub struct Claim {
     pub span: Span,
 }
 
-/// Which answers must survive a promotion.
+/// Which acknowledged writes must survive a promotion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Promise {
     /// All: the group is synchronous, and only a cluster that has everything is promoted.
@@ -38,7 +37,7 @@ pub enum Promise {
     MayLose,
 }
 
-/// Compares the answers with the documents that the leader has in the end.
+/// Compares the responses with the leader's final documents.
 pub fn check_documents(documents: &Documents, found: &BTreeMap<String, Written>, promise: Promise) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (id, attempts) in documents {
@@ -97,8 +96,8 @@ pub fn check_acknowledgements(documents: &Documents, claims: &[Claim], travel_ma
     violations
 }
 
-/// Merges the claims of each cluster and epoch. The span of the result is the time in which the epoch certainly was the current one: from
-/// the first answer to the last request.
+/// Merges the claims of each cluster and epoch. Each resulting span is the time during which the epoch was certainly current: from the
+/// first response to the last request.
 fn reigns(claims: &[Claim]) -> Vec<Claim> {
     let mut spans: BTreeMap<(&'static str, u64), Span> = BTreeMap::new();
     for claim in claims {
@@ -126,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_vouched_for_is_there_once_and_what_was_refused_is_not() {
+    fn acknowledged_writes_exist_once_and_rejected_writes_do_not() {
         let judged = |outcomes: &[Outcome], there: Option<Written>, promise| {
             let found = there.map(|written| ("a".to_owned(), written)).into_iter().collect();
             kinds(&check_documents(&document(outcomes, Span::default()), &found, promise))

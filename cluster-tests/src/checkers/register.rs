@@ -3,12 +3,12 @@
 //! Every acknowledgement has a sequence number. These give the linearization order, so the check needs no search and takes the time of a
 //! sort.
 //!
-//! * one operation for each place, and terms that never fall;
-//! * what was acknowledged before something else was sent lies before it (whichever documents they change);
-//! * a read returns a value that was written, as the operation that wrote it, and that is in the history still;
-//! * a read is not older than anything that was known before it began, writes and reads alike;
-//! * a condition held of exactly the operation that it named, and a conflict had somebody to be in conflict with;
-//! * at the end each document is what its last operation made it.
+//! * each sequence number has one operation, and terms never decrease;
+//! * a write that was acknowledged before another was sent has the lower sequence number, even for different documents;
+//! * a read returns a written value with the sequence number of its write, and that write is still in the history;
+//! * a read is not older than any write or read that completed before it began;
+//! * a conditional write directly follows the operation that it names, and every conflict has a conflicting write;
+//! * the final state of each document is that of its last operation.
 
 use super::{Kind, Violation};
 use crate::history::{Micros, Outcome, Span, Written};
@@ -23,7 +23,7 @@ pub struct Write {
     pub value: Option<u64>,
     /// The condition of the change.
     pub condition: Condition,
-    /// When.
+    /// When it was sent and answered.
     pub span: Span,
     /// Its outcome.
     pub outcome: Outcome,
@@ -34,15 +34,15 @@ pub struct Write {
 /// The condition of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Condition {
-    /// Anything.
+    /// No condition.
     None,
     /// The document's last operation is this one (`if_seq_no`, `if_primary_term`).
     Operation(i64, i64),
-    /// Of a lower version than this (`version_type=external`).
+    /// The document's version is lower than this one (`version_type=external`).
     External(i64),
 }
 
-/// What was found of a document.
+/// A document as returned by a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Found {
     /// Its value.
@@ -51,27 +51,27 @@ pub struct Found {
     pub written: Written,
 }
 
-/// A read of a document that had an answer.
+/// A read of a document that got a response.
 #[derive(Clone, Debug)]
 pub struct Read {
     /// The document.
     pub key: String,
-    /// What was found, if anything.
+    /// The document, if it was found.
     pub found: Option<Found>,
-    /// When.
+    /// When it was sent and answered.
     pub span: Span,
     /// Whether it is a realtime read, which must see every earlier acknowledged write. A search need not.
     pub fresh: bool,
 }
 
-/// All that was done with the documents of one shard.
+/// All operations on the documents of one shard.
 #[derive(Clone, Debug, Default)]
 pub struct History {
     /// Changes.
     pub writes: Vec<Write>,
     /// Reads.
     pub reads: Vec<Read>,
-    /// What is there at the end.
+    /// The final documents.
     pub end: BTreeMap<String, Found>,
 }
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 pub struct Look {
     /// The client and the copy. The reads of one session are in order.
     pub session: String,
-    /// The last operation seen of each document; what was not found is left out.
+    /// The last operation seen of each document. Documents that were not found are omitted.
     pub seen: BTreeMap<String, i64>,
 }
 
@@ -43,7 +43,7 @@ mod tests {
     }
 
     #[test]
-    fn a_session_may_stand_still_and_others_may_be_behind_it() {
+    fn a_session_may_repeat_a_state_and_other_sessions_may_lag() {
         let looks = [look("s", &[("a", 3)]), look("s", &[("a", 3), ("b", 4)]), look("t", &[("a", 1)]), look("s", &[("a", 7), ("b", 4)])];
         assert_eq!(check(&looks), []);
     }

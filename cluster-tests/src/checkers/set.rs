@@ -4,7 +4,7 @@ use super::{Kind, Violation};
 use crate::history::{Outcome, Written};
 use std::collections::BTreeMap;
 
-/// What was done with one element.
+/// The operations on one element.
 #[derive(Clone, Debug)]
 pub struct Element {
     /// The outcome of adding it.
@@ -39,7 +39,7 @@ pub fn check(elements: &BTreeMap<String, Element>, found: &BTreeMap<String, Writ
             }
             _ => {}
         }
-        // Nobody else uses this name.
+        // No other client uses this id.
         if element.added == Outcome::Conflict || matches!(element.removed, Some(Outcome::Conflict)) {
             violations.push(Violation::new(Kind::FalseConflict, format!("[{name}] met a conflict with nobody: {element:?}")));
         }
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_be_is_no_violation() {
+    fn allowed_outcomes_are_not_violations() {
         assert_eq!(one(acknowledged(3, 1), None, Some(at(3, 1))), []);
         assert_eq!(one(acknowledged(3, 1), Some(acknowledged(4, 2)), None), []);
         assert_eq!(one(Outcome::Refused, None, None), []);
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn each_broken_promise_is_told_by_its_name() {
+    fn each_violation_is_reported_with_its_kind() {
         assert_eq!(one(acknowledged(3, 1), None, None), [Kind::Lost]);
         assert_eq!(one(acknowledged(3, 1), Some(Outcome::Refused), None), [Kind::Lost]);
         assert_eq!(one(acknowledged(3, 1), Some(acknowledged(4, 2)), Some(at(3, 1))), [Kind::Resurrected]);

@@ -21,7 +21,7 @@ pub struct Expect {
     /// Exact values by path; numbers are compared by value, objects and lists as a whole.
     #[serde(rename = "match")]
     pub matches: BTreeMap<String, Value>,
-    /// Paths where nothing may be.
+    /// Paths that must be absent.
     pub absent: Vec<String>,
     /// Regular expressions, by path, for strings (or numbers and booleans as text).
     pub regex: BTreeMap<String, String>,
@@ -45,7 +45,7 @@ pub struct Expect {
     pub error: Option<ExpectedError>,
 }
 
-/// An error: besides what is given, the envelope must be complete and its `status` that of the answer.
+/// An expected error. In addition to these fields, the envelope must be complete and its `status` must equal the HTTP status.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedError {

@@ -16,7 +16,7 @@ use super::expect::{Expect, TYPES};
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ScenarioFile {
-    /// Where it was read, relative to the folder of all scenarios.
+    /// The file's path, relative to the scenarios folder.
     #[serde(skip)]
     pub name: String,
     /// One sentence for the reader.
@@ -27,13 +27,13 @@ pub struct ScenarioFile {
     /// Indices removed before and after each scenario.
     #[serde(default)]
     pub indices: Vec<String>,
-    /// The same, on the follower; replication into them is stopped first.
+    /// Like `indices`, on the follower. Their replication is stopped first.
     #[serde(default)]
     pub follower_indices: Vec<String>,
-    /// Cluster settings put back to their defaults before and after each scenario.
+    /// Cluster settings that are reset to their defaults before and after each scenario.
     #[serde(default)]
     pub settings: Vec<String>,
-    /// The same, on the follower.
+    /// Like `settings`, on the follower.
     #[serde(default)]
     pub follower_settings: Vec<String>,
     /// Where the servers answer differently on purpose, and why.
@@ -45,7 +45,7 @@ pub struct ScenarioFile {
     pub scenarios: Vec<Scenario>,
 }
 
-/// A deviation with a name, which steps refer to, and its reason.
+/// An intended difference between the servers: a name that steps refer to, and a reason.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Difference {
@@ -61,7 +61,7 @@ pub struct Scenario {
     pub steps: Vec<Step>,
 }
 
-/// One request and what must come back.
+/// One request and its expected response.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(try_from = "Map<String, Value>")]
 pub struct Step {
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_with_a_fault_is_refused() {
+    fn an_invalid_file_is_refused() {
         let with = |step: &str| parse(&format!("about: x\nscenarios:\n- name: y\n  steps:\n  - {step}\n"));
         assert!(with("{do: GET /, status: 200}").is_ok());
         assert!(with("{do: GET /}").unwrap_err().contains("which status"));

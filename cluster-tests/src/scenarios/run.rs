@@ -54,7 +54,7 @@ pub struct Tally {
     pub passed: usize,
     pub failed: usize,
     pub skipped: usize,
-    /// The steps of those that were not skipped.
+    /// The number of steps in the scenarios that were not skipped.
     pub requests: usize,
 }
 
@@ -144,7 +144,7 @@ impl Runner {
             reset(follower, &file.follower_settings)?;
         }
         if file.needs_follower {
-            // Some scenarios have the leader follow back.
+            // In some scenarios the leader cluster follows too.
             delete_rules(&self.leader)?;
         }
         for index in &file.indices {
@@ -295,7 +295,7 @@ fn fill(value: &Value, variables: &Variables) -> Result<Value, String> {
     })
 }
 
-/// The same inside a text. `${x*513}` stands for 513 times `x`.
+/// Substitutes variables inside a text. `${x*513}` expands to `x` repeated 513 times.
 fn fill_text(text: &str, variables: &Variables) -> Result<String, String> {
     let mut filled = String::new();
     let mut rest = text;

@@ -1,9 +1,11 @@
 //! Workloads: clients that use a cluster during faults, and record the outcomes.
 //!
-//! *What it is*: threads, each with one request at a time at any node, and the history of what they did. · *Types to know*:
-//! [`Workloads`], [`Shared`], [`Records`]. · **Invariants**: a client never retries, so any duplicate is the cluster's; every request is
-//! recorded, whatever its outcome; no request is in flight while the gate is held for writing. · *How it fails*: a failed request is part
-//! of the history. · *How it is tested*: by the checkers, on clusters with planted bugs.
+//! - *What it is*: threads that each send one request at a time to any node, and their recorded history.
+//! - *Types to know*: [`Workloads`], [`Shared`], [`Records`].
+//! - **Invariants**: a client never retries, so any duplicate comes from the cluster. Every request is recorded, whatever its outcome. No
+//!   request is in flight while the gate is held for writing.
+//! - *How it fails*: a failed request is part of the history.
+//! - *How it is tested*: by the checkers, on clusters with planted bugs.
 
 pub mod metadata;
 pub(crate) mod register;
@@ -56,13 +58,13 @@ pub struct Records {
     pub set: BTreeMap<String, Element>,
     /// Registers.
     pub registers: History,
-    /// Looks of sessions.
+    /// The reads of all sessions.
     pub looks: Vec<Look>,
     /// Names added to the metadata, over all generations.
     pub metadata: BTreeMap<String, Outcome>,
 }
 
-/// One step of a workload; it counts its own steps.
+/// One step of a workload. The second argument is a counter that persists between steps.
 type Step = fn(&mut Worker, &mut u64);
 
 impl Records {

@@ -6,11 +6,11 @@ use crate::history::{Outcome, Span, Written};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// Hits of a search: more than there are documents.
+/// The size of a search, larger than the number of documents.
 const SEARCHED: usize = 50;
-/// The documents with internal versions.
+/// The number of documents with internal versions.
 const KEYS: usize = 12;
-/// The documents with external versions.
+/// The number of documents with external versions.
 const EXTERNAL_KEYS: usize = 3;
 
 pub(super) fn step(worker: &mut Worker, counter: &mut u64) {

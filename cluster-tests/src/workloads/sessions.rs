@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 
 /// The number of documents of a session.
 const DOCUMENTS: usize = 5;
-/// The limit on the documents of all other sessions of a run.
+/// The size of a search, which also returns the documents of the other sessions.
 const SIZE: usize = 50;
 
-/// `counter` counts the sessions of this client: whatever goes wrong ends one, because another copy may answer then.
+/// `counter` numbers the sessions of this client. A failed search ends the session, because another copy may answer the next one.
 pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
     let (index, generation) = {
         let records = worker.shared.records();

@@ -1,4 +1,4 @@
-//! A set: documents with ids of their own, added one by one and in bulks, some removed again.
+//! A set: documents with unique ids, added singly and in bulks. Some are removed again.
 
 use super::{WRITE_TIMEOUT, Worker};
 use crate::checkers::set::Element;

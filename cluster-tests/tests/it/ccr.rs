@@ -83,7 +83,7 @@ fn answers_as(leader: &TestNode, follower: &TestNode, index: &str) {
 }
 
 /// Writes, updates and deletes a few documents until it is stopped. Returns the number of rounds.
-fn quarrel(node: &TestNode, index: &str, writer: usize, stop: &AtomicBool) -> usize {
+fn write_conflicting(node: &TestNode, index: &str, writer: usize, stop: &AtomicBool) -> usize {
     let mut rounds = 0;
     while !stop.load(Ordering::Relaxed) {
         rounds += 1;
@@ -115,7 +115,7 @@ fn a_copy_that_is_made_while_eight_write_the_same_documents_is_equal_each_time()
                 .map(|writer| {
                     scope.spawn({
                         let (leader, stop) = (&leader, &stop);
-                        move || quarrel(leader, "q", writer, stop)
+                        move || write_conflicting(leader, "q", writer, stop)
                     })
                 })
                 .collect();
@@ -135,7 +135,7 @@ fn a_copy_that_is_made_while_eight_write_the_same_documents_is_equal_each_time()
 }
 
 #[test]
-fn a_copy_is_made_no_faster_than_it_may_be() {
+fn a_bootstrap_obeys_the_rate_limit() {
     const BYTES_PER_SECOND: f64 = 100_000.0;
     let (leader, follower) = (TestNode::start(NODE, "pace-leader"), TestNode::start(NODE, "pace-follower"));
     leader.must(200, "PUT", "/p", Some(&index(4)));
@@ -155,7 +155,7 @@ fn a_copy_is_made_no_faster_than_it_may_be() {
 }
 
 #[test]
-fn a_document_that_is_larger_than_a_batch_travels_alone() {
+fn a_document_larger_than_a_batch_is_sent_alone() {
     let (leader, follower) = (TestNode::start(NODE, "large-leader"), TestNode::start(NODE, "large-follower"));
     let settings = json!({"settings": {"number_of_replicas": 0}, "mappings": {"dynamic": false}});
     leader.must(200, "PUT", "/l", Some(&settings));
@@ -173,7 +173,7 @@ fn a_document_that_is_larger_than_a_batch_travels_alone() {
 }
 
 #[test]
-fn followers_of_equal_names_do_not_share_what_is_kept_for_them() {
+fn followers_with_the_same_name_have_separate_retention_leases() {
     let leader = TestNode::start(NODE, "kept-leader");
     let [one, other] = ["one", "other"].map(|name| {
         let mut node = TestNode::new(NODE, "twin", name, Vec::new());
@@ -196,7 +196,7 @@ fn followers_of_equal_names_do_not_share_what_is_kept_for_them() {
 }
 
 #[test]
-fn leases_are_taken_moved_and_given_up() {
+fn retention_leases_are_acquired_advanced_and_released() {
     let (leader, follower) = (TestNode::start(NODE, "lease-leader"), TestNode::start(NODE, "lease-follower"));
     leader.must(200, "PUT", "/l", Some(&index(1)));
     load(&leader, "l", 0, 600);
@@ -238,7 +238,7 @@ fn a_follower_opens_for_writes_when_its_leader_is_gone() {
 }
 
 #[test]
-fn an_interrupted_leader_is_followed_again_without_anybody_s_help() {
+fn replication_resumes_automatically_after_a_leader_outage() {
     let (mut leader, follower) = (TestNode::start(NODE, "back-leader"), TestNode::start(NODE, "back-follower"));
     leader.must(200, "PUT", "/r", Some(&index(1)));
     load(&leader, "r", 0, 60);
@@ -264,7 +264,7 @@ fn a_new_field_reaches_the_follower_without_a_document() {
 }
 
 #[test]
-fn a_leader_index_that_was_deleted_and_made_anew_is_not_followed() {
+fn a_deleted_and_recreated_leader_index_is_not_followed() {
     let (leader, follower) = (TestNode::start(NODE, "anew-leader"), TestNode::start(NODE, "anew-follower"));
     leader.must(200, "PUT", "/x", Some(&index(1)));
     load(&leader, "x", 0, 60);
@@ -282,7 +282,7 @@ fn a_leader_index_that_was_deleted_and_made_anew_is_not_followed() {
 }
 
 #[test]
-fn a_leader_that_was_put_back_to_an_older_state_is_not_followed_any_further() {
+fn a_leader_rolled_back_to_an_older_state_is_no_longer_followed() {
     let (mut leader, follower) = (TestNode::start(NODE, "older-leader"), TestNode::start(NODE, "older-follower"));
     // This holds whether or not the leader has reused the sequence numbers that its follower has seen.
     for (index_name, written_after) in [("o1", 0), ("o2", 120)] {
@@ -324,7 +324,7 @@ fn silent_address() -> (String, TcpListener, Vec<TcpStream>) {
 }
 
 #[test]
-fn a_leader_whose_machines_are_gone_does_not_hold_up_a_stop() {
+fn an_unreachable_leader_does_not_block_a_stop() {
     let (leader, follower) = (TestNode::start(NODE, "silent-leader"), TestNode::start(NODE, "silent-follower"));
     leader.must(200, "PUT", "/s", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 0}})));
     follow(&leader, &follower, "s", "s");
@@ -363,7 +363,7 @@ fn the_tasks_of_a_follower_stay_listed_while_its_leader_is_unreachable() {
 }
 
 #[test]
-fn a_failure_has_a_time_and_ends_when_an_idle_leader_is_back() {
+fn a_failure_has_a_timestamp_and_clears_when_an_idle_leader_returns() {
     let began = tandem_common::env::clock::wall_millis();
     let (mut leader, follower, failure) = interrupted("ended");
     leader.restart();

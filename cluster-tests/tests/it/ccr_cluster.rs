@@ -12,7 +12,7 @@ use tandem_cluster_tests::process::{TestNode, assert_same, eventually};
 const KILLS: usize = 8;
 
 /// Returns `max_seq_no` of each primary.
-fn ends(node: &TestNode, index: &str) -> Vec<i64> {
+fn max_seq_nos(node: &TestNode, index: &str) -> Vec<i64> {
     let stats = node.must(200, "GET", &format!("/{index}/_stats?level=shards"), None);
     let shards = stats["indices"][index]["shards"].as_object().cloned().unwrap_or_default();
     let primary = |copies: &Value| copies.as_array().into_iter().flatten().find(|copy| copy["routing"]["primary"] == true).cloned();
@@ -20,12 +20,12 @@ fn ends(node: &TestNode, index: &str) -> Vec<i64> {
 }
 
 /// Waits until the follower has caught up. There must be no concurrent writes.
-fn level(leader: &TestNode, follower: &TestNode) {
-    let wanted = ends(leader, "w");
+fn await_caught_up(leader: &TestNode, follower: &TestNode) {
+    let wanted = max_seq_nos(leader, "w");
     eventually(Duration::from_secs(60), "the follower is level with its leader", || {
         let status = follower.client().json("GET", "/_plugins/_replication/w/_status", None);
         let syncing = status.is_ok_and(|(code, status)| code == 200 && status["status"] == "SYNCING");
-        syncing && ends(follower, "w") == wanted
+        syncing && max_seq_nos(follower, "w") == wanted
     });
 }
 
@@ -95,7 +95,7 @@ fn any_node_of_either_cluster_may_die_while_one_follows_the_other() {
     }
     stop.store(true, Ordering::Relaxed);
     writer.join().unwrap();
-    level(leader.any(), follower.any());
+    await_caught_up(leader.any(), follower.any());
     let documents = leader.any().documents("w");
     assert!(documents.len() > 100, "only {} documents", documents.len());
     for node in leader.running().chain(follower.running()) {
@@ -151,7 +151,7 @@ fn a_follower_with_replicas_opens_for_writes_at_once_while_its_leader_goes_on_wr
 }
 
 #[test]
-fn a_follower_whose_primary_dies_as_it_is_stopped_opens_for_writes_without_it() {
+fn a_stopped_follower_becomes_writable_even_if_its_primary_dies() {
     let leader = TestCluster::start(NODE, "orphan-east", 1);
     let mut follower = TestCluster::start(NODE, "orphan-west", 3);
     let seeds = json!({"persistent": {"cluster.remote.leader.seeds": [leader.any().seed()]}});
@@ -178,7 +178,7 @@ fn a_follower_whose_primary_dies_as_it_is_stopped_opens_for_writes_without_it() 
 }
 
 #[test]
-fn a_follower_that_was_told_of_one_node_finds_the_others() {
+fn a_follower_with_one_seed_discovers_the_other_nodes() {
     let mut leader = TestCluster::start(NODE, "sniff-east", 3);
     let follower = TestCluster::start(NODE, "sniff-west", 1);
     let settings = json!({"settings": {"number_of_shards": 1, "number_of_replicas": 2}});
@@ -198,7 +198,7 @@ fn a_follower_that_was_told_of_one_node_finds_the_others() {
 }
 
 #[test]
-fn in_proxy_mode_no_other_node_is_talked_to_and_else_those_that_are_there_now() {
+fn proxy_mode_uses_only_the_proxy_and_sniff_mode_uses_the_current_nodes() {
     let mut leader = TestCluster::start(NODE, "mode-east", 3);
     let follower = TestNode::start(NODE, "mode-west");
     let seed = leader.nodes[0].seed();
@@ -255,7 +255,7 @@ fn the_primaries_of_both_sides_move_while_one_follows_the_other() {
         }
         stop.store(true, Ordering::Relaxed);
     });
-    level(leader.any(), follower.any());
+    await_caught_up(leader.any(), follower.any());
     let verified = follower.any().must(200, "GET", "/_plugins/_replication/w/_verify", None);
     assert_eq!(verified["equal"], true, "{verified}");
     assert!(leader.any().documents("w").len() > 100);

@@ -54,7 +54,7 @@ fn an_index_has_as_many_replicas_as_there_are_nodes_for_them() {
 }
 
 #[test]
-fn a_search_answers_without_the_shards_that_are_lost_unless_all_are_wanted() {
+fn a_search_skips_lost_shards_unless_partial_results_are_disallowed() {
     let mut cluster = TestCluster::start(NODE, "part", 3);
     cluster.any().must(200, "PUT", "/p", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 0}})));
     cluster.wait_for_green();
@@ -70,7 +70,7 @@ fn a_search_answers_without_the_shards_that_are_lost_unless_all_are_wanted() {
 }
 
 #[test]
-fn a_cluster_manager_that_is_to_have_no_vote_hands_over() {
+fn a_cluster_manager_excluded_from_voting_steps_down() {
     let cluster = TestCluster::start(NODE, "vote", 3);
     let manager = cluster.manager();
     let name = cluster.nodes[manager].name();
@@ -88,7 +88,7 @@ fn a_cluster_manager_that_is_to_have_no_vote_hands_over() {
 }
 
 #[test]
-fn a_primary_that_has_lost_documents_makes_way_for_a_copy_that_has_them() {
+fn a_primary_that_lost_documents_is_replaced_by_a_complete_copy() {
     let mut cluster = TestCluster::start(NODE, "lost", 2);
     cluster.any().must(200, "PUT", "/l", Some(&json!({"settings": {"number_of_shards": 1, "number_of_replicas": 1}})));
     cluster.wait_for_green();

@@ -58,7 +58,7 @@ fn checkpoints(node: &TestNode, index: &str) -> i64 {
 }
 
 /// Waits until the follower has caught up and is syncing. Returns its replication status.
-fn level(leader: &TestNode, follower: &TestNode, index: &str) -> Value {
+fn await_caught_up(leader: &TestNode, follower: &TestNode, index: &str) -> Value {
     let wanted = checkpoints(leader, index);
     let mut last = Value::Null;
     eventually(Duration::from_secs(90), "the follower is level with its leader", || {
@@ -80,12 +80,12 @@ fn verify(node: &TestNode, index: &str) {
 }
 
 /// Waits until the follower matches a leader that has switched to another history. Returns its replication status.
-fn come_along(leader: &TestNode, follower: &TestNode, index: &str) -> Value {
+fn await_resynced(leader: &TestNode, follower: &TestNode, index: &str) -> Value {
     eventually(Duration::from_secs(90), "the follower has come along", || {
         let verified = follower.client().json("GET", &format!("/_plugins/_replication/{index}/_verify"), None);
         verified.is_ok_and(|(_, verified)| verified["equal"] == true)
     });
-    level(leader, follower, index)
+    await_caught_up(leader, follower, index)
 }
 
 /// Returns (reason, id, round) for each document in the saved files that the status lists.
@@ -132,7 +132,7 @@ fn while_searched<T>(node: &TestNode, index: &str, least: u64, work: impl FnOnce
 }
 
 #[test]
-fn the_old_leader_comes_back_by_delta_resync_and_saves_what_it_gives_up() {
+fn the_old_leader_fails_back_by_delta_resync_and_saves_dropped_documents() {
     const DOCUMENTS: usize = 4_000;
     let (mut old, new) = (TestNode::start(NODE, "delta-old"), TestNode::start(NODE, "delta-new"));
     old.must(200, "PUT", "/o", Some(&index(2, json!({}))));
@@ -140,7 +140,7 @@ fn the_old_leader_comes_back_by_delta_resync_and_saves_what_it_gives_up() {
         write(&old, "o", part * DOCUMENTS / 8..(part + 1) * DOCUMENTS / 8, "first");
     }
     follow(&old, &new, "o", "o");
-    level(&old, &new, "o");
+    await_caught_up(&old, &new, "o");
     // The old leader's next changes never reach the follower.
     new.must(200, "POST", "/_plugins/_replication/o/_pause", Some(&json!({})));
     write(&old, "o", [1, 2, 3, DOCUMENTS, DOCUMENTS + 1], "lost");
@@ -163,7 +163,7 @@ fn the_old_leader_comes_back_by_delta_resync_and_saves_what_it_gives_up() {
         follow(&new, &old, "o", "o");
         let refused = old.must(403, "PUT", "/o/_doc/mine", Some(&json!({"id": "mine"})));
         assert!(refused["error"]["reason"].as_str().unwrap().contains("FORBIDDEN/1000"), "{refused}");
-        level(&new, &old, "o")
+        await_caught_up(&new, &old, "o")
     });
     verify(&old, "o");
     assert_same(&new.documents("o"), &old.documents("o"));
@@ -188,13 +188,13 @@ fn the_old_leader_comes_back_by_delta_resync_and_saves_what_it_gives_up() {
     assert!(described["o"]["aliases"]["written-anew"].is_object(), "{described}");
     assert_eq!(described["o"]["settings"]["index"]["refresh_interval"], "50ms", "{described}");
     write(&new, "o", [10, 11], "third");
-    level(&new, &old, "o");
+    await_caught_up(&new, &old, "o");
 
     // Swap the roles again. The follower has caught up, so no document is dropped.
     old.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["o"]})));
     write(&old, "o", [12, 13], "fourth");
     follow(&old, &new, "o", "o");
-    let status = level(&old, &new, "o");
+    let status = await_caught_up(&old, &new, "o");
     verify(&new, "o");
     assert_eq!((sum(&status, "/documents/dropped"), saved(&status).len()), (0, 0), "{status}");
     assert_same(&old.documents("o"), &new.documents("o"));
@@ -202,20 +202,20 @@ fn the_old_leader_comes_back_by_delta_resync_and_saves_what_it_gives_up() {
 }
 
 #[test]
-fn whoever_follows_an_index_that_comes_back_comes_back_with_it() {
+fn followers_of_an_index_resync_when_it_fails_back() {
     const DOCUMENTS: usize = 600;
     let (mut old, new, third) = (TestNode::start(NODE, "fork-old"), TestNode::start(NODE, "fork-new"), TestNode::start(NODE, "fork-third"));
     old.must(200, "PUT", "/k", Some(&index(2, json!({}))));
     write(&old, "k", 0..DOCUMENTS, "first");
     for follower in [&new, &third] {
         follow(&old, follower, "k", "k");
-        level(&old, follower, "k");
+        await_caught_up(&old, follower, "k");
     }
     // The old leader's next changes reach only `third`. Then the other follower, `new`, is promoted.
     new.must(200, "POST", "/_plugins/_replication/k/_pause", Some(&json!({})));
     write(&old, "k", [1, 2, DOCUMENTS], "lost");
     old.must(200, "PUT", "/k/_mapping", Some(&json!({"properties": {"lost": {"type": "keyword"}}})));
-    level(&old, &third, "k");
+    await_caught_up(&old, &third, "k");
     old.kill();
     new.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["k"]})));
     new.must(200, "PUT", "/k/_mapping", Some(&json!({"properties": {"found": {"type": "keyword"}}})));
@@ -226,8 +226,8 @@ fn whoever_follows_an_index_that_comes_back_comes_back_with_it() {
     });
     let status = while_searched(&third, "k", DOCUMENTS as u64, || {
         follow(&new, &old, "k", "k");
-        level(&new, &old, "k");
-        come_along(&old, &third, "k")
+        await_caught_up(&new, &old, "k");
+        await_resynced(&old, &third, "k")
     });
     assert_same(&new.documents("k"), &third.documents("k"));
     let lost = |id: &str| ("dropped".to_owned(), id.to_owned(), "lost".to_owned());
@@ -239,7 +239,7 @@ fn whoever_follows_an_index_that_comes_back_comes_back_with_it() {
     // The old leader is promoted again. `third` catches up with it and drops no document.
     old.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["k"]})));
     write(&old, "k", [4, 5], "third");
-    let status = come_along(&old, &third, "k");
+    let status = await_resynced(&old, &third, "k");
     assert_eq!((sum(&status, "/documents/dropped"), status["reason"].as_str()), (0, Some("User initiated")), "{status}");
 }
 
@@ -252,12 +252,12 @@ fn ever_saved(node: &TestNode, index: &str) -> BTreeSet<String> {
 }
 
 #[test]
-fn a_return_that_is_stopped_loses_nothing_and_one_that_is_paused_goes_on() {
+fn a_stopped_failback_loses_nothing_and_a_paused_one_resumes() {
     let (old, new) = (TestNode::start(NODE, "halted-old"), TestNode::start(NODE, "halted-new"));
     old.must(200, "PUT", "/h", Some(&index(2, json!({}))));
     write(&old, "h", 0..1_000, "first");
     follow(&old, &new, "h", "h");
-    level(&old, &new, "h");
+    await_caught_up(&old, &new, "h");
     new.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["h"]})));
     write(&new, "h", (0..1_000).step_by(20), "second");
     for round in 0..4 {
@@ -277,14 +277,14 @@ fn a_return_that_is_stopped_loses_nothing_and_one_that_is_paused_goes_on() {
     old.must(200, "POST", "/_plugins/_replication/h/_pause", Some(&json!({})));
     old.must(403, "POST", "/h/_doc", Some(&json!({"id": "more"})));
     old.must(200, "POST", "/_plugins/_replication/h/_resume", Some(&json!({})));
-    let status = level(&new, &old, "h");
+    let status = await_caught_up(&new, &old, "h");
     assert_eq!(status["tandem"]["delta"]["state"], "done", "{status}");
     verify(&old, "h");
     assert_same(&new.documents("h"), &old.documents("h"));
 }
 
 #[test]
-fn an_index_that_shares_no_history_is_not_followed_onto() {
+fn replication_onto_an_index_without_shared_history_is_refused() {
     let (leader, follower) = (TestNode::start(NODE, "stranger-leader"), TestNode::start(NODE, "stranger-follower"));
     for node in [&leader, &follower] {
         node.must(200, "PUT", "/s", Some(&index(1, json!({}))));
@@ -310,7 +310,7 @@ fn a_follower_whose_history_is_gone_comes_back_by_delta_resync_and_answers_throu
         write(&leader, "g", part * DOCUMENTS / 6..(part + 1) * DOCUMENTS / 6, "first");
     }
     follow(&leader, &follower, "g", "g");
-    level(&leader, &follower, "g");
+    await_caught_up(&leader, &follower, "g");
     follower.must(200, "POST", "/_plugins/_replication/g/_pause", Some(&json!({})));
     write(&leader, "g", (0..DOCUMENTS).filter(|n| n % 60 == 5), "second");
     delete(&leader, "g", &[1, 2, 3]);
@@ -331,7 +331,7 @@ fn a_follower_whose_history_is_gone_comes_back_by_delta_resync_and_answers_throu
     period(Value::Null);
     let status = while_searched(&follower, "g", DOCUMENTS as u64 - 3, || {
         follower.must(200, "POST", "/_plugins/_replication/g/_resume", Some(&json!({"force_resume": true})));
-        level(&leader, &follower, "g")
+        await_caught_up(&leader, &follower, "g")
     });
     verify(&follower, "g");
     assert_same(&leader.documents("g"), &follower.documents("g"));
@@ -339,14 +339,14 @@ fn a_follower_whose_history_is_gone_comes_back_by_delta_resync_and_answers_throu
     assert!(moved * 10 < total, "{moved} of {total} bytes moved");
     assert_eq!(sum(&status, "/documents/dropped"), 0, "{status}");
     write(&leader, "g", [0], "last");
-    level(&leader, &follower, "g");
+    await_caught_up(&leader, &follower, "g");
     assert_eq!(replication_status(&follower, "g")["status"], "SYNCING");
 }
 
 /// Waits until the follower cluster is green and has caught up, polling any running node.
-fn level_cluster(leader: &TestCluster, follower: &TestCluster, index: &str) -> Value {
+fn await_cluster_caught_up(leader: &TestCluster, follower: &TestCluster, index: &str) -> Value {
     follower.wait_for_green();
-    let status = level(leader.any(), follower.any(), index);
+    let status = await_caught_up(leader.any(), follower.any(), index);
     follower.wait_for_green();
     status
 }
@@ -366,7 +366,7 @@ fn the_primary_of_a_shard_may_die_at_any_moment_of_a_delta() {
     back.any().must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.leader.seeds": seeds}})));
     let start = json!({"leader_alias": "leader", "leader_index": "w"});
     back.any().must(200, "PUT", "/_plugins/_replication/w/_start?wait_for_restore=true", Some(&start));
-    level_cluster(&leader, &back, "w");
+    await_cluster_caught_up(&leader, &back, "w");
     for (round, delay) in [0, 30, 80, 150, 250, 400].into_iter().enumerate() {
         // The clusters diverge: each takes its own writes.
         back.any().must(200, "POST", "/_plugins/_replication/w/_stop", Some(&json!({})));
@@ -381,7 +381,7 @@ fn the_primary_of_a_shard_may_die_at_any_moment_of_a_delta() {
         back.nodes[victim].kill();
         back.nodes[victim].restart();
         back.wait_for_nodes(3);
-        let status = level_cluster(&leader, &back, "w");
+        let status = await_cluster_caught_up(&leader, &back, "w");
         verify(back.any(), "w");
         let documents = leader.any().documents("w");
         for node in back.running() {

@@ -1,4 +1,4 @@
-//! What a newcomer runs first.
+//! The demo and development scripts that a new user runs first.
 
 use crate::NODE;
 use serde_json::json;
@@ -14,7 +14,7 @@ fn script(name: &str) -> Command {
     Command::new(crate_path("../scripts").join(name))
 }
 
-/// Runs a command that must end with `code`; its standard output and error.
+/// Runs a command that must exit with `code`. Returns its standard output and error.
 fn run(command: &mut Command, code: i32) -> (String, String) {
     let output = command.output().unwrap();
     let (printed, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
@@ -45,7 +45,7 @@ impl Drop for DevCluster {
 
 #[test]
 fn the_demo_shows_its_build_and_goes_as_it_says() {
-    // A Cargo that has built the binary outside of target/release, as with CARGO_TARGET_DIR.
+    // A fake Cargo that reports a binary outside target/release, as with CARGO_TARGET_DIR.
     let tools = tempfile::tempdir().unwrap();
     let cargo = tools.path().join("cargo");
     std::fs::write(&cargo, "#!/bin/sh\necho Compiling >&2\nprintf '%s\\n' \"$ARTIFACT\"\n").unwrap();

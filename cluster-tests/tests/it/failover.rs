@@ -94,7 +94,7 @@ fn a_write_that_too_few_copies_would_hold_is_refused_before_it_happens() {
 }
 
 #[test]
-fn a_node_with_primaries_whose_other_copies_are_gone_ends_when_it_is_asked_to() {
+fn a_node_shuts_down_even_if_its_primaries_have_no_other_copies() {
     let mut cluster = TestCluster::start(NODE, "asked", 3);
     // More primaries on each node than a small machine has processors.
     let index = json!({"settings": {"number_of_shards": 24, "number_of_replicas": 2}});
@@ -113,7 +113,7 @@ fn a_node_with_primaries_whose_other_copies_are_gone_ends_when_it_is_asked_to() 
 }
 
 /// Returns the hit count of each copy.
-fn found(cluster: &TestCluster) -> Vec<u64> {
+fn hit_counts(cluster: &TestCluster) -> Vec<u64> {
     let rows = cluster.any().must(200, "GET", "/_cat/shards/s?format=json&h=node", None);
     let nodes = rows.as_array().unwrap().iter().map(|row| row["node"].as_str().unwrap());
     let count = |node: &str| cluster.any().must(200, "GET", &format!("/s/_count?preference=_only_nodes:{node}"), None)["count"].as_u64();
@@ -121,14 +121,14 @@ fn found(cluster: &TestCluster) -> Vec<u64> {
 }
 
 /// Writes a hundred documents and refreshes.
-fn write_shown(cluster: &TestCluster) {
+fn write_and_refresh(cluster: &TestCluster) {
     let lines = "{\"index\":{}}\n{}\n".repeat(100);
     assert_eq!(cluster.any().bulk("s", &lines).unwrap().len(), 100);
     cluster.any().must(200, "POST", "/s/_refresh", None);
 }
 
 #[test]
-fn a_copy_that_comes_back_finds_at_once_what_the_others_find() {
+fn a_restarted_copy_returns_the_same_hits_immediately() {
     let mut cluster = TestCluster::start(NODE, "shown", 3);
     // Scheduled refreshes are off, so a copy must make its documents searchable when it starts.
     let body = json!({"settings": {"number_of_shards": 1, "number_of_replicas": 2, "refresh_interval": "-1"}});
@@ -136,10 +136,10 @@ fn a_copy_that_comes_back_finds_at_once_what_the_others_find() {
     cluster.wait_for_green();
     let away = (cluster.primary_of("s", 0) + 1) % cluster.nodes.len();
     cluster.nodes[away].kill();
-    write_shown(&cluster);
+    write_and_refresh(&cluster);
     cluster.nodes[away].restart();
     cluster.wait_for_green();
-    assert_eq!(found(&cluster), [100, 100, 100]);
+    assert_eq!(hit_counts(&cluster), [100, 100, 100]);
     let shards = cluster.any().must(200, "GET", "/s/_recovery", None)["s"]["shards"].take();
     let back = shards.as_array().unwrap().iter().find(|shard| shard["target"]["name"] == cluster.nodes[away].name()).unwrap();
     let moved = (&back["index"]["size"]["recovered_in_bytes"], &back["translog"]["recovered"]);
@@ -147,7 +147,7 @@ fn a_copy_that_comes_back_finds_at_once_what_the_others_find() {
 }
 
 #[test]
-fn a_node_without_a_quorum_still_reads_unless_it_shall_not() {
+fn a_node_without_a_quorum_serves_reads_unless_configured_not_to() {
     let mut cluster = TestCluster::start(NODE, "alone", 3);
     cluster.any().must(200, "PUT", "/a", Some(&json!({"settings": {"number_of_shards": 1, "number_of_replicas": 2}})));
     cluster.wait_for_green();
@@ -157,7 +157,7 @@ fn a_node_without_a_quorum_still_reads_unless_it_shall_not() {
         let settings = json!({"persistent": {"cluster.no_cluster_manager_block": block}});
         cluster.any().must(200, "PUT", "/_cluster/settings", Some(&settings));
         cluster.wait_for_green();
-        // Once it is the primary's node, which cannot know whether another copy was promoted.
+        // In one round the survivor is the primary's node, which cannot know whether another copy was promoted.
         let left = (cluster.primary_of("a", 0) + usize::from(block == "all")) % cluster.nodes.len();
         let others: Vec<usize> = (0..cluster.nodes.len()).filter(|node| *node != left).collect();
         for node in &others {

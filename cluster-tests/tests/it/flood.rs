@@ -132,7 +132,7 @@ fn a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledged(
 const AGGREGATIONS_LIMIT_BYTES: u64 = 8 << 20;
 
 #[test]
-fn aggregations_that_take_too_much_are_refused_and_nobody_else_waits() {
+fn aggregations_over_the_memory_limit_are_rejected_without_blocking_others() {
     let limit = format!("indices.breaker.request.limit={AGGREGATIONS_LIMIT_BYTES}b");
     let node = TestNode::start_with(NODE, "aggregated", &[&limit, "indices.memory.index_buffer_size=8mb"]);
     for part in 0..4 {
@@ -179,7 +179,7 @@ fn aggregations_that_take_too_much_are_refused_and_nobody_else_waits() {
 }
 
 #[test]
-fn whoever_looks_after_a_flooded_node_gets_through() {
+fn admin_requests_reach_a_flooded_node() {
     let node = TestNode::start_with(NODE, "guarded", &["network.breaker.inflight_requests.limit=1kb"]);
     let big = json!({"query": {"match": {"f": "x".repeat(1000)}}});
     let began = Instant::now();

@@ -10,7 +10,7 @@ use tandem_proto::history::*;
 
 /// Valid and nonsensical sequence numbers.
 const PLACES: [i64; 8] = [i64::MIN, i64::MIN + 1, -2, -1, 0, 40, i64::MAX - 1, i64::MAX];
-/// No answer may take longer.
+/// The timeout of each request.
 const LIMIT: Duration = Duration::from_secs(20);
 
 /// Sends one request. An error counts as a response.
@@ -95,7 +95,7 @@ async fn ask_everything(address: &str, uuid: &str) {
 }
 
 #[test]
-fn a_leader_goes_on_whatever_a_stranger_asks_it() {
+fn a_leader_survives_arbitrary_transport_requests() {
     let (leader, follower) = (TestNode::start(NODE, "asked"), TestNode::start(NODE, "asking"));
     let mapping = json!({"properties": {"id": {"type": "keyword"}}});
     let index = json!({"settings": {"number_of_shards": 1, "number_of_replicas": 0}, "mappings": mapping});

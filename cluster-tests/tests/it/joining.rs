@@ -1,5 +1,5 @@
-//! Nodes that are refused with a reason: one whose data folder was restored from an older copy and so lacks Raft entries that it
-//! acknowledged, and one whose data belongs to another cluster.
+//! Nodes that may not join, and are told why. One was restored from an older copy of its data folder and lacks Raft entries that it
+//! acknowledged. Another has the data of a different cluster.
 
 use crate::NODE;
 use serde_json::json;
@@ -20,14 +20,14 @@ fn change(node: &TestNode, from: u32) {
 }
 
 /// Stops a node and restores its data from `copied`.
-fn put_back(node: &mut TestNode, copied: &Path) {
+fn restore_data(node: &mut TestNode, copied: &Path) {
     node.terminate();
     node.wipe();
     copy_folder(copied, &node.data());
 }
 
 #[test]
-fn a_node_that_was_put_back_from_a_copy_is_refused_and_joins_when_its_folder_is_empty() {
+fn a_node_restored_from_a_copy_is_refused_and_joins_once_wiped() {
     let mut cluster = TestCluster::start(NODE, "old-metadata", 3);
     let index = json!({"settings": {"number_of_replicas": 1, "index.unassigned.node_left.delayed_timeout": "0s"}});
     cluster.any().must(200, "PUT", "/w", Some(&index));
@@ -42,7 +42,7 @@ fn a_node_that_was_put_back_from_a_copy_is_refused_and_joins_when_its_folder_is_
         cluster.nodes[victim].restart();
         cluster.wait_for_nodes(3);
         change(&cluster.nodes[victim], 10 * u32::try_from(round).unwrap());
-        put_back(&mut cluster.nodes[victim], &copied);
+        restore_data(&mut cluster.nodes[victim], &copied);
         if round == 1 {
             // The other nodes still refuse it after their own restart.
             for other in [(victim + 1) % 3, (victim + 2) % 3] {
@@ -69,7 +69,7 @@ fn a_node_that_was_put_back_from_a_copy_is_refused_and_joins_when_its_folder_is_
 }
 
 #[test]
-fn a_cluster_of_copies_from_different_times_is_refounded_only_when_told_so() {
+fn a_cluster_restored_from_copies_of_different_ages_forms_only_when_forced() {
     let mut cluster = TestCluster::start(NODE, "refounded", 3);
     cluster.any().must(200, "PUT", "/w", Some(&json!({"settings": {"number_of_replicas": 2}})));
     cluster.any().must(201, "PUT", "/w/_doc/1", Some(&json!({"n": 1})));
@@ -84,7 +84,7 @@ fn a_cluster_of_copies_from_different_times_is_refounded_only_when_told_so() {
         cluster.wait_for_green();
     }
     for (at, node) in cluster.nodes.iter_mut().enumerate() {
-        put_back(node, &copies.path().join(at.to_string()));
+        restore_data(node, &copies.path().join(at.to_string()));
     }
     // Start the node with the longest Raft log first.
     cluster.nodes[2].spawn();

@@ -79,7 +79,7 @@ fn a_follower_waits_for_its_leaders_rollover_and_is_not_fetched_again_after_its_
 
     leader.must(200, "POST", "/write/_rollover", None);
     eventually(LIMIT, "the old follower is deleted", || status_of(&follower, "/logs-000001") == Some(404));
-    // The rule has looked at the leader again once it follows an index that was created after the deletion.
+    // Once the rule follows an index created after the deletion, it must have polled the leader again.
     leader.must(200, "PUT", "/logs-later", None);
     eventually(LIMIT, "the later index is followed", || status_of(&follower, "/logs-later") == Some(200));
     assert_eq!((status_of(&follower, "/logs-000001"), status_of(&leader, "/logs-000001")), (Some(404), Some(200)));

@@ -25,7 +25,7 @@ fn node_id(node: &TestNode) -> String {
 }
 
 #[test]
-fn nodes_do_what_their_roles_say_and_may_change_their_address() {
+fn nodes_obey_their_roles_and_may_change_their_address() {
     let mut cluster = TestCluster::start(NODE, "members", 5);
     wait_for_voters(&cluster, "all five vote", |voters| voters.len() == 5);
     let (data_only, manager_only, moved) = (4, 3, 2);

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tandem_cluster_tests::process::TestNode;
 
 #[test]
-fn a_node_that_is_asked_to_end_does_so_in_order_and_keeps_everything() {
+fn a_node_shuts_down_gracefully_and_keeps_its_data() {
     let mut node = TestNode::start(NODE, "orderly");
     node.must(201, "PUT", "/a/_doc/1", Some(&json!({"n": 1})));
     let settings = json!({"persistent": {"cluster.max_shards_per_node": 500}});
@@ -28,7 +28,7 @@ fn a_node_that_is_asked_to_end_does_so_in_order_and_keeps_everything() {
 }
 
 #[test]
-fn systemd_hears_when_the_node_is_ready_and_when_it_stops() {
+fn systemd_is_notified_when_the_node_is_ready_and_when_it_stops() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("notify");
     let socket = UnixDatagram::bind(&path).unwrap();
@@ -60,7 +60,7 @@ fn a_second_process_on_the_same_data_is_told_who_holds_it() {
 }
 
 #[test]
-fn an_unknown_setting_is_refused_with_the_nearest_one() {
+fn an_unknown_setting_is_refused_with_a_suggestion() {
     let output = Command::new(NODE).args(["-E", "cluster.nam=x"]).output().unwrap();
     assert!(!output.status.success());
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -91,7 +91,7 @@ fn request_targets_are_taken_as_clients_send_them() {
 }
 
 #[test]
-fn root_hands_its_data_to_the_user_that_it_runs_as() {
+fn a_node_started_as_root_chowns_its_data_to_its_run_as_user() {
     let mut node = TestNode::start(NODE, "run-as");
     node.must(201, "PUT", "/a/_doc/1", Some(&json!({"n": 1})));
     node.kill();
@@ -103,7 +103,7 @@ fn root_hands_its_data_to_the_user_that_it_runs_as() {
     node.restart();
 
     node.must(200, "PUT", "/a/_doc/1", Some(&json!({"n": 2})));
-    // Only root changes its user.
+    // Only a process started as root switches users.
     let uid = if tester == 0 { 4321 } else { tester };
     let status = std::fs::read_to_string(format!("/proc/{}/status", node.process_id().unwrap())).unwrap();
     assert!(status.contains(&format!("Uid:\t{uid}\t{uid}\t{uid}\t{uid}")), "{status}");

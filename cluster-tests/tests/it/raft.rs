@@ -32,7 +32,7 @@ fn wait_for_note(node: &TestNode, name: &str, bytes: usize) {
 }
 
 #[test]
-fn a_change_beyond_the_limits_is_refused_and_ends_no_node() {
+fn a_change_beyond_the_limits_is_refused_and_crashes_no_node() {
     let mut node = TestNode::start(NODE, "limits");
     let (status, error) = put_note(&node, "a", 70 << 20);
     let reason = error["reason"].as_str().unwrap();
@@ -83,7 +83,7 @@ fn newcomer(first: &TestNode, cluster: &str, name: &str, shape: Shape) -> (TestN
 }
 
 #[test]
-fn a_snapshot_and_entries_cross_a_link_on_which_each_takes_seconds() {
+fn raft_snapshots_and_entries_cross_a_slow_link() {
     let first = TestNode::start(NODE, "narrow");
     assert_eq!(put_note(&first, "in_the_snapshot", 1 << 20).0, 200);
     eventually(LONG, "the log is compacted", || {

@@ -34,7 +34,7 @@ fn primary(node: &TestNode) -> Value {
 }
 
 /// Returns the retaining sequence number of the follower's retention lease.
-fn held(node: &TestNode) -> i64 {
+fn retaining_seq_no(node: &TestNode) -> i64 {
     let leases = primary(node)["retention_leases"]["leases"].as_array().cloned().unwrap_or_default();
     let lease = leases.iter().find(|lease| lease["id"].as_str().is_some_and(|id| id.starts_with("replication:")));
     lease.unwrap_or_else(|| panic!("no lease in {leases:?}"))["retaining_seq_no"].as_i64().unwrap()
@@ -64,7 +64,7 @@ fn the_history_that_a_lease_holds_outlives_every_copy_of_its_shard() {
     follower.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.leader.seeds": seeds}})));
     level(&follower, "h", primary(leader.any())["seq_no"]["max_seq_no"].as_i64().unwrap());
     follower.must(200, "POST", "/_plugins/_replication/h/_pause", Some(&json!({})));
-    let (stood, before) = (held(leader.any()), node_ids(leader.any()));
+    let (stood, before) = (retaining_seq_no(leader.any()), node_ids(leader.any()));
     let had = copies(&follower)[0]["seq_no"]["max_seq_no"].as_i64().unwrap();
     for victim in 0..leader.nodes.len() {
         load(leader.any(), 1_000 * (victim + 1), 1_000 * (victim + 2));
@@ -80,7 +80,7 @@ fn the_history_that_a_lease_holds_outlives_every_copy_of_its_shard() {
             voters.len() == 3 && !live.contains(&gone) && voters.iter().all(|voter| live.contains(voter.as_str().unwrap_or_default()))
         });
         leader.wait_for_green();
-        assert!(held(leader.any()) <= stood, "the lease let history go: {} instead of {stood}", held(leader.any()));
+        assert!(retaining_seq_no(leader.any()) <= stood, "the lease let history go: {} instead of {stood}", retaining_seq_no(leader.any()));
     }
     let after = node_ids(leader.any());
     assert!(before.is_disjoint(&after), "a node kept its disk: {before:?} {after:?}");

@@ -6,7 +6,7 @@ use tandem_cluster_tests::process::{TestNode, crate_path};
 use tandem_cluster_tests::scenarios::{Outcome, Runner, Server, load_all};
 
 #[test]
-fn every_scenario_is_answered_as_it_says() {
+fn every_scenario_passes() {
     let (leader, follower) = (TestNode::start(NODE, "scenario-leader"), TestNode::start(NODE, "scenario-follower"));
     let runner = Runner { leader: leader.client(), server: Server::Tandem, follower: Some((follower.client(), leader.seed())) };
     assert!(run(&runner, "") >= 150, "the scenarios send few requests");

@@ -1,4 +1,4 @@
-//! The data of earlier releases opens whole and gives the recorded answers.
+//! Data written by earlier releases opens completely and returns the recorded responses.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -16,7 +16,7 @@ const LIMIT: Duration = Duration::from_secs(60);
 struct Sample {
     east: TestNode,
     west: TestNode,
-    /// Port, method, target, body, and what was answered before the clusters were killed.
+    /// The port, method, target, body and response of each request, recorded before the clusters were killed.
     answers: Vec<(u16, String, String, Option<Value>, Value)>,
 }
 
@@ -47,7 +47,7 @@ impl Sample {
             let node = if *port == EAST { &self.east } else { &self.west };
             let body = body.clone().map(with_recorded_meaning);
             let mut found = node.must(200, method, target, body.as_ref());
-            // What the samples did not record.
+            // Remove the fields that the samples did not record.
             found.as_object_mut().unwrap().shift_remove("took");
             if let Some(Value::Object(hits)) = found.get_mut("hits") {
                 hits.shift_remove("max_score");
@@ -56,7 +56,7 @@ impl Sample {
         }
     }
 
-    /// A running follower, a paused one and a rule.
+    /// Checks a running follower, a paused follower and an auto-follow rule.
     fn assert_replication_goes_on(&self) {
         assert_eq!(replication_status(&self.west, "logs-a-copy")["status"], "PAUSED");
         self.west.must(200, "POST", "/_plugins/_replication/logs-a-copy/_resume", Some(&json!({})));
@@ -78,7 +78,7 @@ fn with_recorded_meaning(mut body: Value) -> Value {
     body
 }
 
-/// Fractions were recorded to four places.
+/// Fractions were recorded to four decimal places.
 fn is_as_recorded(found: &Value, recorded: &Value) -> bool {
     match (found, recorded) {
         (Value::Array(found), Value::Array(recorded)) => {

@@ -5,21 +5,21 @@
 //! | `ReplicatedDocumentLost` | the follower | prefix: a document is missing |
 //! | `NumberedByArrival` | the follower | prefix: a document has another operation |
 //! | `DeletionLost` | the follower | prefix: a deleted document is there |
-//! | `CheckpointAhead` | the follower | prefix: a state is named that is not shown |
-//! | `ForkKept` | the follower | it never comes to its leader's state: a delta counts what it has made |
-//! | `UncommittedShipped` | the leader | the follower has what its leader lost, and does not come to its state |
+//! | `CheckpointAhead` | the follower | prefix: the reported checkpoint is ahead of the visible documents |
+//! | `ForkKept` | the follower | it never converges: a delta resync verifies its document count |
+//! | `UncommittedShipped` | the leader | the follower has operations that its leader lost, and never converges |
 //! | `LeasesKeptToOneself` | the leader | leases: a replica could not take over |
-//! | `LeaseLeftBehind` | the follower | leases: history is kept for nobody |
+//! | `LeaseLeftBehind` | the follower | leases: a retention lease has no follower |
 //! | `FollowerNotBlocked` | the follower | a write is not refused as it should be |
-//! | `LossUnderstated` | the follower | loss: what a promotion reports is not what became of it |
-//! | `MappingNotFetched` | the follower | it does not come to its leader's state, or mappings differ |
+//! | `LossUnderstated` | the follower | loss: a promotion reports the wrong loss |
+//! | `MappingNotFetched` | the follower | it never converges, or the mappings differ |
 
 use crate::NODE;
 use tandem_cluster_tests::chaos::Until;
 use tandem_cluster_tests::chaos::replication::{self, Fault, Options, Phase};
 use tandem_cluster_tests::checkers::Kind;
 
-/// After so many rounds a bug counts as not found.
+/// After this many rounds a bug counts as not found.
 const ROUNDS_MAX: usize = 10;
 
 /// The cluster that has the bug.

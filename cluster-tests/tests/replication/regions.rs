@@ -1,12 +1,12 @@
-//! Two clusters and a witness as real processes: nothing that a synchronous group has acknowledged is missing after a promotion, two
-//! clusters never lead at once, and a forwarded write is applied at most once. `tests/sim` plays the same script and plants the bugs.
+//! Two clusters and a witness as real processes. A promotion loses no write that a synchronous group has acknowledged, two clusters never
+//! lead at once, and a forwarded write is applied at most once. `tests/sim` runs the same script, also with planted bugs.
 //!
 //! `REGIONS_SEED` chooses other orders of the faults. Each test prints its counts, so that runs can be summed.
 
 use crate::NODE;
 use tandem_cluster_tests::chaos::regions::{Fault, Mode, Plan, processes};
 
-/// Each fault comes once in so many rounds.
+/// The number of rounds in which each fault occurs once.
 const ROUNDS: usize = 12;
 
 fn seed(offset: u64) -> u64 {
@@ -20,7 +20,7 @@ fn keeps_its_promises(plan: &Plan) {
     assert!(report.counts.promotions > 0, "the run proves nothing: {report}");
 }
 
-/// The one that every check runs.
+/// `scripts/check.sh` always runs this test.
 #[test]
 fn a_lost_region_takes_nothing_along() {
     keeps_its_promises(&Plan {

@@ -1,4 +1,5 @@
-//! Every replication phase meets every fault. Each state that the follower shows must be a state of its leader, and both must converge.
+//! Injects every fault in every replication phase. Each state that the follower shows must be a past state of its leader, and both must
+//! converge.
 
 use crate::NODE;
 use tandem_cluster_tests::chaos::Until;
@@ -9,7 +10,7 @@ const SNAPSHOTS_MIN: usize = 1_000;
 const WRITES_MIN: usize = 1_600;
 
 /// Every fault happens once during this phase.
-fn is_what_its_leader_was(phase: Phase) {
+fn check_phase(phase: Phase) {
     let mut options = Options::new("pair", 1, Until::Rounds(Fault::ALL.len()));
     options.phases = vec![phase];
     options.enough = Some((SNAPSHOTS_MIN, WRITES_MIN));
@@ -22,25 +23,25 @@ fn is_what_its_leader_was(phase: Phase) {
 
 #[test]
 fn a_follower_that_is_being_made_is_what_its_leader_was() {
-    is_what_its_leader_was(Phase::Bootstrap);
+    check_phase(Phase::Bootstrap);
 }
 
 #[test]
 fn a_follower_that_follows_is_what_its_leader_was() {
-    is_what_its_leader_was(Phase::Sync);
+    check_phase(Phase::Sync);
 }
 
 #[test]
 fn a_follower_that_is_paused_is_what_its_leader_was() {
-    is_what_its_leader_was(Phase::Pause);
+    check_phase(Phase::Pause);
 }
 
 #[test]
 fn a_follower_that_is_promoted_is_what_its_leader_was() {
-    is_what_its_leader_was(Phase::Stop);
+    check_phase(Phase::Stop);
 }
 
 #[test]
 fn a_leader_that_comes_back_as_the_follower_is_what_its_leader_was() {
-    is_what_its_leader_was(Phase::Failback);
+    check_phase(Phase::Failback);
 }

@@ -23,8 +23,8 @@ pub(crate) fn set(elapsed: Duration) {
 /// Overrides the C library's function in this program.
 ///
 /// # Safety
-/// As the C library has it: `time` points to a time that may be written.
-// SAFETY: the name is that of the C library, and so are the parameters and the meaning.
+/// As in the C library, `time` must be valid for writes.
+// SAFETY: the name, signature and semantics match the C library's function.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_int {
     let simulated = match (ELAPSED.get(), clock) {
@@ -33,12 +33,12 @@ unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_i
         _ => None,
     };
     let Some(simulated) = simulated else {
-        // SAFETY: the arguments are passed on as they came, to the call that they are for.
+        // SAFETY: the arguments are passed unchanged to the corresponding system call.
         let outcome = unsafe { syscall(SYS_clock_gettime, clock, time) };
         return c_int::try_from(outcome).unwrap_or(-1);
     };
     let shown = timespec { tv_sec: i64::try_from(simulated.as_secs()).unwrap_or(i64::MAX), tv_nsec: i64::from(simulated.subsec_nanos()) };
-    // SAFETY: whoever calls promises that a time may be written there.
+    // SAFETY: the caller guarantees that `time` is valid for writes.
     unsafe { time.write(shown) };
     0
 }

@@ -1,4 +1,4 @@
-//! One process for each run: what a seed determines must not depend on what ran before in the same process.
+//! Runs each simulation in its own process, so that its result depends only on the seed and not on earlier runs.
 
 use crate::run::Outcome;
 use std::collections::BTreeMap;
@@ -12,13 +12,13 @@ use tandem_cluster_tests::chaos::regions::Counts;
 pub(crate) const SEED_VARIABLE: &str = "TANDEM_SIM_SEED";
 /// Names the file that the outcome is written to.
 pub(crate) const OUTCOME_VARIABLE: &str = "TANDEM_SIM_OUTCOME";
-/// So many at once: as many as this project's smallest machine has processors.
+/// The number of concurrent processes: the processor count of the project's smallest machine.
 const AT_ONCE: usize = 2;
-/// A process that takes longer is ended.
+/// The timeout after which a process is killed.
 const LIMIT: Duration = Duration::from_secs(180);
-/// How often it is looked at.
+/// The interval at which a process is polled.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
-/// How many lines of a trace, or of what a process said, are shown.
+/// How many lines of a trace or of a process's output are shown.
 const SHOWN: usize = 40;
 
 const ACKNOWLEDGED: &str = "acknowledged: ";
@@ -29,19 +29,19 @@ const WRONG: &str = "wrong: ";
 static RUNNING: (Mutex<usize>, Condvar) = (Mutex::new(0), Condvar::new());
 static FIRST: Mutex<BTreeMap<u64, &'static OnceLock<Child>>> = Mutex::new(BTreeMap::new());
 
-/// What became of a run.
+/// The result of a run in a child process.
 pub(crate) struct Child {
     pub(crate) seed: u64,
     pub(crate) trace: String,
     pub(crate) wrong: Vec<String>,
     pub(crate) acknowledged: u64,
     pub(crate) faults: Vec<String>,
-    /// What a run of regions did.
+    /// The counters of a multi-region run.
     pub(crate) counts: Counts,
     said: String,
 }
 
-/// What a process writes about its run; [`Child::read`] reads it.
+/// Serializes the outcome of a run for [`Child::read`].
 pub(crate) fn text_of(outcome: &Outcome) -> String {
     let mut text = format!("{ACKNOWLEDGED}{}\n", outcome.acknowledged);
     for fault in &outcome.faults {
@@ -50,7 +50,7 @@ pub(crate) fn text_of(outcome: &Outcome) -> String {
     finished(text, &outcome.wrong, &outcome.trace)
 }
 
-/// The same for a run of regions.
+/// Serializes the outcome of a multi-region run.
 pub(crate) fn text_with_counts(counts: &Counts, wrong: &[String], trace: &str) -> String {
     finished(format!("{ACKNOWLEDGED}{}\n{COUNTS}{}\n", counts.acknowledged, serde_json::json!(counts)), wrong, trace)
 }
@@ -75,7 +75,7 @@ impl Child {
         Self { seed, trace, wrong, acknowledged: acknowledged.unwrap_or(0), faults: after(FAULT).collect(), counts, said }
     }
 
-    /// Everything that helps to see what went wrong.
+    /// Returns the diagnostics of a failed run.
     pub(crate) fn told(&self) -> String {
         let end = |text: &str| {
             let lines: Vec<&str> = text.lines().collect();
@@ -104,12 +104,12 @@ pub(crate) fn run_again(seed: u64) -> Child {
     run_with(seed, &[])
 }
 
-/// A run of a seed with more in its environment.
+/// Runs a seed with additional environment variables.
 pub(crate) fn run_with(seed: u64, variables: &[(&str, &str)]) -> Child {
     run_test("one_seed", seed, variables)
 }
 
-/// Runs the test that plays one seed, when there is a processor for it.
+/// Runs the single-seed test once a processor is free.
 pub(crate) fn run_test(test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
     let (count, changed) = &RUNNING;
     let mut running = changed
@@ -147,14 +147,14 @@ fn run_now(test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
     Child::read(seed, &text, std::fs::read_to_string(&said).unwrap_or_default())
 }
 
-/// Does something for each of many seeds, with one thread for each processor. The results are in any order.
+/// Calls a function for each of many seeds, with one thread per processor. The results are unordered.
 pub(crate) fn in_turn<T: Send>(seeds: &[u64], work: impl Fn(u64) -> T + Sync) -> Vec<T> {
     let next = AtomicUsize::new(0);
     let take_turns = |_| std::iter::from_fn(|| seeds.get(next.fetch_add(1, Ordering::Relaxed))).map(|seed| work(*seed)).collect::<Vec<T>>();
     side_by_side(0..AT_ONCE as u64, take_turns).into_iter().flatten().collect()
 }
 
-/// Does something for each seed, all at the same time, as far as there are processors.
+/// Calls a function for all seeds concurrently, limited by the number of processors.
 pub(crate) fn side_by_side<T: Send>(seeds: impl Iterator<Item = u64>, work: impl Fn(u64) -> T + Sync) -> Vec<T> {
     let work = &work;
     std::thread::scope(|scope| {

@@ -53,17 +53,17 @@ const fn mix(mut mixed: u64) -> u64 {
 /// Overrides the C library's function in this program.
 ///
 /// # Safety
-/// As the C library has it: `buffer` points to `length` bytes that may be written.
-// SAFETY: the name is that of the C library, and so are the parameters and the meaning.
+/// As in the C library, `buffer` must be valid for writes of `length` bytes.
+// SAFETY: the name, signature and semantics match the C library's function.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn getrandom(buffer: *mut u8, length: usize, flags: u32) -> isize {
     let seed = SEED.load(Ordering::SeqCst);
     if seed == 0 {
-        // SAFETY: the arguments are passed on as they came, to the call that they are for.
+        // SAFETY: the arguments are passed unchanged to the corresponding system call.
         let got = unsafe { nix::libc::syscall(nix::libc::SYS_getrandom, buffer, length, flags) };
         return isize::try_from(got).unwrap_or(-1);
     }
-    // SAFETY: whoever calls promises that the bytes are there and may be written.
+    // SAFETY: the caller guarantees that `buffer` is valid for writes of `length` bytes.
     let bytes = unsafe { std::slice::from_raw_parts_mut(buffer, length) };
     for part in bytes.chunks_mut(8) {
         part.copy_from_slice(&next(seed).to_le_bytes()[..part.len()]);

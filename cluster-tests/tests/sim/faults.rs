@@ -17,7 +17,7 @@ const LOSS: f64 = 0.01;
 pub(crate) enum Fault {
     /// One node is partitioned from the other two.
     Isolate,
-    /// The same, but the messages are delivered after the partition.
+    /// Like `Isolate`, but the messages are delivered after the partition.
     Stall,
     /// The link between two nodes is cut in one direction.
     OneWay,
@@ -37,14 +37,14 @@ pub(crate) enum Fault {
     CutAll,
     /// One node loses power, then another; the first comes back first.
     CutInTurn,
-    /// A node loses power whenever it comes up.
+    /// A node loses power repeatedly, each time shortly after it starts.
     CutLoop,
     /// A node loses its disk, and another takes its address at once.
     Replace,
 }
 
 impl Fault {
-    /// All of them.
+    /// All faults.
     pub(crate) const ALL: [Fault; 13] = [
         Fault::Isolate,
         Fault::Stall,
@@ -100,7 +100,7 @@ pub(crate) fn plan(fault: Fault, count: usize, millis: usize, random: &mut Rando
     }
 }
 
-/// Does it.
+/// Performs one step of a fault.
 pub(crate) fn carry_out(sim: &mut Sim<'_>, nodes: &mut [SimNode], act: Act, random: &mut Random) {
     let name = |node: usize| nodes[node].name().to_owned();
     match act {
@@ -115,7 +115,7 @@ pub(crate) fn carry_out(sim: &mut Sim<'_>, nodes: &mut [SimNode], act: Act, rand
     }
 }
 
-/// Undoes everything.
+/// Heals all faults.
 pub(crate) fn heal(sim: &mut Sim<'_>, nodes: &mut [SimNode]) {
     for one in 0..nodes.len() {
         for two in one + 1..nodes.len() {

@@ -1,9 +1,9 @@
-//! Whole nodes in a simulated world: the doors, the agreement and the shards of three nodes run in one thread over a network,
-//! a clock, disks and entropy that follow from a seed.
+//! Deterministic simulation of a cluster. The listeners, Raft and shards of three nodes run in one thread, with a network, clock, disks and
+//! entropy that all derive from a seed.
 //!
-//! A seed determines everything, so it is for a process of its own: each is run by this program again, and can be run alone:
-//! `TANDEM_SIM_SEED=17 cargo test -p tandem-cluster-tests --test sim -- --exact one_seed --nocapture`, with `TANDEM_LOG=debug`
-//! for what the nodes say, under the time of the simulation.
+//! Each seed needs its own process, so this program runs itself once per seed. To run one seed alone:
+//! `TANDEM_SIM_SEED=17 cargo test -p tandem-cluster-tests --test sim -- --exact one_seed --nocapture`. Add `TANDEM_LOG=debug` for the
+//! nodes' logs, with simulated timestamps.
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with real processes, files and threads")]
 
 mod calendar;
@@ -22,14 +22,14 @@ use children::{Child, first_run, run_again, run_with};
 use faults::Fault;
 use std::collections::BTreeSet;
 
-/// The seeds that are run, by so many checks together.
+/// The seeds to run. They are split into `PARTS` parts, and each check runs one part.
 const SEEDS: std::ops::RangeInclusive<u64> = 1..=20;
 const PARTS: u64 = 4;
-/// One of so many is run twice.
+/// One seed in this many is run twice.
 const TWICE: usize = 4;
-/// A run in which less was acknowledged proves little.
+/// The minimum number of acknowledged writes for a meaningful run.
 const ACKNOWLEDGED_MIN: u64 = 50;
-/// One of these seeds has to show a planted bug.
+/// At least one of these seeds must expose a planted bug.
 const HUNTED: std::ops::Range<u64> = 7..47;
 
 /// The seeds of this check.
@@ -38,7 +38,7 @@ fn seeds() -> Vec<u64> {
     SEEDS.filter(|seed| part.is_none_or(|part| seed % PARTS == part)).collect()
 }
 
-/// The seed that the environment names, or 0.
+/// Runs the seed from the environment, or 0.
 #[test]
 fn one_seed() {
     tandem_search::logging::start();
@@ -75,7 +75,7 @@ fn a_cluster_keeps_its_promises_whatever_the_seed() {
 }
 
 #[test]
-fn two_runs_of_a_seed_do_the_same() {
+fn two_runs_of_a_seed_are_identical() {
     let pairs = children::side_by_side(seeds().into_iter().step_by(TWICE), |seed| (first_run(seed), run_again(seed)));
     for (first, second) in pairs {
         for run in [first, &second] {
@@ -87,7 +87,7 @@ fn two_runs_of_a_seed_do_the_same() {
     }
 }
 
-/// Whether a bug that is planted in every node shows as one of these.
+/// Whether a bug planted in every node causes one of these violations.
 fn is_found(bug: &str, expected: &[&str]) {
     if share::part(bug, 2).is_some_and(|part| part != 0) {
         eprintln!("[{bug}] is planted by another check");

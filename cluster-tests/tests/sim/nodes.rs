@@ -1,4 +1,4 @@
-//! The nodes of a simulation: whole ones, each on a host of its own, with a disk that loses what was not synced.
+//! The nodes of a simulation. Each is a complete server on its own host, with a disk that can lose unsynced writes.
 
 use crate::world;
 use std::cell::{Cell, RefCell};
@@ -15,24 +15,24 @@ use turmoil::Sim;
 const HTTP_PORT: u16 = 9200;
 const TRANSPORT_PORT: u16 = 9300;
 
-/// A node, alive or not.
+/// A simulated node, running or down.
 pub(crate) struct SimNode {
     name: String,
     root: PathBuf,
     life: Rc<Cell<usize>>,
     disk: Option<TestDisk>,
     down: bool,
-    /// Takes the jumps of its monotonic clock in this life.
+    /// Sends jumps of the monotonic clock to the running instance.
     jumps: Rc<RefCell<Option<UnboundedSender<Duration>>>>,
 }
 
 impl SimNode {
-    /// Starts a node among others, of which the first begins the cluster.
+    /// Starts one node of a cluster. The first node bootstraps the cluster.
     pub(crate) fn start(sim: &mut Sim<'_>, root: &Path, name: &str, all: &[String]) -> Self {
         Self::start_in(sim, root, None, name, all)
     }
 
-    /// The same in a cluster with a name, which [`world::set_conditions`] takes.
+    /// Like `start`, in a named cluster. [`world::set_conditions`] takes that name.
     pub(crate) fn start_in(sim: &mut Sim<'_>, root: &Path, cluster: Option<&'static str>, name: &str, all: &[String]) -> Self {
         let root = root.join(name);
         let life = Rc::new(Cell::new(0));
@@ -86,7 +86,7 @@ impl SimNode {
         &self.name
     }
 
-    /// Where its REST door is.
+    /// Its REST URL.
     pub(crate) fn url(&self) -> String {
         format!("http://{}:{HTTP_PORT}", self.name)
     }
@@ -96,24 +96,24 @@ impl SimNode {
         format!("{}:{TRANSPORT_PORT}", self.name)
     }
 
-    /// Lets its monotonic clock jump ahead in its next step, if it runs.
+    /// Advances its monotonic clock at its next step, if it is running.
     pub(crate) fn advance_clock(&self, time: Duration) {
         if let Some(jumps) = &*self.jumps.borrow() {
             let _ = jumps.send(time);
         }
     }
 
-    /// Whether it was cut off from power.
+    /// Whether it is powered off.
     pub(crate) fn is_down(&self) -> bool {
         self.down
     }
 
-    /// Cuts its power. Of what was not synced, any part may be on the disk.
+    /// Cuts its power. Any subset of the unsynced writes may survive.
     pub(crate) fn cut_power(&mut self, sim: &mut Sim<'_>, random: &mut Random) {
         if self.down {
             return;
         }
-        // Whatever is written while it falls is not written.
+        // Capture the disk first, so that writes made during the crash are discarded.
         let replay = self.disk.take().map(|disk| disk.replay());
         sim.crash(self.name.as_str());
         self.life.set(self.life.get() + 1);
@@ -125,7 +125,7 @@ impl SimNode {
         self.down = true;
     }
 
-    /// Takes it away, disk and all. Whoever starts in its place begins with an empty one.
+    /// Removes the node and its disk. Its replacement starts with an empty disk.
     pub(crate) fn replace(&mut self, sim: &mut Sim<'_>) {
         if self.down {
             return;
@@ -136,7 +136,7 @@ impl SimNode {
         self.down = true;
     }
 
-    /// Gives it power again.
+    /// Powers it on again.
     pub(crate) fn start_again(&mut self, sim: &mut Sim<'_>) {
         if !self.down {
             return;
@@ -147,7 +147,7 @@ impl SimNode {
     }
 }
 
-/// Each life has a folder of its own: what an earlier one left running cannot write there.
+/// Each restart gets a new folder, so that leftover work of an earlier instance cannot write to it.
 fn folder(root: &Path, life: usize) -> PathBuf {
     root.join(format!("life-{life}"))
 }

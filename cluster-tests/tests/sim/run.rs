@@ -1,4 +1,4 @@
-//! One seed: three nodes become a cluster, clients use it while faults happen, then everything is healed and looked at.
+//! The run of one seed: three nodes form a cluster, clients use it during faults, then the faults are healed and the results checked.
 
 use crate::faults::{self, Act, Fault, LATENCY_MAX};
 use crate::nodes::SimNode;
@@ -18,36 +18,36 @@ use tandem_cluster_tests::workloads::{Load, Shared, Workloads};
 use tandem_common::env::simulation;
 use turmoil::Sim;
 
-/// Nodes.
+/// The number of nodes.
 const NODES: usize = 3;
 /// Replicas of each shard.
 const REPLICAS: u32 = 1;
-/// Faults one after the other in a run.
+/// The number of consecutive faults in a run.
 const ROUNDS: usize = 2;
-/// How long nothing happens before each, milliseconds.
+/// The fault-free time before each fault, in milliseconds.
 const CALM: usize = 400;
-/// How long a fault lasts: from, to, milliseconds.
+/// The minimum and maximum duration of a fault, in milliseconds.
 const FAULT: (usize, usize) = (800, 3_500);
-/// How long three processes may take to become a cluster, and a cluster to become whole.
+/// The timeout for the cluster to form or to turn green.
 const GREEN_LIMIT: Duration = Duration::from_secs(60);
 /// How long clients may take to finish.
 const FINISH_LIMIT: Duration = Duration::from_secs(30);
-/// No simulation lasts longer.
+/// The maximum simulated duration.
 const LONGEST: Duration = Duration::from_secs(600);
-/// How long one node runs before the next does.
+/// The time slice of a node.
 const TICK: Duration = Duration::from_millis(1);
 
-/// What a run showed.
+/// The result of a run.
 pub(crate) struct Outcome {
-    /// Everything that happened.
+    /// The trace of all events.
     pub(crate) trace: String,
-    /// What is wrong.
+    /// The violations.
     pub(crate) wrong: Vec<String>,
     /// Writes that were acknowledged.
     pub(crate) acknowledged: u64,
     /// Which faults happened.
     pub(crate) faults: Vec<Fault>,
-    /// How long it took in the simulation.
+    /// The simulated duration.
     pub(crate) simulated: Duration,
 }
 
@@ -59,18 +59,18 @@ struct Run {
     random: Random,
 }
 
-/// Runs a seed. Once in a process: the seed also determines what the process draws.
+/// Runs a seed. Call at most once per process, because the seed also determines the process's entropy.
 pub(crate) fn run(seed: u64) -> Outcome {
     seeded(seed, move |folder| run_here(seed, folder))
 }
 
 /// Installs the world of a seed, and runs a simulation in it with a folder for its disks.
 pub(crate) fn seeded<T: Send + 'static>(seed: u64, simulate: impl FnOnce(&Path) -> T + Send + 'static) -> T {
-    // Its name is not of this seed.
+    // Create the folder before seeding, so that its name does not derive from the seed.
     let folder = tempfile::tempdir().expect("a temporary folder");
     entropy::seed(seed);
     assert!(simulation::install(Box::new(TurmoilWorld::new(seed))), "one simulation in a process");
-    // A thread of its own, so that nothing in it was begun before the seed was known.
+    // Use a new thread, so that no thread-local state predates the seed.
     std::thread::Builder::new()
         .name("simulation".to_owned())
         .spawn(move || {
@@ -151,7 +151,7 @@ impl Run {
             let fault = *self.random.pick(&Fault::ALL);
             outcome.faults.push(fault);
             let mut acts = faults::plan(fault, NODES, millis, &mut self.random);
-            // Nothing outlives the disks of both copies.
+            // Never replace two disks at once: that could destroy both copies of a shard.
             let other = *self.random.pick(&Fault::ALL);
             if self.random.percent(30) && (fault, other) != (Fault::Replace, Fault::Replace) {
                 outcome.faults.push(other);
@@ -187,7 +187,7 @@ impl Run {
         self.examine("check", move |nodes| Ok(chaos::check(nodes, &shared, STALENESS_MAX)))
     }
 
-    /// Lets a thread look at the cluster while time goes on.
+    /// Inspects the cluster from another thread while the simulation keeps running.
     fn examine<T: Send + 'static>(
         &mut self,
         name: &str,
@@ -206,13 +206,13 @@ impl Run {
         thread.join().map_err(|_| format!("[{name}] panicked"))?
     }
 
-    /// Lets so many milliseconds pass.
+    /// Advances the simulation by this many milliseconds.
     fn pass(&mut self, millis: usize) -> Result<(), String> {
         let end = self.sim.elapsed() + Duration::from_millis(millis as u64);
         self.until(LONGEST, |run| run.sim.elapsed() >= end).map(|_| ())
     }
 
-    /// Lets time pass until something is so, or for so long.
+    /// Advances the simulation until a condition holds or the time is up.
     fn until(&mut self, limit: Duration, mut condition: impl FnMut(&mut Run) -> bool) -> Result<bool, String> {
         let end = self.sim.elapsed() + limit;
         while !condition(self) {
@@ -222,7 +222,7 @@ impl Run {
             calendar::set(self.sim.elapsed());
             self.sim.step().map_err(|error| format!("the simulation failed: {error}"))?;
             for node in &mut self.nodes {
-                // Whoever starts processes starts one again that ends.
+                // Restart a node that has exited, as a supervisor would.
                 if !node.is_down() && !self.sim.is_host_running(node.name()) {
                     self.trace.note(self.sim.elapsed().as_micros(), &format!("{} ended", node.name()));
                     node.cut_power(&mut self.sim, &mut self.random);

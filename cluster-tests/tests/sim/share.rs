@@ -1,8 +1,8 @@
-//! Which part of the seeds a check runs; `scripts/share.sh` draws it.
+//! Selects the part of the seeds that a check runs, by calling `scripts/share.sh`.
 
 use std::process::Command;
 
-/// The number of one of so many parts, or `None` where all are wanted.
+/// Returns the number of the part to run, or `None` to run all parts.
 pub(crate) fn part(name: &str, parts: u64) -> Option<u64> {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/share.sh");
     let drawn = Command::new(script).args([name, &parts.to_string()]).output().unwrap();

@@ -1,8 +1,8 @@
-//! Threads of clients in a simulated world.
+//! Runs blocking client threads in the simulation.
 //!
-//! The workloads are written for threads that wait for answers. Here each thread hands what it wants to the simulation and
-//! stands still until it has an answer, and the simulation stands still while a thread decides what to do next. So only one
-//! of them ever runs, in an order that follows from the seed, and no simulated time passes while a client thinks.
+//! The workloads use blocking requests. Each thread hands its request to the simulation and blocks until the response arrives. The
+//! simulation in turn blocks while a thread prepares its next request. So only one of them runs at a time, in an order that the seed
+//! determines, and no simulated time passes while a client computes.
 
 use crate::trace::Trace;
 use std::cell::RefCell;
@@ -15,17 +15,17 @@ use std::time::Duration;
 use tandem_cluster_tests::client::{Request, Response, Way};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-/// How often it is looked for new threads.
+/// The interval at which the simulation checks for new threads.
 const LOOK_INTERVAL: Duration = Duration::from_millis(1);
 
-/// What a thread wants.
+/// A request from a thread to the simulation.
 #[derive(Debug)]
 enum Wish {
     Send { address: String, request: Request, limit: Duration },
     Pause(Duration),
 }
 
-/// The end that a thread holds.
+/// The thread's end of the channel.
 #[derive(Debug)]
 struct Inside {
     wishes: Sender<Wish>,
@@ -33,7 +33,7 @@ struct Inside {
     now: Arc<AtomicU64>,
 }
 
-/// The end that the simulation holds.
+/// The simulation's end of the channel.
 struct Outside {
     name: String,
     wishes: Receiver<Wish>,
@@ -54,7 +54,7 @@ impl Threads {
         Self { fresh: Rc::default(), running: Rc::default(), now: Arc::default(), trace }
     }
 
-    /// A way into the simulation for one thread, which is known by this name there until it lets go of the way.
+    /// Connects one thread to the simulation. The thread is registered under this name until it drops the handle.
     pub(crate) fn way(&self, name: String) -> Arc<dyn Way> {
         let ((wishes, asked), (answers, told)) = (channel(), channel());
         self.fresh.borrow_mut().push(Outside { name, wishes: asked, answers });
@@ -62,7 +62,7 @@ impl Threads {
         Arc::new(Inside { wishes, answers: Mutex::new(told), now: self.now.clone() })
     }
 
-    /// A way on which only the time can be asked.
+    /// Returns a handle that can only read the time.
     pub(crate) fn clock(&self) -> Arc<dyn Way> {
         let ((wishes, _), (_, told)) = (channel(), channel());
         Arc::new(Inside { wishes, answers: Mutex::new(told), now: self.now.clone() })
@@ -73,7 +73,7 @@ impl Threads {
         *self.running.borrow()
     }
 
-    /// What runs on the host of the clients.
+    /// The main loop of the clients' host.
     pub(crate) async fn serve(self) {
         loop {
             self.serve_fresh();
@@ -81,7 +81,7 @@ impl Threads {
         }
     }
 
-    /// Begins to serve the threads that have got their ways since the last call.
+    /// Starts serving the threads that have connected since the last call.
     pub(crate) fn serve_fresh(&self) {
         let fresh = std::mem::take(&mut *self.fresh.borrow_mut());
         for outside in fresh {
@@ -142,7 +142,7 @@ impl Way for Inside {
     }
 
     fn pause(&self, duration: Duration) {
-        // At the end of a simulation nobody waits any more.
+        // This fails once the simulation has ended.
         let _ = self.wish(Wish::Pause(duration));
     }
 

@@ -1,4 +1,4 @@
-//! The trace of a simulation. Two runs of a seed must have the same.
+//! The trace of a simulation. Two runs of a seed must produce identical traces.
 
 use std::cell::RefCell;
 use std::fmt::Write as _;
@@ -11,7 +11,7 @@ use tandem_cluster_tests::client::{Request, Response};
 pub(crate) struct Trace(Rc<RefCell<String>>);
 
 impl Trace {
-    /// Notes something that happened now.
+    /// Records an event at the current time.
     pub(crate) fn note(&self, micros: u128, what: &str) {
         let _ = writeln!(self.0.borrow_mut(), "{micros:>10} {what}");
     }

@@ -1,4 +1,4 @@
-//! The world that simulated nodes live in: turmoil's network, one generator of random numbers, and a calendar of its own.
+//! The environment of simulated nodes: turmoil's network, one random number generator, and a simulated wall clock.
 
 use crate::calendar::BEGINNING;
 use std::cell::RefCell;
@@ -12,30 +12,30 @@ use tandem_common::env::fs::DiskSpace;
 use tandem_common::env::simulation::{self, Later, Listener, Stream};
 use tokio::runtime::{Handle, Id};
 
-/// Of a hundred pieces of blocking work so many take a moment, and so many are slow.
+/// The percentages of blocking tasks with a delay of 1 ms, and with a longer delay.
 const MOMENT_PERCENT: usize = 30;
 const SLOW_PERCENT: usize = 2;
-/// How long the slow ones take at most, milliseconds.
+/// The maximum delay of a slow task, in milliseconds.
 const SLOW_MAX: usize = 25;
 /// Disks are large and almost empty.
 const DISK: DiskSpace = DiskSpace { total: 1 << 40, available: 1 << 39 };
 
-/// What is different on the machines of one cluster.
+/// The faults that apply to all machines of one cluster.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Conditions {
     /// How far their wall clocks are ahead.
     pub(crate) wall_offset_millis: i64,
-    /// How much longer each piece of blocking work takes.
+    /// The extra delay of each blocking task.
     pub(crate) work_delay: Duration,
 }
 
 thread_local! {
-    /// The cluster of each runtime. Every life of a node has a runtime of its own.
+    /// The cluster of each runtime. A node gets a new runtime at each start.
     static CLUSTERS: RefCell<Vec<(Id, &'static str)>> = const { RefCell::new(Vec::new()) };
     static CONDITIONS: RefCell<BTreeMap<&'static str, Conditions>> = const { RefCell::new(BTreeMap::new()) };
 }
 
-/// Says which cluster the calling node belongs to.
+/// Registers the cluster of the calling node.
 pub(crate) fn belong_to(cluster: &'static str) {
     CLUSTERS.with_borrow_mut(|clusters| clusters.push((Handle::current().id(), cluster)));
 }
@@ -45,14 +45,14 @@ pub(crate) fn set_conditions(cluster: &'static str, conditions: Conditions) {
     CONDITIONS.with_borrow_mut(|all| all.insert(cluster, conditions));
 }
 
-/// The conditions of the node that runs now.
+/// Returns the conditions of the currently running node.
 fn conditions() -> Conditions {
     let Ok(runtime) = Handle::try_current().map(|handle| handle.id()) else { return Conditions::default() };
     let cluster = CLUSTERS.with_borrow(|clusters| clusters.iter().rev().find(|(id, _)| *id == runtime).map(|(_, cluster)| *cluster));
     cluster.and_then(|cluster| CONDITIONS.with_borrow(|all| all.get(cluster).copied())).unwrap_or_default()
 }
 
-/// What [`simulation::World`] asks for.
+/// The implementation of [`simulation::World`] on turmoil.
 pub(crate) struct TurmoilWorld {
     random: Mutex<Random>,
 }
@@ -60,7 +60,7 @@ pub(crate) struct TurmoilWorld {
 struct TurmoilListener(turmoil::net::TcpListener);
 
 impl TurmoilWorld {
-    /// A world whose every number follows from the seed.
+    /// Creates a world whose random numbers all derive from the seed.
     pub(crate) fn new(seed: u64) -> Self {
         Self { random: Mutex::new(Random::new(seed)) }
     }

@@ -1,4 +1,4 @@
-//! This release beside an earlier one, whose program `PREVIOUS_TANDEM` names.
+//! Tests this release together with an earlier one, whose binary is named by `PREVIOUS_TANDEM`.
 
 use serde_json::json;
 use std::time::Duration;

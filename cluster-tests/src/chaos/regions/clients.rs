@@ -1,4 +1,4 @@
-//! The load: writers that stay with one region whether or not it leads, and a thread for each region that asks whether it does.
+//! The workload: writers that stay with one region whether or not it leads, and one thread per region that polls whether it leads.
 
 use super::operator::{self, INDEX};
 use super::plan::{self, Mode, Plan};
@@ -11,23 +11,23 @@ use serde_json::Value;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Each region has a patient writer and an impatient one.
+/// Each region has two writers: one with a long timeout and one with a short timeout.
 pub(super) const WRITERS: usize = 4;
-/// The `timeout` of the patient writers, in leases: their requests outlast a takeover.
+/// The long `timeout`, as a multiple of the lease. These requests outlast a takeover.
 const PATIENCE_LEASES: u32 = 4;
-/// The `timeout` of the impatient writers. They repeat a `create` whose outcome is unknown.
+/// The short `timeout`. Writers that use it retry a `create` whose outcome is unknown.
 const IMPATIENCE: Duration = Duration::from_millis(250);
 const CREATE_ATTEMPTS_MAX: usize = 3;
-/// How much longer than its `timeout` a request is waited for.
+/// How long a client waits for a response beyond the request's `timeout`.
 const GRACE: Duration = Duration::from_millis(500);
-/// The pause between two questions who leads.
+/// The interval between two leadership probes.
 const PROBE_PAUSE: Duration = Duration::from_millis(80);
 /// The pause of a thread that has nothing to do.
 const IDLE_PAUSE: Duration = Duration::from_millis(100);
-/// A writer pauses so many times longer between faults, and after a refusal.
+/// The factor by which a writer's pause grows between faults and after a rejected request.
 const SLOWER: u32 = 3;
 
-/// How much the clients do.
+/// The activity level of the clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Pace {
     #[default]
@@ -43,13 +43,13 @@ pub(super) struct Shared {
     history: Mutex<History>,
 }
 
-/// What the clients have seen, and what they are to do.
+/// The observations of the clients, and the state that controls them.
 #[derive(Default)]
 pub(super) struct History {
     pub(super) pace: Pace,
     pub(super) documents: Documents,
     pub(super) claims: Vec<Claim>,
-    /// For each contender, when the newest request that it has acknowledged was sent.
+    /// For each contender, the send time of the newest request that it has acknowledged.
     pub(super) acknowledged_at: [Micros; 2],
     /// How many threads have ended.
     pub(super) ended: usize,
@@ -119,7 +119,7 @@ impl Writer<'_> {
         self.attempt("_doc", timeout)
     }
 
-    /// Creates the document, again while the outcome is unknown. A conflict then vouches for an earlier attempt.
+    /// Creates the document, retrying while the outcome is unknown. A conflict on a retry acknowledges an earlier attempt.
     fn create(&self) -> Outcome {
         let mut outcomes = (0..CREATE_ATTEMPTS_MAX).map(|_| self.attempt("_create", IMPATIENCE));
         outcomes.find(|outcome| *outcome != Outcome::Unknown).unwrap_or(Outcome::Unknown)
@@ -138,7 +138,7 @@ impl Writer<'_> {
         let span = Span::new(sent, self.shared.clock.now());
         let outcome = response.as_ref().map_or(Outcome::Unknown, |response| {
             let answer: Value = serde_json::from_slice(&response.body).unwrap_or_default();
-            // A 503 is documented as unknown unless it says this.
+            // The documented outcome of a 503 is unknown, unless its reason has this text.
             let is_refused = answer["error"]["reason"].as_str().is_some_and(|reason| reason.contains("nothing was written"));
             if is_refused && response.status == 503 { Outcome::Refused } else { Outcome::of(response.status.into(), Written::of(&answer)) }
         });

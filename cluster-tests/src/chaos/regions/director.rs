@@ -1,4 +1,4 @@
-//! The course of a run: setting up, one round after another, and the judgement.
+//! Drives a run: the setup, the rounds of faults, and the final checks.
 
 use super::clients::{Pace, Shared};
 use super::operator::{Answer, Operator};
@@ -10,13 +10,13 @@ use crate::history::{Micros, Outcome};
 use crate::random::Random;
 use std::time::Duration;
 
-/// How long anything may take that has to come about by itself.
+/// The timeout for any state that the clusters must reach without intervention.
 const LIMIT: Duration = Duration::from_secs(60);
-/// The first and the longest pause between two looks.
+/// The initial and the maximum polling interval.
 const LOOK_PAUSE_MIN: Duration = Duration::from_millis(50);
 const LOOK_PAUSE_MAX: Duration = Duration::from_millis(400);
 
-/// Plays a plan on a stage.
+/// Executes a [`Plan`] on real or simulated clusters.
 pub(super) struct Director<'a> {
     pub(super) plan: &'a Plan,
     pub(super) operator: Operator<'a>,
@@ -24,7 +24,7 @@ pub(super) struct Director<'a> {
     pub(super) random: Random,
     /// The cluster that was last seen to lead.
     pub(super) leader: Region,
-    /// Whether the group has failover by now.
+    /// Whether automatic failover is enabled for the group yet.
     pub(super) has_failover: bool,
     stage: &'a mut dyn Stage,
     report: Report,
@@ -81,7 +81,7 @@ impl<'a> Director<'a> {
         let plan = self.plan;
         for (number, fault) in plan.faults.iter().enumerate() {
             self.shared.history().pace = Pace::Full;
-            // Each fault meets a group that has just acknowledged a write.
+            // Inject each fault right after the group has acknowledged a write.
             self.await_acknowledgement(self.leader)?;
             self.pass_up_to(Duration::from_millis(300));
             let before = self.leader;
@@ -92,7 +92,7 @@ impl<'a> Director<'a> {
                 return Ok(false);
             }
             self.act(Act::Heal);
-            // What was held up arrives now, and the old leader may not know yet.
+            // Delayed messages arrive now, and the old leader may not know of the takeover yet.
             self.pass(plan.lease() / 3);
             self.shared.history().pace = Pace::Light;
             if !self.has_failover && self.leader != before {
@@ -124,7 +124,7 @@ impl<'a> Director<'a> {
         Ok(())
     }
 
-    /// Counts a promotion if the leader is another than before.
+    /// Counts a promotion if the leader has changed.
     pub(super) fn saw_lead(&mut self, leader: Region) {
         if std::mem::replace(&mut self.leader, leader) != leader {
             self.note(&format!("{} leads", leader.name()));
@@ -133,10 +133,10 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Waits until a client of `region` has a write acknowledged that it sends from now on.
+    /// Waits until `region` acknowledges a write that was sent after this call.
     pub(super) fn await_acknowledgement(&self, region: Region) -> Answer<()> {
         let since = self.shared.clock.now();
-        // On a busy machine the lead may move by itself, and then a group that does not forward is written elsewhere.
+        // On a busy machine the lead may move without a fault. Without forwarding, only the other region then acknowledges writes.
         let may_move = self.plan.travel_max_millis.is_none();
         self.insist("writing", || {
             let newest = self.shared.history().acknowledged_at;
@@ -152,7 +152,7 @@ impl<'a> Director<'a> {
         counts.acknowledged = attempts().filter(|attempt| attempt.outcome.written().is_some()).count();
         counts.alone = attempts().filter(|attempt| attempt.is_alone && attempt.outcome.written().is_some()).count();
         counts.unknown = attempts().filter(|attempt| attempt.outcome == Outcome::Unknown).count();
-        // Leases promise nothing under such clocks. A synchronous group still loses nothing.
+        // Leases give no guarantee with such clock jumps. A synchronous group must still lose no write.
         if self.plan.faults.contains(&Fault::ClocksWild) {
             return;
         }
@@ -207,7 +207,7 @@ impl<'a> Director<'a> {
         self.operator.client(Region::East).pause(time);
     }
 
-    /// Lets a random time pass.
+    /// Waits for a random duration.
     pub(super) fn pass_up_to(&mut self, longest: Duration) {
         let thousandths = self.random.below(1_000) as u32;
         self.pass(longest * thousandths / 1_000);

@@ -1,10 +1,10 @@
 //! Chaos on two clusters and a witness: a replication group under load goes through faults and promotions.
 //!
-//! - *What it is*: one script and one workload, played on a [`Stage`]: real [`processes`], or the simulation in `tests/sim`.
+//! - *What it is*: one fault script and one workload, run on a [`Stage`]: real [`processes`], or the simulation in `tests/sim`.
 //! - *Types to know*: [`Plan`], [`Fault`], [`Stage`], [`Report`].
-//! - **Invariants**: every choice derives from the seed. Only the recorded answers and the documents found in the end are judged, by
-//!   [`crate::checkers::regions`]. Time passes only through [`Client::pause`], so that a simulation can run the threads one at a time.
-//! - *How it fails*: violations go into the report. What does not come about by itself within a minute is one, too.
+//! - **Invariants**: every choice derives from the seed. [`crate::checkers::regions`] checks only the recorded responses and the final
+//!   documents. Time passes only through [`Client::pause`], so that a simulation can run the threads one at a time.
+//! - *How it fails*: violations go into the report. An expected state that is not reached within a minute is also a violation.
 //! - *How it is tested*: planted bugs, each of which a run must find.
 
 mod clients;
@@ -24,7 +24,7 @@ use std::fmt;
 use std::ops::AddAssign;
 use std::time::Duration;
 
-/// The threads of a run: the director, the writers, and one that asks each contender whether it leads.
+/// The threads of a run: the director, the writers, and one leadership probe per contender.
 pub const THREADS: usize = 1 + WRITERS + 2;
 
 /// One of the three clusters.
@@ -39,9 +39,9 @@ pub enum Region {
 }
 
 impl Region {
-    /// All of them.
+    /// All regions.
     pub const ALL: [Region; 3] = [Region::East, Region::West, Region::Witness];
-    /// Those that can lead.
+    /// The regions that can lead.
     pub const CONTENDERS: [Region; 2] = [Region::East, Region::West];
 
     /// The name of the cluster, and the alias of the connections to it.
@@ -59,7 +59,7 @@ impl Region {
     }
 }
 
-/// What can be done to the clusters and the links between them.
+/// An action on the clusters or on the links between them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Act {
     /// All nodes of a region lose power.
@@ -68,29 +68,29 @@ pub enum Act {
     KillNode(Region, usize),
     /// The nodes of a region that are down start again.
     Start(Region),
-    /// Nothing passes between two regions until they are healed.
+    /// Two regions are partitioned until they are healed.
     Cut(Region, Region),
-    /// What one region sends to another is lost.
+    /// Messages from one region to another are dropped.
     Mute { from: Region, to: Region },
-    /// One node hears no other node, of any region.
+    /// One node receives no messages from any other node, in any region.
     Isolate(Region, usize),
-    /// Messages between two regions take so long. Only simulated.
+    /// Sets the latency between two regions. Only simulated.
     Delay(Region, Region, Duration),
-    /// Each piece of a region's disk work takes so long. Only simulated.
+    /// Sets the delay of each disk operation in a region. Only simulated.
     SlowDisks(Region, Duration),
-    /// The wall clock of a region is set to be ahead by so many milliseconds. Only simulated; processes get their offsets when they start.
+    /// Sets the offset of a region's wall clock, in milliseconds. Only simulated; processes get their offsets when they start.
     SetWallClock(Region, i64),
-    /// The monotonic clock of a region gains so much. Only simulated.
+    /// The monotonic clock of a region jumps ahead by this duration. Only simulated.
     GainTime(Region, Duration),
-    /// The processes of a region stand still. Not simulated.
+    /// The processes of a region are paused. Not simulated.
     Freeze(Region),
     /// Links, disks and processes work again, and all nodes run.
     Heal,
 }
 
-/// Where a run takes place.
+/// The environment of a run: real processes or the simulation.
 pub trait Stage {
-    /// Does it. What the stage cannot do is left out.
+    /// Performs the action. Unsupported actions are ignored.
     fn act(&mut self, act: Act);
 }
 
@@ -108,7 +108,7 @@ pub struct Address {
 /// The nodes of each region, in the order of [`Region::ALL`].
 pub type Addresses = [Vec<Address>; 3];
 
-/// What a run did. Counts of several runs add up.
+/// The counters of a run. They can be summed over several runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Counts {
     pub runs: usize,
@@ -117,9 +117,9 @@ pub struct Counts {
     /// The promotions of synchronous groups, after which nothing may be missing.
     pub synchronous_promotions: usize,
     pub acknowledged: usize,
-    /// The acknowledged writes that were looked for in the end.
+    /// The acknowledged writes that the final check verified.
     pub synchronous_acknowledged: usize,
-    /// Those among them that were acknowledged without the follower.
+    /// How many of those writes were acknowledged without the follower.
     pub alone: usize,
     pub unknown: usize,
 }
@@ -129,11 +129,11 @@ pub struct Counts {
 pub struct Report {
     pub counts: Counts,
     pub violations: Vec<Violation>,
-    /// What the director did and saw, with the time.
+    /// The director's actions and observations, with timestamps.
     pub events: Vec<String>,
 }
 
-/// Plays a plan. `addresses` has the nodes as each of the [`THREADS`] reaches them; the first entry is for the calling thread.
+/// Runs a plan. `addresses` has one entry for each of the [`THREADS`], the first for the calling thread.
 ///
 /// # Panics
 /// When `addresses` has too few entries.

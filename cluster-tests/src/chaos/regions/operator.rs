@@ -1,4 +1,4 @@
-//! The requests of whoever runs the clusters: connecting them, defining the group, and looking at it.
+//! The administrative requests: connecting the clusters, defining the group, and reading its status.
 
 use super::plan::{Mode, Plan};
 use super::{Addresses, Region};
@@ -11,14 +11,14 @@ use std::time::Duration;
 /// The index that is written to.
 pub(super) const INDEX: &str = "shop-orders";
 const GROUP: &str = "/_plugins/_replication/_group/shop";
-/// How long a node may take to say whether it leads. It knows that without asking anybody.
+/// The timeout of a leadership probe. A node answers it from local state.
 const PROBE_LIMIT: Duration = Duration::from_millis(400);
 /// How long any other request may take.
 const REQUEST_LIMIT: Duration = Duration::from_secs(40);
-/// The documents of one `_mget`.
+/// The number of documents per `_mget`.
 const READ_AT_ONCE: usize = 1_000;
 
-/// The answer with the status 200, or what came in its place.
+/// The body of a 200 response, or a description of the failure.
 pub(super) type Answer<T = Value> = Result<T, String>;
 
 /// Sends requests to the last node of a region.
@@ -47,14 +47,14 @@ impl<'a> Operator<'a> {
         }
     }
 
-    /// Succeeds if the cluster has all its nodes, and all copies that it has room for.
+    /// Succeeds if the cluster has all its nodes, and every copy that can be allocated is started.
     pub(super) fn is_whole(self, region: Region) -> Answer<()> {
         let nodes = self.addresses[region as usize].len();
         let status = if nodes > 1 { "green" } else { "yellow" };
         self.send(region, "GET", &format!("/_cluster/health?wait_for_nodes={nodes}&wait_for_status={status}&timeout=1s"), None).map(drop)
     }
 
-    /// Connects a contender to the other two, and lets the other contender hold and forward writes.
+    /// Connects a contender to the other two clusters, and allows the other contender to follow synchronously and to forward writes.
     pub(super) fn connect(self, region: Region) -> Answer<()> {
         let other = region.other();
         let mut settings = json!({
@@ -78,7 +78,7 @@ impl<'a> Operator<'a> {
         self.send(Region::East, "PUT", &format!("/{INDEX}"), Some(&body)).map(drop)
     }
 
-    /// Lets the leader go on alone after a third of the lease. A follower does not take this setting over.
+    /// Lets the leader continue without its follower after a third of the lease. This setting is not replicated to the follower.
     pub(super) fn allow_alone(self, leader: Region) -> Answer<()> {
         let after = format!("{}ms", self.plan.lease_millis / 3);
         let body = json!({"index.plugins.replication.leader.alone_after": after});
@@ -97,7 +97,7 @@ impl<'a> Operator<'a> {
         })
     }
 
-    /// The same with failover.
+    /// The definition of the group in `follower`, with failover.
     pub(super) fn definition_with_failover(self, follower: Region) -> Value {
         let mut definition = self.definition(follower);
         definition["failover"] = json!({
@@ -118,9 +118,9 @@ impl<'a> Operator<'a> {
         self.send(follower, "POST", &format!("{GROUP}/_promote?drain_timeout=1s"), None).map(drop)
     }
 
-    /// Succeeds if `follower` receives operations, and is waited for if the group is synchronous.
+    /// Succeeds if `follower` receives operations and, in a synchronous group, the leader's writes wait for it.
     pub(super) fn follows(self, follower: Region) -> Answer<()> {
-        // The whole status names files in temporary folders, and two runs of a seed must get the same answers.
+        // The full status contains temporary paths, but two runs of a seed must get identical responses.
         let target = format!("/_plugins/_replication/{INDEX}/_status?filter_path=status,tandem.synchronous.state");
         let status = self.send(follower, "GET", &target, None)?;
         let is_complete = self.plan.mode == Mode::Lossy || status["tandem"]["synchronous"]["state"] == "complete";
@@ -152,7 +152,7 @@ impl<'a> Operator<'a> {
         position.ok_or_else(|| format!("{} has no primary: {rows}", region.name()))
     }
 
-    /// Returns those of the documents that a region has.
+    /// Returns the requested documents that exist in a region.
     pub(super) fn read(self, region: Region, ids: &[&String]) -> Answer<BTreeMap<String, Written>> {
         let mut found = BTreeMap::new();
         for ids in ids.chunks(READ_AT_ONCE) {

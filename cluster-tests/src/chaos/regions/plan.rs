@@ -1,4 +1,4 @@
-//! What a seed plays: the shape of the clusters, the options of the group, the load and the faults.
+//! The plan derived from a seed: the cluster sizes, the group's options, the load and the faults.
 
 use crate::random::Random;
 use serde::{Deserialize, Serialize};
@@ -9,38 +9,38 @@ use std::time::Duration;
 pub enum Mode {
     /// Synchronous, with automatic failover.
     Strict,
-    /// The same, but the leader goes on alone after a part of the lease.
+    /// Like `Strict`, but the leader continues without its follower after a fraction of the lease.
     Alone,
     /// Asynchronous, with automatic failover and a large `max_loss`.
     Lossy,
-    /// Synchronous, without failover. The director promotes, whether or not the leader lives.
+    /// Synchronous, without failover. The director promotes the follower, whether or not the leader is alive.
     ByHand,
 }
 
-/// What happens in one round. Leader and follower are those of its beginning.
+/// The fault of one round. "Leader" and "follower" refer to the roles at the start of the round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Fault {
     /// The leader loses power.
     LeaderLost,
     /// The leader is cut off from the follower and the witness.
     LeaderCutOff,
-    /// The same, while its disks are so slow that writes wait for longer than the lease.
+    /// The leader is cut off while its disks are so slow that writes wait for longer than the lease.
     LeaderCutOffWhileWritesWait,
-    /// The same, after its links have become slow.
+    /// The leader is cut off after its links have become slow.
     LeaderSlowThenCutOff,
-    /// The leader hears nobody, and is heard.
+    /// The leader's incoming messages are dropped.
     LeaderDeaf,
-    /// The leader is heard by nobody, and hears.
+    /// The leader's outgoing messages are dropped.
     LeaderMute,
-    /// The leader's processes stand still, and go on after the takeover.
+    /// The leader's processes are paused, and resumed after the takeover.
     LeaderFrozen,
     /// Leader and follower are cut off from each other, one way or both. Both reach the witness.
     LinkCut,
-    /// The link is cut, and then the leader is lost. In [`Mode::Alone`] that is about when it goes on alone.
+    /// The link is cut, then the leader is lost. In [`Mode::Alone`] it is lost at about the time that it stops waiting for the follower.
     LinkCutThenLeaderLost,
     /// The link is cut, the node of the leader's primary is lost, and then the whole leader.
     LinkCutThenPrimaryLost,
-    /// The link is cut, and the witness restarts, to find the leader cut off.
+    /// The link is cut, then the witness restarts while the leader is cut off.
     LinkCutThenWitnessRestarts,
     /// The witness is lost, and perhaps then the link.
     WitnessLost,
@@ -50,18 +50,18 @@ pub enum Fault {
     BothLost,
     /// The follower's translog stalls, waiting writes fail in the leader and are retried, and then both are lost as above.
     RetriesThenBothLost,
-    /// The wall clocks are set apart and the monotonic clocks drift by a hundredth; then the leader is cut off.
+    /// The wall clocks are skewed and the monotonic clocks drift by 1%; then the leader is cut off.
     ClocksApart,
-    /// The monotonic clocks of follower and witness gain several leases at once, while the leader lives.
+    /// The monotonic clocks of the follower and the witness jump ahead by several leases while the leader is alive.
     ClocksWild,
-    /// The follower is promoted by request while the leader lives.
+    /// The follower is promoted by request while the leader is alive.
     Switch,
-    /// Failover is switched on while the node of the leader's primary is cut off; then the leader is. Only as the first round.
+    /// Failover is enabled while the node of the leader's primary is cut off; then the whole leader is cut off. Only in the first round.
     SwitchedOnWhileCutOff,
 }
 
 impl Fault {
-    /// The faults of any group with failover, on either stage.
+    /// The faults that apply to any group with failover, both with real processes and in the simulation.
     pub const COMMON: [Fault; 11] = [
         Fault::LeaderLost,
         Fault::LeaderCutOff,
@@ -94,10 +94,10 @@ pub struct Plan {
     pub pause_millis: u64,
     /// How long a message takes between two regions. Only simulated.
     pub distance_millis: u64,
-    /// The longest that an answer travels from a primary to a client, if that is known.
+    /// The maximum latency of a response from a primary to a client, if known.
     pub travel_max_millis: Option<u64>,
     pub faults: Vec<Fault>,
-    /// Whether the last fault is healed, too. If not, the cluster that was promoted is judged by itself.
+    /// Whether the last fault is healed too. If not, only the promoted cluster is checked.
     pub heals_last: bool,
 }
 
@@ -139,7 +139,7 @@ impl Plan {
         }
     }
 
-    /// A plan for real processes, which mostly wait: the faults in a random order, each once before any comes again.
+    /// A plan for real processes, which mostly wait. The faults come in random order, each once before any repeats.
     pub fn with_processes(seed: u64, mode: Mode, nodes: [usize; 2], rounds: usize) -> Self {
         let mut random = generator(seed);
         let mut choices =
@@ -171,7 +171,7 @@ impl Plan {
     }
 }
 
-/// The generator of [`Random`] gives similar first numbers for neighbouring seeds.
+/// Returns a generator with a scrambled seed, because [`Random`] yields similar first numbers for neighbouring seeds.
 pub(super) fn generator(seed: u64) -> Random {
     Random::new(Random::new(seed.wrapping_mul(2).wrapping_add(1)).draw())
 }

@@ -1,4 +1,4 @@
-//! The stage of real processes, each in a network namespace of its own.
+//! Runs a plan on real processes, each in its own network namespace.
 
 use super::{Act, Address, Addresses, Plan, Region, Report, Stage, THREADS, plan};
 use crate::cluster::{self, TestCluster};
@@ -7,7 +7,7 @@ use crate::network::{Cut, Network};
 use crate::process::TestNode;
 use std::ops::Range;
 
-/// Sets the wall clock of the test program `node` ahead by so many milliseconds.
+/// The environment variable with the wall clock offset of the test program `node`, in milliseconds.
 pub const WALL_OFFSET_VARIABLE: &str = "TEST_WALL_OFFSET_MILLIS";
 /// The wall clock of each region is off by one of these for the whole run.
 const WALL_OFFSETS: [i64; 4] = [0, 500, -500, 3_600_000];
@@ -19,11 +19,11 @@ struct Processes {
     /// The numbers of each region's nodes in the network.
     numbers: Vec<Range<usize>>,
     frozen: Option<Region>,
-    /// Behind the clusters, so that it is dropped after them.
+    /// Declared after the clusters, so that it is dropped after them.
     network: Network,
 }
 
-/// Plays a plan with processes of `program`, which get `variables` in their environment.
+/// Runs a plan with processes of `program`, which get `variables` in their environment.
 ///
 /// # Panics
 /// When the clusters do not come up, or this machine cannot have network namespaces.

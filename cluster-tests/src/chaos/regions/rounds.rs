@@ -1,4 +1,4 @@
-//! The faults, each as the acts that it consists of, and what is expected after them.
+//! The actions that make up each fault, and the expected result.
 
 use super::director::Director;
 use super::operator::Answer;
@@ -6,13 +6,13 @@ use super::plan::{Fault, Mode};
 use super::{Act, Region};
 use std::time::Duration;
 
-/// How slow the follower's disks are in some rounds, so that the fault meets writes that it has received and not confirmed.
+/// The follower's disk delay in some rounds, so that the fault hits writes that it has received but not confirmed.
 const SLOW_DISKS: Duration = Duration::from_millis(120);
 /// How long a translog stalls.
 const STALL: Duration = Duration::from_secs(5);
-/// The most that a wall clock is set off, in milliseconds: by half a second, or by a day.
+/// The maximum wall clock offsets, in milliseconds: half a second or a day.
 const WALL_OFFSETS: [i64; 2] = [500, 86_400_000];
-/// How long a takeover that need not come is waited for, in leases.
+/// How long to wait for an optional takeover, as a multiple of the lease.
 const WAIT_LEASES: u32 = 3;
 
 /// Whether the follower has to take over.
@@ -23,10 +23,10 @@ enum Takeover {
 }
 
 impl Director<'_> {
-    /// Injects a fault and waits for the takeover, if one can come of it. The fault is still in place afterwards.
+    /// Injects a fault and waits for the takeover, if the fault can cause one. The fault is still in place afterwards.
     pub(super) fn inject(&mut self, fault: Fault) -> Answer<()> {
         let (leader, follower, witness, lease) = (self.leader, self.leader.other(), Region::Witness, self.plan.lease());
-        // A leader that goes on alone takes the follower off the heirs, and then nobody takes over.
+        // A leader that continues alone removes the follower from the heirs, so no cluster takes over.
         let usually = if self.plan.mode == Mode::Alone { Takeover::Possible } else { Takeover::Required };
         let takeover = match fault {
             Fault::LeaderLost => {
@@ -122,7 +122,7 @@ impl Director<'_> {
             }
             Fault::RetriesThenBothLost => {
                 let primary = self.operator.primary(leader)?;
-                // Only the work that begins meanwhile is slow. It holds up the rest of its log.
+                // Only disk work that starts during this window is slow. It blocks later writes to the same translog.
                 self.act(Act::SlowDisks(follower, STALL));
                 self.pass(Duration::from_millis(200));
                 self.act(Act::SlowDisks(follower, Duration::ZERO));
@@ -131,7 +131,7 @@ impl Director<'_> {
                     self.act(Act::KillNode(leader, primary));
                     self.act(Act::Start(leader));
                 } else {
-                    // Its lead expires for a moment, and the follower stays connected.
+                    // The lead expires briefly, and the follower stays connected.
                     self.act(Act::GainTime(leader, lease));
                 }
                 self.pass(STALL / 4);
@@ -177,7 +177,7 @@ impl Director<'_> {
         if self.plan.mode == Mode::Lossy { Takeover::Possible } else { takeover }
     }
 
-    /// A region loses power. Its connections are closed, or just fall silent.
+    /// A region loses power. Its connections are either closed or left to drop packets.
     fn lose(&mut self, region: Region) {
         if self.random.percent(50) {
             self.cut_off(region);
@@ -199,7 +199,7 @@ impl Director<'_> {
         self.pass_up_to(self.plan.lease() / 2);
     }
 
-    /// The node that is cut off knows nothing of leads, and holds a node lease from before.
+    /// The isolated node does not learn that failover is enabled, and still holds an earlier node lease.
     fn switch_on_while_cut_off(&mut self) -> Answer<Takeover> {
         let (operator, leader, follower) = (self.operator, self.leader, self.leader.other());
         let primary = operator.primary(leader)?;
@@ -219,7 +219,7 @@ impl Director<'_> {
             return self.promote();
         }
         let (shared, follower) = (self.shared, self.leader.other());
-        // The thread that asks the follower has recorded it.
+        // The follower's probe thread has recorded the claim.
         let newest = || shared.history().claims.iter().max_by_key(|claim| claim.epoch).map(|claim| claim.cluster);
         let leads = || if newest() == Some(follower.name()) { Ok(()) } else { Err(format!("{} does not lead", follower.name())) };
         match takeover {
@@ -232,13 +232,13 @@ impl Director<'_> {
 
     fn promote(&mut self) -> Answer<()> {
         let (operator, shared, follower) = (self.operator, self.shared, self.leader.other());
-        // A request that failed may have promoted all the same.
+        // A failed request may still have promoted the follower.
         let leads = || shared.probe(follower, operator.client(follower)).is_some();
         self.insist("the promotion", || operator.promote(follower).or_else(|error| if leads() { Ok(()) } else { Err(error) }))?;
         self.go_on_in(follower)
     }
 
-    /// The clients of the new leader go on at their address, and those of the old one keep trying for a while.
+    /// The new leader's clients continue at the same address, and the old leader's clients keep trying for a while.
     fn go_on_in(&mut self, leader: Region) -> Answer<()> {
         self.saw_lead(leader);
         self.await_acknowledgement(leader)?;

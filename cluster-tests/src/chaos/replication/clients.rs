@@ -23,7 +23,7 @@ const PATIENCE: Duration = Duration::from_secs(8);
 const REFUSED_PAUSE: Duration = Duration::from_millis(20);
 /// The number of searches after which a watcher asks again which copies its node has.
 const LOOKS_OF_A_PLACE: usize = 20;
-/// More than there are documents.
+/// The size of a search, larger than the number of documents.
 const SHOWN_MAX: usize = 1_000;
 
 /// An acknowledged write.
@@ -52,11 +52,11 @@ pub struct Shared {
     pub at_rest: AtomicBool,
     /// Searches that were not answered.
     pub unanswered: AtomicU64,
-    /// Whether watchers must wait, because a copy is being replaced or resynced.
+    /// Incremented whenever the follower's copies may be replaced or resynced. Snapshots are ordered only within one value.
     pub life: AtomicU64,
 }
 
-/// Where clients go.
+/// The nodes and the index that the clients use.
 #[derive(Clone, Debug, Default)]
 pub struct Places {
     /// The index on both sides.
@@ -72,7 +72,7 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Shared {
-    /// Sends everybody elsewhere.
+    /// Points all clients at new targets.
     pub fn go(&self, places: Places) {
         *locked(&self.places) = places;
     }
@@ -117,13 +117,13 @@ impl Shared {
 
 /// The writer and watcher threads.
 pub struct Clients {
-    /// What they share.
+    /// The state that the threads share.
     pub shared: Arc<Shared>,
     threads: Vec<std::thread::JoinHandle<()>>,
 }
 
 impl Clients {
-    /// Starts them.
+    /// Starts the threads.
     pub fn start(seed: u64, places: Places, writers: usize, pause: Duration, look_pause: Duration) -> Self {
         let shared = Arc::new(Shared {
             gate: RwLock::default(),
@@ -168,7 +168,7 @@ impl Clients {
         Self { shared, threads }
     }
 
-    /// Ends them.
+    /// Stops the threads.
     pub fn stop(self) {
         self.shared.stop.store(true, Ordering::Relaxed);
         for thread in self.threads {

@@ -30,7 +30,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// All of them.
+    /// All faults.
     pub const ALL: [Fault; 8] = [
         Fault::LinkCut,
         Fault::LinkFlapping,

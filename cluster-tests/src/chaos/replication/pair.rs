@@ -30,7 +30,7 @@ pub struct Pair {
 pub enum Side {
     /// The cluster that takes writes.
     Leader,
-    /// It follows.
+    /// The cluster that follows.
     Follower,
 }
 
@@ -70,12 +70,12 @@ impl Pair {
         if side == Side::Leader { self.leads } else { 1 - self.leads }
     }
 
-    /// A cluster.
+    /// Returns the cluster on one side.
     pub fn cluster(&self, side: Side) -> &TestCluster {
         &self.clusters[self.number(side)]
     }
 
-    /// A cluster whose nodes are to be killed or started.
+    /// Returns the cluster on one side, for killing or starting its nodes.
     pub fn cluster_mut(&mut self, side: Side) -> &mut TestCluster {
         let number = self.number(side);
         &mut self.clusters[number]
@@ -150,7 +150,7 @@ impl Pair {
         Err(io::Error::other("nobody was asked"))
     }
 
-    /// Has one side follow an index of the other under the same name.
+    /// Makes one side follow an index of the other under the same name.
     ///
     /// # Errors
     /// The request still fails at the timeout.

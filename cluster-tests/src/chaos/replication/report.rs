@@ -21,9 +21,9 @@ pub type During = Option<(Phase, Fault)>;
 pub struct Report {
     /// Its seed.
     pub seed: u64,
-    /// Rounds.
+    /// The number of rounds.
     pub rounds: usize,
-    /// How long they took.
+    /// The duration of the run.
     pub elapsed: Duration,
     /// The number of injections of each fault in each phase.
     pub happened: BTreeMap<(Phase, Fault), usize>,
@@ -31,7 +31,7 @@ pub struct Report {
     pub acknowledged: usize,
     /// Snapshots of follower copies that were checked against the leader's history.
     pub snapshots: usize,
-    /// How many different states of shards they showed.
+    /// The number of distinct shard states in those snapshots.
     pub states: usize,
     /// Searches that failed.
     pub unanswered: u64,

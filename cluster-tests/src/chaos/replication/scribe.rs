@@ -13,7 +13,7 @@ use tandem_cluster::transport::RemoteClusters;
 use tandem_common::{Error, Settings};
 use tandem_proto::history as wire;
 
-/// Its leases.
+/// The id of the recorder's retention leases.
 pub const LEASE: &str = "scribe";
 /// The maximum size of one response.
 const BATCH_BYTES: u32 = 4 << 20;
@@ -22,14 +22,14 @@ const CALL_LIMIT: Duration = Duration::from_secs(10);
 /// The timeout for reading a whole history.
 const READ_LIMIT: Duration = Duration::from_secs(30);
 
-/// Knows histories.
+/// Reads and stores the histories of shards.
 pub struct Scribe {
     runtime: tokio::runtime::Runtime,
-    /// What was read.
+    /// The operations read so far.
     pub histories: Histories,
 }
 
-/// A shard as its cluster names it.
+/// The identity and position of a shard in its cluster.
 #[derive(Clone, Debug)]
 pub struct Shard {
     /// Its index.
@@ -45,7 +45,7 @@ pub struct Shard {
 }
 
 impl Scribe {
-    /// Knows nothing yet.
+    /// Creates an empty recorder.
     ///
     /// # Panics
     /// When no thread can be started.

@@ -29,7 +29,7 @@ pub struct CopyFigures {
     pub max_seq_no: i64,
     /// Its global checkpoint.
     pub global_checkpoint: i64,
-    /// What it keeps.
+    /// The history that it retains, and its retention leases.
     pub keeper: Keeper,
 }
 
@@ -91,7 +91,7 @@ fn copy_figures(copy: &Value) -> Option<CopyFigures> {
     Some(CopyFigures { primary: copy["routing"]["primary"] == true, max_seq_no, global_checkpoint, keeper })
 }
 
-/// The shards of an index with their histories and ends.
+/// Returns the shards of an index with their history ids and global checkpoints.
 ///
 /// # Errors
 /// The statistics are unavailable, or the shards are not idle.

@@ -41,7 +41,7 @@ fn a_history_in_order_is_fine() {
 }
 
 #[test]
-fn what_has_no_answer_may_be_anywhere() {
+fn a_write_with_an_unknown_outcome_may_be_ordered_anywhere() {
     let unknown = |value, sent| write(value, sent, sent + 10, Outcome::Unknown);
     assert_eq!(found(vec![good(1, 0, 0), unknown(Some(2), 20)], vec![read(Some((1, 0)), 40)], ends(2, 1)), []);
     assert_eq!(found(vec![good(1, 0, 0), unknown(Some(2), 20)], vec![read(Some((2, 1)), 40)], ends(2, 1)), []);
@@ -55,7 +55,7 @@ fn what_has_no_answer_may_be_anywhere() {
 }
 
 #[test]
-fn two_operations_in_one_place_are_found() {
+fn two_operations_with_one_sequence_number_are_found() {
     let writes = vec![good(1, 0, 0), write(2, 5, 15, Outcome::Acknowledged(at(0, 2, 1)))];
     assert!(found(writes, vec![], ends(1, 0)).contains(&Kind::OrderForked));
     let writes = vec![write(1, 0, 10, Outcome::Acknowledged(at(0, 2, 1))), write(2, 5, 15, Outcome::Acknowledged(at(1, 1, 2)))];
@@ -65,7 +65,7 @@ fn two_operations_in_one_place_are_found() {
 }
 
 #[test]
-fn what_is_sequenced_against_time_is_found() {
+fn an_order_that_contradicts_real_time_is_found() {
     let writes = vec![good(1, 0, 5), Write { key: "b".into(), ..good(2, 20, 4) }];
     let mut end = ends(1, 5);
     end.insert("b".into(), Found { value: 2, written: at(4, 1, 5) });
@@ -73,7 +73,7 @@ fn what_is_sequenced_against_time_is_found() {
 }
 
 #[test]
-fn values_from_nowhere_are_found() {
+fn phantom_values_are_found() {
     assert_eq!(found(vec![good(1, 0, 0)], vec![read(Some((7, 1)), 20)], ends(1, 0)), [Kind::Phantom]);
     let refused = write(2, 20, 30, Outcome::Refused);
     assert_eq!(found(vec![good(1, 0, 0), refused], vec![read(Some((2, 1)), 40)], ends(1, 0)), [Kind::Phantom]);
@@ -81,7 +81,7 @@ fn values_from_nowhere_are_found() {
 }
 
 #[test]
-fn a_read_of_what_is_undone_later_is_found() {
+fn a_dirty_read_is_found() {
     let undone = write(2, 20, 30, Outcome::Unknown);
     let winner = write(3, 60, 70, Outcome::Acknowledged(at(1, 2, 2)));
     let end = BTreeMap::from([("a".to_owned(), Found { value: 3, written: at(1, 2, 2) })]);
@@ -101,7 +101,7 @@ fn a_read_that_is_older_than_a_write_or_a_read_before_it_is_found() {
 }
 
 #[test]
-fn a_condition_holds_of_what_it_named_only() {
+fn a_condition_matches_only_the_operation_that_it_names() {
     let cas = |value: u64, sent, seq_no, on| Write { condition: Condition::Operation(on, 1), ..good(value, sent, seq_no) };
     assert_eq!(found(vec![good(1, 0, 0), cas(2, 20, 1, 0)], vec![], ends(2, 1)), []);
     assert_eq!(found(vec![good(1, 0, 0), good(2, 5, 1), cas(3, 20, 2, 0)], vec![], ends(3, 2)), [Kind::ConditionBroken]);
@@ -127,7 +127,7 @@ fn a_conflict_needs_another_operation() {
 }
 
 #[test]
-fn an_end_that_is_not_the_last_operation_is_found() {
+fn a_final_state_other_than_the_last_operation_is_found() {
     let writes = || vec![good(1, 0, 0), good(2, 20, 1)];
     assert_eq!(found(writes(), vec![], ends(1, 0)), [Kind::Lost]);
     assert_eq!(found(writes(), vec![], BTreeMap::new()), [Kind::Lost]);

@@ -1,4 +1,4 @@
-//! A user who may do much with `a*` tries every way to `b*`, to a system index and to more permissions.
+//! A user with broad permissions on `a*` tries every way to reach `b*` or a system index, or to gain more permissions.
 
 use super::{API, put, refused, user};
 use crate::NODE;
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tandem_cluster_tests::client::{Client, Request};
 use tandem_cluster_tests::process::TestNode;
 
-/// Is in the name, the alias, the mapping and the document of the forbidden index.
+/// A marker that appears in the name, alias, mapping and document of the forbidden index.
 const SECRET: &str = "secret";
 const NO_PERMISSIONS: &str = "no permissions for [";
 
@@ -17,7 +17,7 @@ fn lines(client: &Client, target: &str, lines: &str) -> Value {
 }
 
 #[test]
-fn a_low_user_reaches_nothing_beyond_its_patterns() {
+fn a_restricted_user_reaches_nothing_beyond_its_patterns() {
     let system = ["plugins.security.system_indices.enabled=true", "plugins.security.system_indices.indices=a-system"];
     let node = TestNode::start_secured(NODE, "escalation", &system);
     for (index, alias, field) in [("a1", "mine", "open"), ("b-secret", "secret-alias", SECRET)] {
@@ -31,15 +31,15 @@ fn a_low_user_reaches_nothing_beyond_its_patterns() {
     });
     put(&node, "roles/low", &role);
     let low = user(&node, "low", &["low"]);
-    lists_show_only_its_own(&low);
+    listings_show_only_permitted_indices(&low);
     names_are_refused_whether_or_not_they_exist(&low);
-    bodies_are_no_way_around(&node, &low);
+    request_bodies_cannot_bypass_permissions(&node, &low);
     changes_are_all_or_nothing(&node, &low);
     refused(&low, &format!("PUT {API}/roles/low"), Some(json!({"cluster_permissions": ["*"]})), "FORBIDDEN");
     refused(&low, &format!("PUT {API}/internalusers/new"), Some(json!({"password": "another-long-one"})), "FORBIDDEN");
     refused(&low, "PUT /a-system/_doc/1", Some(json!({})), NO_PERMISSIONS);
     refused(&node.client(), "PUT /a-system", None, NO_PERMISSIONS);
-    // A change of the role acts on the next request.
+    // A role change takes effect on the next request.
     put(&node, "roles/low", &json!({"cluster_permissions": []}));
     refused(
         &low,
@@ -49,7 +49,7 @@ fn a_low_user_reaches_nothing_beyond_its_patterns() {
     );
 }
 
-fn lists_show_only_its_own(low: &Client) {
+fn listings_show_only_permitted_indices(low: &Client) {
     let naming = "/_search /_all/_search /*/_search /mi*/_search /* /_all /_mapping /_mapping/field/* /_settings /_alias /_stats /_segments /_recovery
         /_shard_stores?status=all /_search_shards /_field_caps?fields=* /_resolve/index/* /_validate/query?explain /_cluster/state
         /_cluster/state/_all/* /_cluster/health?level=shards /_cluster/health/*?level=indices /_nodes/stats?level=shards /_cat/indices
@@ -89,7 +89,7 @@ fn names_are_refused_whether_or_not_they_exist(low: &Client) {
     low.must(200, "GET", "/mine/_doc/1", None);
 }
 
-fn bodies_are_no_way_around(node: &TestNode, low: &Client) {
+fn request_bodies_cannot_bypass_permissions(node: &TestNode, low: &Client) {
     let searched = lines(low, "/a1/_msearch", "{\"index\":\"b-secret\"}\n{}\n{}\n{}\n");
     assert_eq!([&searched["responses"][0]["status"], &searched["responses"][1]["status"]], [403, 200], "{searched}");
     let written = lines(low, "/a1/_bulk", "{\"delete\":{\"_index\":\"secret-alias\",\"_id\":\"1\"}}\n{\"delete\":{\"_id\":\"9\"}}\n");

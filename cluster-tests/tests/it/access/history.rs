@@ -1,4 +1,4 @@
-//! A paired cluster asks the `History` service for what is not its own.
+//! A paired cluster calls the `History` service for indices and leases that it may not access.
 
 use super::{LIMIT, put};
 use crate::NODE;
@@ -19,7 +19,7 @@ async fn a_follower_cluster_gets_only_its_indices_and_touches_only_its_leases() 
         leader.must(201, "PUT", &format!("/{index}/_doc/1"), Some(&json!({})));
         let settings = leader.must(200, "GET", &format!("/{index}/_settings"), None);
         let index_uuid = settings[index]["settings"]["index"]["uuid"].as_str().unwrap().to_owned();
-        // The name and the role are what the caller likes; the UUID and the connection count.
+        // The caller can claim any index name and role. Authorization must use the UUID and the connection.
         Some(ShardRef { index: "open".into(), index_uuid, shard: 0, role: "all_access".into() })
     });
     put(
@@ -80,7 +80,7 @@ async fn a_follower_cluster_gets_only_its_indices_and_touches_only_its_leases() 
         denied!(remove_lease, RemoveLeaseRequest { shard: open.clone(), lease_id: other.into() });
     }
 
-    // A pin does not outlast the permission on its index, whichever shard the call names.
+    // A pin becomes unusable once the permission on its index is revoked, whichever shard the call names.
     put(&leader, "roles/open", &json!({"index_permissions": [{"index_patterns": ["closed"], "allowed_actions": ["*"]}]}));
     for shard in [None, closed] {
         let part =

@@ -1,5 +1,5 @@
-//! What a follower needs to go on after a failover: pipelines, scripts, policies and data streams. And what it does when its leader is
-//! restored from a snapshot.
+//! Replication of the resources that a follower needs after a failover: pipelines, scripts, policies and data streams. Also covers a
+//! follower whose leader is restored from a snapshot.
 
 use super::LIMIT;
 use crate::NODE;
@@ -13,7 +13,7 @@ fn exists(node: &TestNode, target: &str) -> bool {
 }
 
 #[test]
-fn a_rule_keeps_what_a_data_stream_needs_and_a_promotion_names_what_is_lacking() {
+fn a_rule_replicates_data_stream_resources_and_a_promotion_lists_missing_ones() {
     let (leader, follower) = (TestNode::start(NODE, "kept-leader"), TestNode::start(NODE, "kept-follower"));
     let script = json!({"script": {"lang": "painless", "source": "ctx.passes = (ctx.passes ?: 0) + 1"}});
     leader.must(200, "PUT", "/_scripts/count", Some(&script));
@@ -52,12 +52,12 @@ fn a_rule_keeps_what_a_data_stream_needs_and_a_promotion_names_what_is_lacking()
     assert_eq!(ship(&follower)["_index"], ".ds-logs-000002");
     assert_eq!(follower.must(200, "POST", "/logs/_rollover", None)["new_index"], ".ds-logs-000003");
     follower.must(200, "POST", "/logs/_refresh", None);
-    // Each document has passed its pipeline once, in the cluster that took it.
+    // Each document went through its pipeline once, in the cluster that accepted the write.
     assert_eq!(follower.must(200, "GET", "/logs/_count?q=passes:1", None)["count"], 3);
 }
 
 #[test]
-fn the_follower_of_a_restored_leader_says_so_and_comes_back_by_a_delta() {
+fn the_follower_of_a_restored_leader_reports_it_and_recovers_by_delta_resync() {
     let folder = tempfile::tempdir().unwrap();
     let leader = TestNode::start_with(NODE, "restored-leader", &[&format!("path.repo={}", folder.path().display())]);
     let follower = TestNode::start(NODE, "restored-follower");

@@ -1,7 +1,7 @@
-//! Every route of the route list, called by everyone who must be kept out.
+//! Calls every route as each kind of unauthorized caller.
 //!
-//! `matrix.txt` has a row for each route: what a user without roles is told. A route without a row fails the test, so that whoever adds one
-//! sees what guards it. `TANDEM_WRITE_MATRIX=<file>` writes the rows.
+//! `matrix.txt` has one row per route, with the response for a user without roles. A route without a row fails the test, so the author of a
+//! new route has to review its authorization. `TANDEM_WRITE_MATRIX=<file>` writes the rows.
 
 use super::connection::KeptOpen;
 use super::{API, LIMIT, PASSWORD, put, user};
@@ -13,10 +13,11 @@ use tandem_cluster_tests::client::{Client, Request};
 use tandem_cluster_tests::process::{TestNode, eventually};
 use tandem_common::tls::Authority;
 
-/// The index that nobody here may know of. Its alias, field and document have the same word.
+/// The index that no response may reveal. Its alias, field and document contain the same word.
 const THERE: &str = "hidden-away";
 const MISSING: &str = "never-there";
-/// A password hash and a certificate check are slow, and do not depend on the route. Unless `TANDEM_ROUNDS=full`, they try every so many routes.
+/// Password hashing and certificate checks are slow and independent of the route. Unless `TANDEM_ROUNDS=full`, they run on one route in
+/// this many.
 const SAMPLE: usize = 40;
 
 /// A method and a path pattern.
@@ -54,8 +55,8 @@ impl std::fmt::Display for Route {
     }
 }
 
-/// Sums up what a user without roles was told.
-fn told((status, text): &(u16, String)) -> String {
+/// Summarizes the response for a user without roles.
+fn summarize((status, text): &(u16, String)) -> String {
     let missing = text.split_once("no permissions for [").and_then(|(_, rest)| rest.split_once("] and User"));
     match (status, missing) {
         (403, Some((actions, _))) => actions.to_owned(),
@@ -73,7 +74,7 @@ fn expired_token(node: &TestNode) -> Client {
 }
 
 #[test]
-fn no_route_lets_in_or_tells_anything_to_whom_it_is_not_for() {
+fn no_route_admits_or_leaks_to_an_unauthorized_caller() {
     let node = TestNode::start_secured(NODE, "matrix", &["plugins.security.sign_in.backoff_max=0ms"]);
     let expired = expired_token(&node);
     let created = json!({"aliases": {format!("{THERE}-alias"): {}}, "settings": {"number_of_replicas": 0}});
@@ -99,13 +100,13 @@ fn no_route_lets_in_or_tells_anything_to_whom_it_is_not_for() {
         assert_eq!(route.call(&expired, THERE).0, 401, "{route} with an expired token");
         if number.is_multiple_of(sample) {
             assert_eq!(route.call(&guesser, THERE).0, 401, "{route} with a wrong password");
-            // The handshake fails, or the certificate counts for nothing.
+            // The handshake fails, or the certificate is ignored.
             assert!(
                 foreign.send(&route.request(THERE)).ok().is_none_or(|answer| answer.status == 401),
                 "{route} with a foreign certificate"
             );
         }
-        rows.insert(format!("{route}: {}", told(&route.call(&without_roles, THERE))));
+        rows.insert(format!("{route}: {}", summarize(&route.call(&without_roles, THERE))));
         if route.1.contains("{index}") {
             let there = route.call(&low, THERE);
             assert!(there.0 == 403 && there == route.call(&low, MISSING), "{route} with a low role: {there:?}");

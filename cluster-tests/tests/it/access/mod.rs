@@ -29,7 +29,7 @@ fn user(node: &TestNode, name: &str, roles: &[&str]) -> Client {
     node.client_as(name, PASSWORD)
 }
 
-/// Asserts a 403 whose reason has `part`, and returns the body.
+/// Asserts a 403 whose reason contains `part`, and returns the body.
 #[track_caller]
 fn refused(client: &Client, request: &str, body: Option<Value>, part: &str) -> Value {
     let (method, target) = request.split_once(' ').unwrap();

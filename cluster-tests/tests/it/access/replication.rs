@@ -1,5 +1,5 @@
-//! Replication between two secured clusters. The cases are those of the security tests of OpenSearch's replication plugin, and what a
-//! remote cluster's own roles add to them.
+//! Replication between two secured clusters. Covers the security tests of OpenSearch's replication plugin, plus the roles of the remote
+//! cluster's connection.
 
 use super::{LIMIT, put, refused, user};
 use crate::NODE;
@@ -66,7 +66,7 @@ impl Clusters {
 }
 
 #[test]
-fn only_a_user_with_both_roles_starts_and_steers_a_replication() {
+fn only_a_user_with_both_roles_can_start_and_control_a_replication() {
     let clusters = Clusters::start("roles");
     let Clusters { leader, follower, one } = &clusters;
     let begin =
@@ -136,7 +136,7 @@ fn only_a_user_with_both_roles_starts_and_steers_a_replication() {
     assert_eq!(one.must(200, "POST", &format!("{CCR}/_promote"), Some(&json!({"indices": ["follower-index1"]})))["promoted"], 1);
     let stopped = one.must(400, "POST", &format!("{CCR}/follower-index1/_stop"), Some(&json!({})));
     assert_eq!(stopped["error"]["reason"], "No replication in progress for index:follower-index1");
-    // Onto the index that is there, by a delta.
+    // Restart onto the existing index, by delta resync.
     one.must(200, "PUT", &format!("{CCR}/follower-index1/_start?wait_for_restore=true"), Some(&start("valid", "valid")));
     level(follower, "follower-index1", 0);
 }
@@ -169,11 +169,11 @@ fn a_withdrawn_role_pauses_with_the_reason_and_nothing_more_arrives() {
     put(leader, "roles/validating", &leader_role("*", &[VALIDATE]));
     pauses(&connection, READ_CHANGES, "validating");
 
-    // The role has lost `file_chunk` on the way.
+    // The earlier updates have removed `file_chunk` from the role.
     one.must(200, "PUT", &format!("{CCR}/follower-index1-b/_start"), Some(&start("valid", "valid")));
     assert!(clusters.reaches("follower-index1-b", "FAILED").contains(FILE_CHUNK));
 
-    // No role that the follower claims adds to those of its connection, and what they do not cover is not even listed.
+    // A role that the follower claims never widens the roles of its connection. Indices outside those roles are not even listed.
     put(leader, "roles/narrow", &leader_role("public-*", &[VALIDATE, READ_CHANGES, FILE_CHUNK]));
     set_remote_roles(leader, follower, &["narrow"]);
     let mut claim = start("all_access", "all_access");
@@ -182,7 +182,7 @@ fn a_withdrawn_role_pauses_with_the_reason_and_nothing_more_arrives() {
     assert_eq!(refused(&follower.client(), &format!("PUT {CCR}/x/_start"), Some(claim.clone()), NO_PERMISSIONS), there);
     let all = json!({"leader_alias": "leader", "pattern": "*", "use_roles": claim["use_roles"]});
     follower.must(404, "POST", &format!("{CCR}/_bulk_start"), Some(&all));
-    // It can still let go of its lease.
+    // The follower can still release its retention lease.
     one.must(200, "POST", &format!("{CCR}/follower-index1/_stop"), Some(&json!({})));
     assert_eq!(leader.must(200, "GET", &format!("{CCR}/_followers"), None), json!({"indices": {}}));
 }

@@ -12,7 +12,7 @@ struct Place(tempfile::TempDir);
 
 impl Place {
     fn demo(&self, options: &str) -> Ran {
-        // A setting in the environment is meant for some other node.
+        // The demo must ignore settings in the environment, which are meant for other nodes.
         run(command(&format!("demo --no-browser {options}")).current_dir(self.0.path()).env("TANDEM_CLUSTER_NAME", "other"))
     }
 }
@@ -23,7 +23,7 @@ impl Drop for Place {
     }
 }
 
-/// A first port whose block is free, above those of `free_port` and below the ephemeral ones.
+/// Returns the first port of a free block, above the range of `free_port` and below the ephemeral ports.
 fn free_block() -> u16 {
     let is_free = |first: &u16| (0..7).chain(100..106).all(|offset| TcpListener::bind(("127.0.0.1", first + offset)).is_ok());
     let own = u16::try_from(std::process::id() % 40).unwrap();
@@ -49,7 +49,7 @@ fn count(cluster: &Client) -> u64 {
 }
 
 #[test]
-fn the_demo_replicates_fails_over_goes_on_with_its_data_and_leaves_nothing() {
+fn the_demo_replicates_fails_over_restarts_with_its_data_and_cleans_up() {
     let (place, port) = (Place(tempfile::tempdir().unwrap()), free_block());
     let state = place.demo(&format!("--background --json --orders 100 --port {port}")).ends_with(0).json();
     let (west_url, pids) = (state["clusters"][1]["url"].as_str().unwrap(), node_pids(&state));
@@ -82,7 +82,7 @@ fn the_demo_replicates_fails_over_goes_on_with_its_data_and_leaves_nothing() {
 }
 
 #[test]
-fn the_demo_takes_no_port_and_no_folder_of_somebody_else() {
+fn the_demo_refuses_ports_and_folders_that_are_in_use() {
     let (place, taken) = (Place(tempfile::tempdir().unwrap()), TcpListener::bind("127.0.0.1:0").unwrap());
     let port = taken.local_addr().unwrap().port();
     place.demo(&format!("--background --port {}", port - 6)).ends_with(1).says(&[&format!("cannot listen on 127.0.0.1:{port}")]);

@@ -31,7 +31,7 @@ fn the_runbook_is_carried_out_by_commands() {
     at(&west, "replication resume --all").ends_with(0).says(&["logs-1 is resumed", "orders was not paused"]);
     assert_eq!(at(&east, "replication status --json").json()["leaders"]["orders"][0]["follower_cluster"], "west");
 
-    // Neither a dry run nor a plan that nobody confirms changes anything.
+    // Neither a dry run nor an unconfirmed plan changes anything.
     level(&west, "orders", 0);
     assert_eq!(at(&west, "replication promote --all --dry-run --json").ends_with(0).json()["dry_run"], true);
     at(&west, "replication promote --all").ends_with(4).says(&["Plan", "--yes"]);
@@ -54,7 +54,7 @@ fn the_runbook_is_carried_out_by_commands() {
     eventually(LIMIT, "west has what east has", || ids(&west) == ["1", "after", "only-west"]);
     assert_eq!(ids(&east), ids(&west));
 
-    // The write block has gone with the change of roles.
+    // Swapping the roles has removed the write block.
     at(&west, "replication stop orders made-in-west --yes").ends_with(0);
     west.must(201, "PUT", "/orders/_doc/free", Some(&json!({})));
     at(&east, "remote remove other").ends_with(0);

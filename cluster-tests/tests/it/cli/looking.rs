@@ -1,4 +1,4 @@
-//! The commands that only look: `status`, `cat`, `doctor`, `man`, `completions`.
+//! The read-only commands: `status`, `cat`, `doctor`, `man`, `completions`.
 
 use super::{LIMIT, at, command, findings, run};
 use crate::NODE;
@@ -8,7 +8,7 @@ use std::process::Stdio;
 use tandem_cluster_tests::process::{TestNode, eventually, free_port};
 
 #[test]
-fn the_doctor_finds_what_is_wrong_and_its_commands_mend_it() {
+fn the_doctor_finds_problems_and_its_commands_fix_them() {
     let mut node = TestNode::start(NODE, "patient");
     node.must(200, "PUT", "/it's", None);
     node.must(200, "PUT", "/it's/_block/write", None);
@@ -41,7 +41,7 @@ fn the_doctor_finds_what_is_wrong_and_its_commands_mend_it() {
 }
 
 #[test]
-fn a_node_without_a_quorum_is_told_what_it_waits_for() {
+fn a_node_without_a_quorum_reports_what_it_waits_for() {
     let seeds = format!("discovery.seed_hosts=127.0.0.1:{}", free_port());
     let mut node = TestNode::new(NODE, "alone", "a", vec![seeds, "cluster.initial_cluster_manager_nodes=a,b,c".to_owned()]);
     node.spawn();
@@ -65,7 +65,7 @@ fn text_from_the_server_is_escaped_and_a_watch_ends_with_its_reader() {
 }
 
 #[test]
-fn every_command_has_a_manual_page_and_is_completed() {
+fn every_command_has_a_man_page_and_shell_completion() {
     let folder = tempfile::tempdir().unwrap();
     run(command("man").arg(folder.path().join("man1"))).ends_with(0);
     let page = std::fs::read_to_string(folder.path().join("man1/tandem-replication-promote.1")).unwrap();

@@ -15,7 +15,7 @@ use tandem_cluster_tests::process::{ADMIN_PASSWORD, TestNode};
 /// How long a test waits for a condition.
 const LIMIT: Duration = Duration::from_secs(90);
 
-/// What a command has done.
+/// The result of running a command.
 #[derive(Debug)]
 struct Ran {
     code: Option<i32>,
@@ -30,7 +30,7 @@ impl Ran {
         self
     }
 
-    /// Asserts that standard output or error has each of `parts`.
+    /// Asserts that standard output or error contains each of `parts`.
     #[track_caller]
     fn says(&self, parts: &[&str]) {
         for part in parts {
@@ -44,7 +44,7 @@ impl Ran {
     }
 }
 
-/// `tandem` with these words, without a terminal.
+/// Builds a `tandem` command with these arguments, without a terminal.
 fn command(words: &str) -> Command {
     let mut command = Command::new(NODE);
     command.args(words.split_whitespace()).stdin(Stdio::null()).env_remove("BROWSER").env_remove("CLICOLOR_FORCE");

@@ -25,7 +25,7 @@ fn set_clusters(node: &TestNode, status: u16, urls: &Value) {
 }
 
 #[test]
-fn a_secured_node_gives_strangers_the_pages_and_nothing_else() {
+fn a_secured_node_serves_only_the_pages_without_authentication() {
     let node = TestNode::start_secured(NODE, "console-secured", &[]);
     let (nobody, admin) = (node.anonymous(), node.client());
     let page = send(&nobody, "GET", "/_console/", &[]);
@@ -52,7 +52,7 @@ fn a_secured_node_gives_strangers_the_pages_and_nothing_else() {
     assert_eq!(send(&admin, "GET", "/_console/console-0.js", &[]).status, 404);
     assert!(send(&admin, "GET", "/_console/settings", &[]).text().contains("console.clusters"));
 
-    // The browser's own password prompt stays away from the console.
+    // The console must not trigger the browser's own password prompt.
     assert!(send(&nobody, "GET", "/", &[]).header("www-authenticate").is_some());
     let refused = send(&nobody, "GET", "/", &[("X-Requested-With", "tandem-console")]);
     assert_eq!((refused.status, refused.header("www-authenticate")), (401, None));

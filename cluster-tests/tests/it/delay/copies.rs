@@ -1,11 +1,11 @@
-//! The delay and the way back on a follower with replicas, whose nodes fail.
+//! Delayed replication and promotion to an earlier moment, on a follower with replicas and failing nodes.
 
 use super::{GROUP, LIMIT, Regions, ask, count, dropped, runs_all_rounds, saved, settled_count, write};
 use serde_json::json;
 use tandem_cluster_tests::process::{assert_same, eventually};
 
 #[test]
-fn new_primaries_and_rebuilt_replicas_hold_back_the_same_and_all_copies_are_cut() {
+fn new_primaries_and_rebuilt_replicas_keep_the_delay_and_all_copies_are_truncated() {
     if !runs_all_rounds() {
         return;
     }
@@ -14,7 +14,7 @@ fn new_primaries_and_rebuilt_replicas_hold_back_the_same_and_all_copies_are_cut(
     let (moment, before) = (regions.moment_with(200), regions.east.documents("shop-orders"));
     write(&regions.east, "shop-orders", 100..300, "wrong");
     regions.wait_until_held("held_operations", &json!(400));
-    // Without a leader the moments do not age, so the chosen one is not thinned out however long the rest takes.
+    // Without a leader, moments do not age, so the chosen one is not pruned however long the test takes.
     regions.east.kill();
 
     // One node comes back with its data, and one without.
@@ -32,7 +32,7 @@ fn new_primaries_and_rebuilt_replicas_hold_back_the_same_and_all_copies_are_cut(
     }
     regions.wait_until_held("held_operations", &json!(400));
 
-    // This node misses the promotion, and comes back with the operations that were given up.
+    // This node misses the promotion, and restarts with the discarded operations.
     let away = regions.west.primary_of("shop-orders", 0);
     regions.west.nodes[away].kill();
     regions.west.wait_for_nodes(2);

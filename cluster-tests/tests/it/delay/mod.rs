@@ -1,4 +1,4 @@
-//! Delayed followers: what they hold back, when they release it, and the way back.
+//! Delayed followers: holding operations back, releasing them, and promoting to an earlier moment.
 
 mod copies;
 mod planted;
@@ -26,7 +26,8 @@ struct Regions {
 }
 
 impl Regions {
-    /// Starts both. The follower has `nodes` nodes, one replica if there is room for it, and the planted `bug` unless that is empty.
+    /// Starts both clusters. The follower has `nodes` nodes, one replica if it can be allocated, and the planted `bug` unless that is
+    /// empty.
     fn start(delay: &str, nodes: usize, bug: &str) -> Regions {
         let east = TestNode::start(NODE, "east");
         let west = TestCluster::start_as(NODE, "west", nodes, &Plan { variables: &[("PLANTED_BUG", bug)], ..Plan::default() });
@@ -43,7 +44,7 @@ impl Regions {
         );
         let regions = Regions { east, west };
         regions.wait_until_active(&["shop-orders", "shop-users"]);
-        // A deletion is held back only if a moment has had the index.
+        // An index deletion is held back only if an earlier moment contains the index.
         regions.moment_with(0);
         regions
     }
@@ -59,7 +60,7 @@ impl Regions {
         }
     }
 
-    /// Waits until the follower holds this many operations back, and a moment has them all. Returns that moment.
+    /// Waits until the follower holds back this many operations and a moment contains them all. Returns that moment.
     fn moment_with(&self, held: u64) -> Value {
         let mut found = Value::Null;
         eventually(LIMIT, "a moment has all that was written", || {

@@ -1,4 +1,4 @@
-//! The tests of this folder find the bugs that are planted for them. These run with `TANDEM_ROUNDS=full`.
+//! Checks that the tests in this folder find planted bugs. Runs with `TANDEM_ROUNDS=full`.
 
 use super::{release, runs_all_rounds, way_back};
 
@@ -22,6 +22,6 @@ fn a_delay_by_the_wall_clock_is_found() {
 }
 
 #[test]
-fn a_truncation_before_the_saving_is_found() {
+fn truncating_before_saving_is_found() {
     finds(way_back::undo_through_crashes, "CutBeforeSaved", "given up without being saved");
 }

@@ -1,4 +1,4 @@
-//! What is held back is released when its time has come, and not before.
+//! Held-back operations are released after the delay, and not before.
 
 use super::{LIMIT, Regions, ask, count, create, runs_all_rounds, write};
 use serde_json::json;
@@ -31,10 +31,10 @@ fn documents_metadata_and_a_deletion_are_released_after_the_delay() {
     assert_same(&east.documents("shop-orders"), &west.documents("shop-orders"));
 }
 
-/// The leader is silent for the whole delay, right after a write.
+/// The leader is paused for the whole delay, starting right after a write.
 pub(super) fn outlast_silence(bug: &str) {
     const DELAY: Duration = Duration::from_secs(10);
-    // The moments before and after the silence add at most 2 s each.
+    // The moments before and after the pause add at most 2 s each.
     const UNSEEN: Duration = Duration::from_secs(4);
     let regions = Regions::start("10s", 1, bug);
     let began = Instant::now();
@@ -50,7 +50,7 @@ pub(super) fn outlast_silence(bug: &str) {
 }
 
 #[test]
-fn the_silence_of_the_leader_does_not_use_up_the_delay() {
+fn a_leader_outage_does_not_count_towards_the_delay() {
     if runs_all_rounds() {
         outlast_silence("");
     }

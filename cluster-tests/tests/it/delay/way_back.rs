@@ -1,11 +1,12 @@
-//! A delayed follower is opened as it was before a mistake.
+//! Promotes a delayed follower to a moment before a mistaken change.
 
 use super::{GROUP, LIMIT, Regions, ask, count, create, dropped, saved, settled_count, write};
 use serde_json::json;
 use std::time::Duration;
 use tandem_cluster_tests::process::{assert_same, eventually};
 
-/// A mistake is held through a crash, and undone by a promotion that first cannot save and then crashes.
+/// The mistaken change stays held back through a crash. A promotion undoes it, although it first fails to save the dropped operations and
+/// then crashes.
 pub(super) fn undo_through_crashes(bug: &str) {
     let mut regions = Regions::start("1h", 1, bug);
     write(&regions.east, "shop-orders", 0..20, "good");
@@ -58,7 +59,7 @@ fn a_mistake_is_held_through_a_crash_and_undone_by_a_promotion_that_crashes_too(
 }
 
 #[test]
-fn an_index_that_was_deleted_and_made_anew_is_opened_as_it_was_while_the_rest_goes_on_following() {
+fn a_recreated_index_is_promoted_in_its_old_state_while_the_others_keep_following() {
     let regions = Regions::start("1h", 1, "");
     let (east, west) = (&regions.east, regions.west());
     write(east, "shop-orders", 0..20, "good");

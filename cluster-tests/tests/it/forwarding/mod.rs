@@ -1,4 +1,4 @@
-//! Forwarded writes: a follower answers as its leader did, and goes on at the same address after a promotion.
+//! Forwarded writes: a follower returns its leader's response, and keeps accepting writes at the same address after a promotion.
 
 mod chains;
 mod secured;
@@ -40,7 +40,7 @@ fn connect(follower: &TestNode, leader: &TestNode) {
     set(follower, "cluster.remote.leader.seeds", &json!([leader.seed()]));
 }
 
-/// East with the orders, and west, which follows them and forwards.
+/// Starts east with the orders index, and west, which follows it and forwards writes.
 fn east_and_west(more: &Value) -> (TestNode, TestNode) {
     let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
     create_orders(&east);
@@ -86,13 +86,13 @@ fn a_follower_answers_every_kind_of_write_as_its_leader_did() {
 }
 
 #[test]
-fn a_write_waits_for_a_promotion_and_the_same_address_goes_on() {
+fn a_write_waits_for_a_promotion_and_succeeds_at_the_same_address() {
     let (mut east, west) = east_and_west(&Value::Null);
     allow_forwarder(&east, "west");
     let document = json!({"n": 1});
     west.must(201, "PUT", "/shop-orders/_doc/1?refresh=true", Some(&document));
     east.kill();
-    // The first attempt may meet the connection that was open.
+    // The first attempt may still use the old connection.
     eventually(LIMIT, "the follower knows that nothing was written", || {
         let (status, answer) = west.client().json("PUT", "/shop-orders/_doc/2?timeout=100ms", Some(&document)).unwrap();
         assert!(status == 503 || status == 504, "{answer}");

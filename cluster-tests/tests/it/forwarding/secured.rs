@@ -1,4 +1,4 @@
-//! Between secured clusters a write needs the permission of its user in the follower, and that of the connection in the leader.
+//! Between secured clusters, a forwarded write needs two permissions: the user's in the follower, and the connection's in the leader.
 
 use super::{allow_forwarder, create_orders, follow_group, reason};
 use crate::NODE;

@@ -1,11 +1,11 @@
-//! A group is promoted whole or not at all, also when its node dies during the promotion.
+//! A group is promoted atomically, even if its node dies during the promotion.
 
 use super::{GROUP, LIMIT, clusters, create, definition, syncing};
 use crate::NODE;
 use std::time::Instant;
 use tandem_cluster_tests::process::TestNode;
 
-/// Returns the number of indices with a block, which here is that of replication.
+/// Returns the number of indices with a block. In this test, only followers have one.
 fn followers(node: &TestNode) -> usize {
     node.must(200, "GET", "/_cluster/state/blocks", None)["blocks"]["indices"].as_object().map_or(0, |indices| indices.len())
 }
@@ -34,7 +34,7 @@ fn followers_after_a_crash(members: usize, planted_bug: &str) -> usize {
 }
 
 #[test]
-fn a_crash_during_a_promotion_leaves_no_half_of_a_group() {
+fn a_crash_never_leaves_a_group_partly_promoted() {
     assert_eq!(followers_after_a_crash(4, ""), 0);
     if std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") {
         assert_eq!(followers_after_a_crash(40, ""), 0);

@@ -1,4 +1,4 @@
-//! A group is promoted when its leader is lost, and fails back by being put on the other side.
+//! A group is promoted when its leader is lost, and fails back when it is defined on the old leader.
 
 use super::*;
 

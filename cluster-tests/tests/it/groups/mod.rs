@@ -30,7 +30,7 @@ fn has(node: &TestNode, index: &str, id: &str) -> bool {
     node.client().json("GET", &format!("/{index}/_doc/{id}"), None).is_ok_and(|(status, _)| status == 200)
 }
 
-/// Connects `follower` to `leader`, and returns the body that puts the group.
+/// Connects `follower` to `leader`, and returns the request body that defines the group.
 fn definition(leader: &TestNode, follower: &TestNode) -> Value {
     follower.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.leader.seeds": [leader.seed()]}})));
     json!({"leader_alias": "leader", "pattern": "shop-*"})
@@ -53,7 +53,7 @@ fn syncing(node: &TestNode, members: usize) -> Value {
     })
 }
 
-/// Returns the kept moments with their places, oldest first.
+/// Returns the retained moments with their sequence numbers, oldest first.
 fn moments_of(node: &TestNode) -> Vec<Value> {
     node.must(200, "GET", &format!("{GROUP}/_moments?verbose=true"), None)["moments"].as_array().unwrap().clone()
 }

@@ -4,15 +4,15 @@ use super::*;
 use std::time::Instant;
 use tandem_cluster_tests::cluster::{Plan, TestCluster};
 
-/// For how long writes go on without a pause: longer than the interval of moments.
+/// The duration of a burst of writes, longer than the interval between moments.
 const BURST: Duration = Duration::from_millis(1_200);
 
 fn is_full() -> bool {
     std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full")
 }
 
-/// Writes to `shop-a` and then to `shop-b`, which are on different nodes, until `wanted` moments were taken meanwhile. Returns the places
-/// of those in which one write is missing although a later one is there.
+/// Writes to `shop-a` and then to `shop-b`, which are on different nodes, until `wanted` moments have been taken. Returns the sequence
+/// numbers of the moments that contain a write but lack an earlier one.
 fn moments_with_gaps(name: &str, variables: &[(&str, &str)], wanted: usize) -> Vec<(i64, i64)> {
     let (east, west) =
         (TestCluster::start_as(NODE, name, 2, &Plan { variables, ..Plan::default() }), TestNode::start(NODE, &format!("{name}-west")));
@@ -21,7 +21,7 @@ fn moments_with_gaps(name: &str, variables: &[(&str, &str)], wanted: usize) -> V
         east.any().must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": settings})));
     }
     if !variables.is_empty() {
-        // The planted bug reads shard after shard, so these put more time between the two that are written.
+        // The planted bug reads the shards one at a time, so these extra shards widen the gap between the two that are written.
         let settings = json!({"number_of_shards": 10, "number_of_replicas": 0});
         east.any().must(200, "PUT", "/shop-ab", Some(&json!({"settings": settings})));
     }
@@ -42,14 +42,14 @@ fn moments_with_gaps(name: &str, variables: &[(&str, &str)], wanted: usize) -> V
             client.must(201, "POST", "/shop-a/_doc", Some(&json!({})));
             client.must(201, "POST", "/shop-b/_doc", Some(&json!({})));
         }
-        // A machine that is too slow for the holds gets its moment once the writes pause.
+        // A slow machine may fail to take a moment under load, but takes one once the writes pause.
         eventually(LIMIT, "a moment is taken", || places().len() > before);
     }
     places().into_iter().filter(|(a, b)| !(0..=1).contains(&(a - b))).collect()
 }
 
 #[test]
-fn a_moment_that_has_a_write_has_all_that_were_acknowledged_before_it() {
+fn a_moment_with_a_write_contains_all_earlier_acknowledged_writes() {
     assert_eq!(moments_with_gaps("order", &[], if is_full() { 30 } else { 2 }), []);
     if is_full() && cfg!(debug_assertions) {
         assert_ne!(moments_with_gaps("planted", &[("PLANTED_BUG", "MomentWithoutHold")], 10), [], "the planted bug is found");
@@ -57,7 +57,7 @@ fn a_moment_that_has_a_write_has_all_that_were_acknowledged_before_it() {
 }
 
 #[test]
-fn moments_are_handed_down_a_chain_and_an_index_that_stands_still_is_named() {
+fn moments_propagate_down_a_chain_and_a_stalled_index_is_reported() {
     let [east, west, south] = clusters(["chain-east", "chain-west", "chain-south"]);
     create(&east, "shop-a");
     write(&east, "shop-a", "1");

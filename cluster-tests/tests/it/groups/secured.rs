@@ -6,7 +6,7 @@ use tandem_cluster_tests::process::pair;
 const PASSWORD: &str = "Of-1-long-passphrase!";
 
 #[test]
-fn a_group_runs_under_its_roles_and_is_steered_only_by_who_may_steer_its_whole_pattern() {
+fn a_group_runs_under_its_roles_and_managing_it_needs_permission_on_its_whole_pattern() {
     let [east, west] = std::thread::scope(|scope| {
         ["roles-east", "roles-west"]
             .map(|name| scope.spawn(move || TestNode::start_secured(NODE, name, &[])))

@@ -1,4 +1,4 @@
-//! What a user needs to write: for the index that a pipeline chooses, for a new index, and for new fields.
+//! The permissions that a write needs: for an index that a pipeline chooses, for a new index, and for new fields.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -7,7 +7,7 @@ use tandem_cluster_tests::cluster::TestCluster;
 const PASSWORD: &str = "blue-Tulip-47-river";
 
 #[test]
-fn a_pipeline_is_no_way_to_an_index_or_a_field_that_the_user_may_not_write() {
+fn a_pipeline_cannot_bypass_index_or_field_permissions() {
     let cluster = TestCluster::start_secured(NODE, "ingest-roles", 2, &[]);
     let admin = &cluster.nodes[0];
     let put = |status, target: &str, body: Value| admin.must(status, "PUT", target, Some(&body));

@@ -1,4 +1,4 @@
-//! Automatic failover, with two clusters and a witness of one node each. Schedules of faults are the subject of the simulations.
+//! Automatic failover, with two clusters and a witness of one node each. The simulations cover the timing of faults.
 
 mod regions;
 
@@ -67,14 +67,14 @@ fn secured_clusters_switch_the_lead_there_and_back_and_switch_failover_off() {
 #[test]
 fn a_leader_without_a_quorum_stops_until_an_operator_decides() {
     let mut regions = Regions::start();
-    // The follower is no heir, so it never takes over.
+    // The follower is not an heir, so it never takes over.
     regions.put_group(false, json!({"lease": "1s"}));
     write_eventually(&regions.sides[0], 0);
     regions.witness.kill();
     write_eventually(&regions.sides[0], 1);
     regions.sides[1].kill();
     let east = &regions.sides[0];
-    // A grant may have been under way, but no further one can come.
+    // A grant may have been in flight, but no further one can arrive.
     eventually(LIMIT, "the lease has expired and both voters are missed", || {
         let status = failover(east);
         let missed = status["voters"].as_array().unwrap().iter().filter(|voter| voter["reachable"] == false && voter["role"] != "leader");

@@ -39,7 +39,7 @@ impl Regions {
         let regions = Self::of(start, start);
         regions.connect(|from, to, alias| {
             let mut remote = json!({"alias": alias, "seeds": [to.seed()]});
-            // East trusts west since they were paired the other way round.
+            // East already trusts west, from pairing in the other direction.
             if alias != "west" {
                 remote["code"] = to.must(200, "POST", "/_plugins/_security/api/remote_clusters/_invite", None)["code"].take();
             }

@@ -1,4 +1,4 @@
-//! What the console needs of the server: the description of the API, and saved objects.
+//! The server APIs that the console needs: the OpenAPI description and saved objects.
 
 mod description;
 mod saved_objects;

@@ -43,7 +43,7 @@ fn a_user_without_roles_keeps_objects_that_no_other_user_can_reach() {
     bob.must(201, "PUT", "/_saved_objects/request/mine", Some(&json!({"text": "of-bob"})));
     assert_eq!(ada.must(200, "GET", "/_saved_objects/request/mine", None)["content"], json!({"text": "of-ada"}));
 
-    // A role for all indices neither reads nor writes the documents, under whichever name.
+    // A role for all indices can neither read nor write the documents, under any name.
     node.must(200, "POST", &format!("/{INDEX}/_refresh"), None);
     assert!(node.must(200, "GET", &format!("/{INDEX}/_search"), None).to_string().contains("of-ada"));
     bob.must(200, "PUT", &format!("/{INDEX}/_alias/door"), None);
@@ -55,7 +55,7 @@ fn a_user_without_roles_keeps_objects_that_no_other_user_can_reach() {
     for target in ["/_search?expand_wildcards=all", "/.*/_search", "/do*/_search?expand_wildcards=all", "/do*/_search"] {
         assert_eq!(bob.must(200, "GET", target, None)["hits"]["total"]["value"], 0, "{target}");
     }
-    // What the role could do before the index existed, it still can.
+    // Requests that the role allowed before the index existed still succeed.
     for target in ["/_cat/shards?format=json", "/_cat/count?format=json", "/_cat/indices?format=json", "/_stats", "/_mapping"] {
         bob.must(200, "GET", target, None);
     }
@@ -84,7 +84,7 @@ fn concurrent_saves_are_all_kept_and_survive_a_restart() {
 }
 
 #[test]
-fn a_rule_for_all_indices_leaves_saved_objects_where_they_are() {
+fn a_rule_for_all_indices_does_not_replicate_saved_objects() {
     let (leader, follower) = (TestNode::start(NODE, "saved-leader"), TestNode::start(NODE, "saved-follower"));
     leader.must(201, "PUT", "/_saved_objects/request/east", Some(&json!({})));
     leader.must(200, "PUT", "/books", None);

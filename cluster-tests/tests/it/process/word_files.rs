@@ -6,7 +6,7 @@ use std::fs;
 use tandem_cluster_tests::process::TestNode;
 use tempfile::TempDir;
 
-/// A node whose configuration folder, `config` in the temporary one, has these files.
+/// Creates a node with these files in its configuration folder, which is `config` in the temporary folder.
 fn node_with(files: &[(&str, &[u8])]) -> (TestNode, TempDir) {
     let home = tempfile::tempdir().unwrap();
     let config = home.path().join("config");

@@ -32,7 +32,7 @@ fn documents_come_over_tls_from_an_allowed_server_and_its_password_is_shown_nowh
     assert!(refused["error"]["reason"].as_str().unwrap().ends_with("not allowlisted in reindex.remote.allowlist"), "{refused}");
 }
 
-/// Answers one request after another with these statuses and bodies, and returns the first line and the body of each.
+/// Answers successive requests with these statuses and bodies. Returns the request line and body of each.
 fn serve(listener: &TcpListener, answers: Vec<(u16, Value)>) -> JoinHandle<Vec<String>> {
     let listener = listener.try_clone().unwrap();
     let exchange = move |(status, answer): (u16, Value)| {

@@ -1,4 +1,4 @@
-//! Reindex, the by-query calls and the monitoring APIs under a role that allows little.
+//! Reindex, the by-query calls and the monitoring APIs under a restricted role.
 
 use super::{begin, ended, fill};
 use crate::NODE;
@@ -50,7 +50,7 @@ fn a_user_copies_only_what_the_role_shows_and_never_writes_it_back() {
     assert_eq!(kim.must(200, "POST", "/shared/_delete_by_query?refresh", Some(&everything))["deleted"], 3);
     assert_eq!(node.must(200, "GET", "/shared,private/_count", None)["count"], 4);
 
-    // Neither the tasks of others nor the lists of the cluster name an index that the role does not have.
+    // Neither other users' tasks nor cluster listings reveal an index outside the role.
     let finished = begin(&node, "", &copy("private", "private-copy"));
     ended(&node, &finished);
     kim.must(403, "GET", &format!("/_tasks/{finished}"), None);

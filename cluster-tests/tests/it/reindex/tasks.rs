@@ -1,4 +1,4 @@
-//! A reindex as a task: steered from another node, repeated under pressure, and remembered across a restart.
+//! A reindex as a task: controlled from another node, retried after rejections, and with a result that survives a restart.
 
 use super::{begin, ended, fill};
 use crate::NODE;
@@ -18,7 +18,7 @@ fn wait_for_status(node: &TestNode, task: &str, what: &str, holds: impl Fn(&Valu
 }
 
 #[test]
-fn a_task_is_cancelled_or_hurried_from_another_node() {
+fn a_task_is_cancelled_or_rethrottled_from_another_node() {
     let cluster = TestCluster::start(NODE, "reindex", 2);
     let (here, there) = (&cluster.nodes[0], &cluster.nodes[1]);
     fill(here, "from", 40);
@@ -44,7 +44,7 @@ fn a_task_is_cancelled_or_hurried_from_another_node() {
 fn a_result_survives_a_restart_and_a_task_that_died_has_none() {
     let mut node = TestNode::start(NODE, "reindex-restart");
     fill(&node, "from", 10);
-    // A refusal for lack of resources is repeated until it is lifted.
+    // A request that is rejected for lack of resources is retried until it succeeds.
     let scrolls = |limit: Value| json!({"transient": {"search.max_open_scroll_context": limit}});
     node.must(200, "PUT", "/_cluster/settings", Some(&scrolls(json!(0))));
     let finished = begin(&node, "", &copy_to("finished"));

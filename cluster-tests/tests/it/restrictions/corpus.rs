@@ -11,7 +11,7 @@ pub(super) const MARKER: &str = "zqhidden";
 /// The number of documents. Every third is hidden, the first among them.
 pub(super) const DOCUMENTS: u64 = 36;
 
-/// The index permission that shows `shown` of an index like `whole`.
+/// The index permission that restricts an index like `whole` to the contents of `shown`.
 pub(super) fn permission(index: &str) -> Value {
     json!({
         "index_patterns": [index],

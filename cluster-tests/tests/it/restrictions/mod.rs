@@ -15,7 +15,7 @@ use tandem_cluster_tests::process::TestNode;
 
 const PASSWORD: &str = "seven quiet Herons, 41";
 
-/// Creates or replaces the role `name`, which can read and has these further keys in its only index permission.
+/// Creates or replaces the role `name`. Its only index permission allows reads and has these additional keys.
 fn put_role(node: &TestNode, name: &str, permission: &Value) {
     let mut entry = json!({"allowed_actions": ["read", "manage_point_in_time", "indices:admin/validate/query", "indices:admin/shards/*"]});
     entry.as_object_mut().unwrap().extend(permission.as_object().unwrap().clone());
@@ -32,7 +32,7 @@ fn put_user(node: &TestNode, name: &str, permission: &Value) {
     node.must(201, "PUT", &format!("/_plugins/_security/api/internalusers/{name}"), Some(&user));
 }
 
-/// Sends `METHOD /target`. A body that is a list becomes lines.
+/// Sends `METHOD /target`. An array body is sent as NDJSON.
 fn ask(client: &Client, line: &str, body: &Value) -> (u16, Value) {
     let (method, target) = line.split_once(' ').unwrap();
     let (kind, text) = match body {
@@ -58,10 +58,10 @@ fn ids(answer: &Value) -> Vec<&str> {
     answer["hits"]["hits"].as_array().unwrap().iter().map(|hit| hit["_id"].as_str().unwrap()).collect()
 }
 
-/// The parts share a cluster, because it takes longer to start than they take to run. Each index has a shard on either node.
+/// The subtests share a cluster, because it takes longer to start than they take to run. Each index has a shard on both nodes.
 #[test]
 fn a_user_reads_what_the_roles_allow_and_learns_nothing_of_the_rest() {
-    // The indices have no replicas, so a busy machine must not cost a node its place.
+    // The indices have no replicas, so a node must not be removed from the cluster just because the machine is busy.
     let patient = ["cluster.fault_detection.follower_check.timeout=20s", "cluster.fault_detection.leader_check.timeout=20s"];
     let cluster = TestCluster::start_secured(NODE, "restricted", 2, &patient);
     corpus::create(cluster.any());

@@ -1,4 +1,4 @@
-//! Which indices a read may touch, also where its body names them.
+//! Which indices a read may access, including those named in its body.
 
 use super::{PASSWORD, ask, must};
 use serde_json::{Value, json};

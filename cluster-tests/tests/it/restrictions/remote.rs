@@ -33,7 +33,7 @@ fn rules_hold_on_a_follower_and_in_a_search_of_another_cluster() {
     assert_eq!(sources(&must(&ann, 200, "POST /copy/_search", &everything)), expected);
     must(&ann, 404, "GET /copy/_doc/3?routing=0", &Value::Null);
 
-    // The connection may only replicate, whoever asks.
+    // The connection's role allows only replication, for any user.
     must(&admin, 403, "GET /leader:whole/_search", &Value::Null);
     let mut permission = corpus::permission("whole");
     permission["dls"] = json!({"term": {"team": "red"}}).to_string().into();

@@ -1,4 +1,4 @@
-//! Every way to read documents, asked of `whole` by a restricted user and of `shown` by an unrestricted one.
+//! Runs every kind of read on `whole` as a restricted user and on `shown` as an unrestricted one, and compares the responses.
 
 use super::corpus::MARKER;
 use super::{PASSWORD, ask, must};
@@ -42,7 +42,7 @@ fn without_unequal_keys(value: &mut Value) {
     }
 }
 
-/// Returns the status and the answer of each case, without what names the index or numbers the documents of a segment.
+/// Returns the status and response of each case, without index names and segment-local document ids.
 fn answers(client: &Client, index: &str, cases: &[&Case]) -> Vec<(u16, String)> {
     let numbering = Regex::new(r" in \d+\)|/[\w-]{22}\]").unwrap();
     let body = |case: &Case| serde_json::from_str::<Value>(&case.body.replace('@', index)).unwrap();
@@ -61,10 +61,10 @@ fn answers(client: &Client, index: &str, cases: &[&Case]) -> Vec<(u16, String)> 
 
 pub(super) fn answers_equal_those_of_an_index_with_only_the_visible_data(cluster: &TestCluster) {
     let (all, admin, mut wrong) = (cases(), cluster.any().client(), Vec::new());
-    // These come before and after, so that neither user may get what was cached for the other.
+    // These run both first and last, to check that neither user gets a response cached for the other.
     let cached: Vec<&Case> = all.iter().filter(|case| case.body.starts_with(r#"{"size":0"#)).step_by(4).collect();
     let unrestricted = answers(&admin, "whole", &cached);
-    // Either node has one of the two shards, so it coordinates half of the cases and serves the others.
+    // Each node has one of the two shards, so it coordinates half of the cases and serves shard requests for the others.
     for (half, node) in cluster.nodes.iter().enumerate() {
         let cases: Vec<&Case> = all.iter().skip(half).step_by(2).collect();
         let compared = answers(&node.client_as("ann", PASSWORD), "whole", &cases).into_iter().zip(answers(&admin, "shown", &cases));

@@ -1,4 +1,4 @@
-//! The security API: its answers, who may call it, and what it keeps to itself.
+//! The security API: its responses, its permissions, and the secrets that it must not reveal.
 
 use super::{AUTHINFO, NODE, PASSWORD, api, audited, get, has, user, who};
 use serde_json::{Value, json};
@@ -150,7 +150,7 @@ fn events_are_audited_and_no_secret_is_in_a_log_or_an_answer() {
 }
 
 #[test]
-fn changes_through_two_nodes_at_once_are_all_kept_and_act_on_both() {
+fn concurrent_changes_through_two_nodes_are_all_kept_and_apply_on_both() {
     let cluster = TestCluster::start_secured(NODE, "security-changes", 2, &[]);
     let clients: Vec<_> = cluster.nodes.iter().map(TestNode::client).collect();
     std::thread::scope(|scope| {

@@ -1,4 +1,4 @@
-//! Signing in without a password: OpenID Connect, certificates, proxies, anonymously, and as somebody else.
+//! Signing in without a password: OpenID Connect, certificates, proxies, anonymous access and impersonation.
 
 use super::{AUTHINFO, LIMIT, NODE, api, audited, get, has, user, who};
 use base64::Engine as _;

@@ -8,9 +8,9 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use tandem_cluster_tests::process::{ADMIN_PASSWORD, TestNode, eventually};
 
-/// Of `old password`.
+/// The hash of `old password`.
 pub(super) const BCRYPT_HASH: &str = "$2y$08$abcdefghijklmnopqrstuuIfZ1TaxUypNNYU/OIyI88n87OOBkXrO";
-/// Of `kibanaserver`.
+/// The hash of `kibanaserver`.
 const DEMO_HASH: &str = "$2a$04$abcdefghijklmnopqrstuuIMYaQo8A9je/WX.f18yQnYIXR8sXzvG";
 
 /// Runs `tandem security`, which must succeed, and returns its standard output.
@@ -28,7 +28,7 @@ fn mode(path: &Path) -> u32 {
 }
 
 #[test]
-fn a_weak_first_password_stops_the_start_and_none_is_replaced_by_one_that_is_shown_once_and_can_be_reset() {
+fn a_weak_initial_password_is_refused_and_a_generated_one_is_shown_once_and_can_be_reset() {
     let mut node = TestNode::new(NODE, "first-password", "first-password-1", Vec::new());
     node.secure();
     node.set_variable("OPENSEARCH_INITIAL_ADMIN_PASSWORD", "Passw0rd123");

@@ -1,4 +1,4 @@
-//! What somebody without a password can learn, and what it costs the others.
+//! Password guessing: what an attacker can learn, and the effect on other users.
 
 use super::{LIMIT, NODE, api, get, user};
 use serde_json::json;
@@ -25,7 +25,7 @@ fn an_unknown_user_and_a_wrong_password_get_the_same_answer_at_the_same_speed() 
     for (status, headers, body) in &answers {
         assert_eq!((*status, body.as_slice(), without_date(headers)), (401, b"Unauthorized".as_slice(), without_date(&answers[0].1)));
     }
-    // A busy machine only adds time, so the fastest of each is what the check costs.
+    // A busy machine only adds time, so the fastest attempt of each kind shows the cost of the check.
     let rounds = if std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") { 2_000 } else { 6 };
     let mut fastest = [Duration::MAX; 3];
     let is_even = |fastest: &[Duration; 3]| fastest.iter().all(|one| fastest.iter().all(|other| one.mul_f64(0.8) < *other));
@@ -66,7 +66,7 @@ fn guessing_slows_the_guesser_and_nobody_else() {
 }
 
 #[test]
-fn the_body_of_a_stranger_is_not_waited_for() {
+fn the_body_of_an_unauthenticated_request_is_not_awaited() {
     let mut node = TestNode::new(NODE, "stranger", "stranger-1", vec!["plugins.security.ssl.http.enabled=false".into()]);
     node.secure();
     node.spawn();

@@ -1,4 +1,4 @@
-//! The API on one node: the scenarios that need `path.repo`, and what needs a hand on the repository or on the clock.
+//! The snapshot API on one node: the scenarios that need `path.repo`, and tests that modify the repository or depend on timing.
 
 use super::{LIMIT, Store, create_index, ended, renamed, restore, snapshot, under_way, write};
 use crate::NODE;
@@ -12,7 +12,7 @@ use tandem_common::blocking;
 use tandem_common::env::fs;
 
 #[test]
-fn the_scenarios_that_need_a_repository_are_answered_as_they_say() {
+fn the_scenarios_that_need_a_repository_pass() {
     let store = Store::folder();
     let node = store.node("snapshot-scenarios");
     let root = crate_path("tests/it/snapshots/scenarios");

@@ -57,7 +57,7 @@ impl Drop for Stopping<'_> {
     }
 }
 
-/// Strikes `victim`, runs `meanwhile` against `witness`, and repairs the cluster.
+/// Injects a fault on `victim`, runs `meanwhile` against `witness`, and heals the cluster.
 fn strike(cluster: &mut TestCluster, fault: Fault, (victim, witness): (usize, usize), meanwhile: &dyn Fn(&TestNode)) {
     match fault {
         Fault::Kill => cluster.nodes[victim].kill(),
@@ -90,7 +90,7 @@ fn operations(node: &TestNode, index: &str, shard: u32) -> BTreeMap<u64, Value> 
     hits.as_array().unwrap().iter().map(|hit| (hit["_seq_no"].as_u64().unwrap(), hit["_source"].clone())).collect()
 }
 
-/// Asserts that each shard of `copy` is a state that the shard of `index` was in, and that it has the writes of `acknowledged`.
+/// Asserts that each shard of `copy` is a past state of the same shard of `index`, and contains the writes in `acknowledged`.
 fn assert_whole(node: &TestNode, index: &str, copy: &str, acknowledged: &[u64]) {
     node.must(200, "POST", &format!("/{index},{copy}/_refresh"), None);
     let mut ids = Vec::new();
@@ -113,7 +113,7 @@ fn await_restores(node: &TestNode) {
 }
 
 #[test]
-fn a_snapshot_that_is_called_successful_restores_whole_whichever_node_fails() {
+fn a_successful_snapshot_restores_completely_whichever_node_fails() {
     let (store, full) = (Store::new(), std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full"));
     // From its own namespace a node could not reach an S3 server on the loopback address.
     let own_network = full && store.s3_endpoint.is_none();
@@ -139,7 +139,7 @@ fn a_snapshot_that_is_called_successful_restores_whole_whichever_node_fails() {
         let victim = (cluster.manager() + if round % 4 == 0 || round % 4 == 3 { 0 } else { 1 + random.below(2) }) % 3;
         let witness = (victim + 1) % 3;
         let client = cluster.nodes[witness].client();
-        // Later rounds strike later, up to the writing of the manifest.
+        // Later rounds inject the fault later, up to the time when the manifest is written.
         let delay = Duration::from_millis(if round < 2 { 0 } else { random.below(1_000) as u64 });
         load.stopped.store(false, Ordering::Relaxed);
         let acknowledged = load.acknowledged.lock().unwrap().clone();
@@ -163,7 +163,7 @@ fn a_snapshot_that_is_called_successful_restores_whole_whichever_node_fails() {
         let node = &cluster.nodes[witness];
         await_restores(node);
         assert_whole(node, &index, "copy", &acknowledged);
-        // What the snapshot shares with earlier ones must outlive them, and whatever a deposed node has done since.
+        // Files shared with earlier snapshots must survive the deletion of those snapshots, and any later action of a deposed node.
         if round > 0 {
             node.must(200, "DELETE", &format!("/_snapshot/r/s{}", round - 1), None);
             assert_eq!(restore(node, &name, "again"), 0);
@@ -176,7 +176,8 @@ fn a_snapshot_that_is_called_successful_restores_whole_whichever_node_fails() {
     assert!(store.shard_files().is_empty());
 }
 
-/// Every node has a store with a document and a field that the snapshot lacks. None may show afterwards, whichever copy is the primary.
+/// Every node has a store with a document and a field that the snapshot lacks. Neither may be visible after the restore, whichever copy is
+/// the primary.
 fn restore_over_closed_copies(cluster: &mut TestCluster) {
     let node = cluster.any();
     create_index(node, "over", 1, 2);

@@ -5,7 +5,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::{assert_same, eventually, follow, level, replication_status};
 
 #[test]
-fn the_follower_of_a_restored_leader_pauses_and_comes_back_by_delta() {
+fn the_follower_of_a_restored_leader_pauses_and_recovers_by_delta_resync() {
     let store = Store::folder();
     let (leader, follower) = (store.node("snapshot-leader"), store.node("snapshot-follower"));
     [&leader, &follower].into_iter().for_each(|node| store.register(node, json!({})));
@@ -13,7 +13,7 @@ fn the_follower_of_a_restored_leader_pauses_and_comes_back_by_delta() {
     write(&leader, "a", 0..100, 100);
     snapshot(&leader, "s", "a");
     follow(&leader, &follower, "a", "f");
-    // Over the closed index, which keeps its UUID, and after deleting it.
+    // Restore once over the closed index, which keeps its UUID, and once after deleting it.
     for (method, target) in [("POST", "/a/_close"), ("DELETE", "/a")] {
         write(&leader, "a", 100..110, 100);
         eventually(LIMIT, "the follower is ahead of the snapshot", || follower.documents("f") == leader.documents("a"));

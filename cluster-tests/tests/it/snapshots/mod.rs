@@ -70,7 +70,7 @@ fn create_index(node: &TestNode, index: &str, shards: u32, replicas: u32) {
     node.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": settings, "mappings": mappings})));
 }
 
-/// A document that follows from its number, with `bytes` that compress badly.
+/// Returns a document derived from its number, with `bytes` of poorly compressible data.
 fn document(number: u64, bytes: usize) -> Value {
     let mut random = Random::new(number);
     let noise: String = (0..bytes / 16).map(|_| format!("{:016x}", random.draw())).collect();

@@ -12,7 +12,7 @@ fn routing_of(number: usize) -> Option<String> {
     number.is_multiple_of(3).then(|| format!("r{}", number % 7))
 }
 
-/// Writes documents with versions, routings and nested objects of their own.
+/// Writes documents with individual versions, routing values and nested objects.
 fn load(node: &TestNode, index: &str) {
     let mut lines = String::new();
     for number in 0..DOCUMENTS {

@@ -1,4 +1,4 @@
-//! An index with `alone_after` goes on without its follower, says so, and takes it back.
+//! An index with `alone_after` continues without its follower, warns about it, and waits for the follower again once it has caught up.
 
 use super::{ALONE_AFTER, LIMIT, Pair, Shape, part, reaches, send, write};
 use serde_json::json;

@@ -41,7 +41,7 @@ fn write(node: &TestNode, target: &str) -> Answer {
     send(node, "PUT", target, Some(&json!({"n": 1})))
 }
 
-/// Returns `tandem.synchronous` of the first follower of an index, as the leader tells it.
+/// Returns `tandem.synchronous` of the first follower of an index, as reported by the leader.
 fn part(leader: &TestNode, index: &str) -> Value {
     leader.must(200, "GET", &format!("{CCR}/{index}/_followers"), None)["indices"][index][0]["tandem"]["synchronous"].take()
 }
@@ -56,7 +56,7 @@ struct Pair {
     west: TestCluster,
 }
 
-/// How a [`Pair`] is made.
+/// The configuration of a [`Pair`].
 #[derive(Default)]
 struct Shape<'a> {
     /// The nodes of `east` beyond the first.
@@ -90,7 +90,7 @@ impl Pair {
         Self { east, west }
     }
 
-    /// Makes the follower receive operations without confirming them, by demanding a second copy that it cannot have.
+    /// Makes the follower receive operations without confirming them, by requiring a second copy that cannot be allocated.
     fn withhold_confirmations(&self) {
         self.demand_copies("2");
     }
@@ -104,8 +104,8 @@ impl Pair {
         });
     }
 
-    /// Creates a document that the follower does not confirm, and returns the last response. A request is refused before anything is
-    /// written if it comes while the follower connects again.
+    /// Creates a document that the follower does not confirm, and returns the last response. Retries, because a request that arrives while
+    /// the follower reconnects is rejected before anything is written.
     fn write_unconfirmed(&self, id: &str) -> Answer {
         let mut last = None;
         eventually(LIMIT, "the write is sequenced", || {

@@ -1,10 +1,11 @@
-//! Each planted mistake of synchronous replication breaks its promise, which holds without it. Runs with `TANDEM_ROUNDS=full`.
+//! Each planted bug in synchronous replication must break a guarantee that holds without it. Runs with `TANDEM_ROUNDS=full`.
 
 use super::{LIMIT, Pair, Shape, send, write};
 use serde_json::json;
 use tandem_cluster_tests::process::eventually;
 
-/// Runs `acknowledges` with and without the bug. It returns whether a write was vouched for that the follower has not confirmed.
+/// Runs `acknowledges` with and without the bug. That closure returns whether the leader acknowledged a write that the follower has not
+/// confirmed.
 fn is_found(bug: &str, shape: fn(&str) -> Shape<'_>, acknowledges: fn(&mut Pair) -> bool) {
     if !std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") {
         return;

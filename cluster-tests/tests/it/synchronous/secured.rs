@@ -1,4 +1,4 @@
-//! Between secured clusters, only a follower that the leader names may make its writes wait.
+//! Between secured clusters, the leader's writes wait only for followers that it has authorized.
 
 use super::{CCR, LIMIT, part, reaches, write};
 use crate::NODE;

@@ -1,11 +1,11 @@
-//! A strict index vouches for nothing that its follower has not confirmed.
+//! A strict index acknowledges nothing that its follower has not confirmed.
 
 use super::{ALONE_AFTER, CCR, FOLLOWERS, LIMIT, Pair, Shape, part, send, write};
 use serde_json::json;
 use tandem_cluster_tests::process::eventually;
 
 #[test]
-fn no_answer_rests_on_an_operation_that_the_follower_has_not_confirmed() {
+fn no_response_depends_on_an_unconfirmed_operation() {
     let pair = Pair::start("unconfirmed", &Shape::default());
     let (east, west) = (pair.east.any(), pair.west.any());
     let safe = send(east, "PUT", "/w/_doc/safe", Some(&json!({"new_field": true})));

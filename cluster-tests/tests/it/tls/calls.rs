@@ -17,7 +17,7 @@ use tower::ServiceExt as _;
 
 const HOUR: Duration = Duration::from_secs(3_600);
 
-/// Each rank may do what those before it may.
+/// Each rank may also make the calls of all lower ranks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
     Plain,
@@ -85,12 +85,12 @@ pub(crate) async fn dial(node: &TestNode, own: Option<&Issued>) -> Channel {
     endpoint.connect_with_connector(dial).await.unwrap()
 }
 
-/// The request has no message, so a call that is let through fails for that, and changes nothing.
-async fn is_let_through(channel: &Channel, path: &str, uuid: &str) -> bool {
+/// The request has no message, so an authorized call fails on that and changes nothing.
+async fn is_authorized(channel: &Channel, path: &str, uuid: &str) -> bool {
     let request =
         http::Request::post(path).header("content-type", "application/grpc").header(CLUSTER_UUID_KEY, uuid).header(MEMBER_KEY, "1");
     let response = channel.clone().oneshot(request.body(tonic::body::Body::empty()).unwrap()).await.unwrap();
-    // A stream that is let through is opened, and has its status in the trailers.
+    // An authorized stream opens, and reports its status in the trailers.
     let Some(status) = tonic::Status::from_header_map(response.headers()) else { return true };
     assert!(matches!(status.code(), Code::PermissionDenied | Code::Internal), "{path}: {status}");
     status.code() == Code::Internal
@@ -107,7 +107,7 @@ fn self_signed_like_a_node() -> Issued {
 }
 
 #[tokio::test]
-async fn each_call_is_open_only_to_those_that_it_is_for() {
+async fn each_call_is_open_only_to_its_intended_callers() {
     let (node, paired) = (TestNode::start_secured(NODE, "called", &[]), TestNode::start_secured(NODE, "paired", &[]));
     pair(&node, &paired);
     let [own, theirs] = [&node, &paired].map(|node| node.must(200, "GET", "/", None)["cluster_uuid"].as_str().unwrap().to_owned());
@@ -132,12 +132,12 @@ async fn each_call_is_open_only_to_those_that_it_is_for() {
     for (who, rank, certificate, uuid) in callers {
         let channel = connect(&node, rank, certificate.as_ref()).await;
         for (path, needed) in &calls {
-            assert_eq!(is_let_through(&channel, path, uuid).await, rank >= *needed, "{path} by: {who}");
+            assert_eq!(is_authorized(&channel, path, uuid).await, rank >= *needed, "{path} by: {who}");
         }
     }
 
     let channel = connect(&node, Rank::Remote, of(&paired.authority(), now).as_ref()).await;
-    assert!(is_let_through(&channel, "/tandem.history.History/ReadOperations", &theirs).await);
+    assert!(is_authorized(&channel, "/tandem.history.History/ReadOperations", &theirs).await);
     node.must(200, "DELETE", "/_plugins/_security/api/remote_clusters/paired", None);
-    assert!(!is_let_through(&channel, "/tandem.history.History/ReadOperations", &theirs).await, "an open connection loses the trust too");
+    assert!(!is_authorized(&channel, "/tandem.history.History/ReadOperations", &theirs).await, "an open connection loses the trust too");
 }

@@ -31,7 +31,7 @@ fn node(folder: &Path, name: &str, more: &[String]) -> TestNode {
 }
 
 #[test]
-fn files_say_who_is_a_node_and_are_loaded_again_when_they_change() {
+fn certificate_files_identify_nodes_and_are_reloaded_on_change() {
     let (folder, authority) = (tempfile::tempdir().unwrap(), Authority::generate().unwrap());
     let folder = folder.path();
     for (name, host) in [("a", "127.0.0.1"), ("b", "localhost"), ("c", "127.0.0.1")] {
@@ -48,7 +48,7 @@ fn files_say_who_is_a_node_and_are_loaded_again_when_they_change() {
 
     let seed = [format!("discovery.seed_hosts={}", first.seed())];
     refuses(&mut node(folder, "c", &seed), "[CN=c,OU=node,O=Tandem] is not that of a node");
-    // It is called by its address, and its certificate has only a name for that.
+    // This node is reached by IP address, although its certificate lists only a host name.
     let mut second = node(folder, "b", &seed);
     second.spawn();
     client.must(200, "GET", "/_cluster/health?wait_for_nodes=2", None);

@@ -1,4 +1,4 @@
-//! The first five minutes: the authority, the password, join tokens, and certificates that renew themselves.
+//! The first start of a secured cluster: the certificate authority, the password, join tokens and certificate renewal.
 
 use super::{LIMIT, Load, refuses, tandem};
 use crate::NODE;
@@ -34,7 +34,7 @@ fn a_node_joins_by_a_token_that_works_once() {
     first.must(200, "GET", "/_cluster/health?wait_for_nodes=2", None);
     refuses(&mut joiner(&first, "c", &token), "the join token is used");
 
-    // A node does not show its token to a server of another authority.
+    // A node does not send its token to a server with a different certificate authority.
     let fresh = JoinToken::parse(&tandem(&first, &["certs", "token"]).unwrap()).unwrap();
     let foreign = JoinToken { fingerprint: Authority::generate().unwrap().fingerprint().to_owned(), ..fresh.clone() };
     refuses(&mut joiner(&first, "d", &foreign.text()), "which is not trusted");
@@ -43,7 +43,7 @@ fn a_node_joins_by_a_token_that_works_once() {
 }
 
 #[test]
-fn the_command_line_needs_nothing_on_the_machine_of_a_node_and_stays_secured() {
+fn the_command_line_needs_no_options_on_the_host_of_a_node_and_stays_secured() {
     let mut node = TestNode::new(NODE, "local", "a", Vec::new());
     tandem(&node, &["certs", "init"]).unwrap();
     let url = node.url().replace("http:", "https:");

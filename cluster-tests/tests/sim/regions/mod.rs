@@ -1,4 +1,4 @@
-//! Two clusters and a witness in the simulation, which plays the script of `chaos::regions`.
+//! Simulates two clusters and a witness under the fault script of `chaos::regions`.
 //!
 //! To repeat a seed: `TANDEM_SIM_SEED=17 cargo test --workspace --test sim regions::a_single_seed -- --nocapture`. `TANDEM_SIM_SEEDS=1-500`
 //! chooses the seeds of the main test, which prints counts that can be summed. `TANDEM_SIM_PLAN` replaces fields of every plan, as JSON.
@@ -29,12 +29,12 @@ const PLAN_VARIABLE: &str = "TANDEM_SIM_PLAN";
 const ONE_SEED: &str = "regions::a_single_seed";
 /// The seeds of `TANDEM_ROUNDS=full`.
 const SEEDS: RangeInclusive<u64> = 1..=2_000;
-/// A check runs one of so many parts of the first seeds.
+/// The first seeds. They are split into parts, and each check runs one part.
 const SHARED_SEEDS: RangeInclusive<u64> = 1..=120;
 const PARTS: u64 = 60;
-/// One of these seeds has to show a planted bug.
+/// At least one of these seeds must expose a planted bug.
 const HUNTED: RangeInclusive<u64> = 1..=40;
-/// A check plants one of the bugs.
+/// The number of planted bugs. Each check runs one of them.
 const BUGS: u64 = 9;
 
 fn seeds() -> Vec<u64> {
@@ -54,7 +54,7 @@ fn plan_of(seed: u64) -> Plan {
     serde_json::from_value(plan).unwrap()
 }
 
-/// The seed that the environment names. Without one it does nothing: a process can run only one simulation.
+/// Runs the seed from the environment. Does nothing without one, because a process can run only one simulation.
 #[test]
 fn a_single_seed() {
     let Some(seed) = std::env::var(SEED_VARIABLE).ok().and_then(|text| text.parse().ok()) else { return };
@@ -93,7 +93,7 @@ fn regions_keep_their_promises_whatever_the_seed() {
 }
 
 #[test]
-fn two_runs_of_a_seed_do_the_same() {
+fn two_runs_of_a_seed_are_identical() {
     let seed = seeds()[0];
     let [first, second]: [Child; 2] = [seed; 2].map(|seed| children::run_test(ONE_SEED, seed, &[]));
     let differs = first.trace.lines().zip(second.trace.lines()).find(|(one, other)| one != other);

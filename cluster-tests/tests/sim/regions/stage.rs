@@ -1,4 +1,4 @@
-//! The simulated stage. The director is one more client thread; its acts are carried out between two steps of the simulation.
+//! Runs a plan in the simulation. The director is one more client thread; its actions are applied between two simulation steps.
 
 use crate::nodes::SimNode;
 use crate::threads::Threads;
@@ -14,15 +14,16 @@ use tandem_cluster_tests::history::RunClock;
 use tandem_cluster_tests::random::Random;
 use turmoil::Sim;
 
-/// How long one node runs before the next does. Idle steps are much of the cost. Within a cluster a moment needs quick messages.
+/// The time slice of a node. Idle steps dominate the cost, so it is long. Multi-node clusters need a shorter one, because taking a moment
+/// needs low latency.
 const TICK_OF_SINGLE_NODES: Duration = Duration::from_millis(10);
 const TICK_OF_CLUSTERS: Duration = Duration::from_millis(3);
-/// How long a message takes within a region, at most.
+/// The maximum latency within a region.
 const LATENCY_MAX: Duration = Duration::from_millis(2);
-/// No simulation lasts longer.
+/// The maximum simulated duration.
 const LONGEST: Duration = Duration::from_secs(900);
 
-/// The director's end.
+/// The director's end of the action channel.
 struct Acts(Sender<Act>);
 
 impl Stage for Acts {
@@ -41,7 +42,7 @@ struct Simulation {
     random: Random,
 }
 
-/// Plays a plan, once in a process. Also returns the trace of the clients.
+/// Runs a plan and also returns the trace of the clients. Call at most once per process.
 pub(super) fn run(plan: Plan) -> (Report, String) {
     run::seeded(plan.seed, move |folder| run_here(plan, folder))
 }
@@ -63,7 +64,7 @@ fn run_here(plan: Plan, folder: &Path) -> (Report, String) {
         simulation.sim.step().expect("the simulation goes on");
         wanted.try_iter().for_each(|act| simulation.carry_out(act));
         for node in simulation.nodes.iter_mut().flatten() {
-            // Whoever starts processes starts one again that ends.
+            // Restart a node that has exited, as a supervisor would.
             if !node.is_down() && !simulation.sim.is_host_running(node.name()) {
                 trace.note(simulation.sim.elapsed().as_micros(), &format!("{} ended", node.name()));
                 node.cut_power(&mut simulation.sim, &mut simulation.random);
@@ -120,7 +121,7 @@ impl Simulation {
             Act::Kill(region) => self.nodes[region as usize].iter_mut().for_each(|node| node.cut_power(&mut self.sim, &mut self.random)),
             Act::KillNode(region, node) => self.nodes[region as usize][node].cut_power(&mut self.sim, &mut self.random),
             Act::Start(region) => self.nodes[region as usize].iter_mut().for_each(|node| node.start_again(&mut self.sim)),
-            // Mostly what was sent arrives after the healing, as TCP would have it.
+            // Usually the messages are delivered after the partition heals, as with TCP.
             Act::Cut(one, other) => match self.random.percent(85) {
                 true => self.links(one, other, |sim, one, other| sim.hold(one, other)),
                 false => self.links(one, other, |sim, one, other| sim.partition(one, other)),
@@ -137,7 +138,7 @@ impl Simulation {
             Act::Delay(one, other, time) => self.links(one, other, |sim, one, other| sim.set_link_latency(one, other, time)),
             Act::SlowDisks(region, time) => self.change(region, |conditions| conditions.work_delay = time),
             Act::SetWallClock(region, millis) => self.change(region, |conditions| conditions.wall_offset_millis = millis),
-            // The step in which a clock jumps ends at once, so the time of that step is no gain.
+            // The jump ends the current step at once, so add one tick to get the full gain.
             Act::GainTime(region, time) => self.nodes[region as usize].iter().for_each(|node| node.advance_clock(time + self.tick)),
             Act::Freeze(_) => {}
             Act::Heal => self.heal(),
