@@ -51,7 +51,7 @@ pub(super) fn move_away(state: &mut ClusterState, landscape: &mut Landscape, fac
         let mut of_index = Landscape::of_index(&routing.shards);
         for shard in 0..routing.shards.len() {
             for position in 0..routing.shards[shard].len() {
-                if let Some(to) = refuge(landscape, index, &routing.shards, (shard, position), &of_index) {
+                if let Some(to) = relocation_target(landscape, index, &routing.shards, (shard, position), &of_index) {
                     relocate(landscape, facts, &mut Arc::make_mut(routing).shards[shard], &mut of_index, position, &to);
                 }
             }
@@ -60,7 +60,7 @@ pub(super) fn move_away(state: &mut ClusterState, landscape: &mut Landscape, fac
 }
 
 /// Returns the target node for a copy that may not remain on its current node.
-fn refuge(
+fn relocation_target(
     landscape: &Landscape,
     index: &IndexMetadata,
     shards: &[Vec<ShardRouting>],

@@ -1,4 +1,4 @@
-//! Copies of a shard are spread over the values of an attribute, so that the loss of a rack or a zone leaves one
+//! Spreads the copies of a shard over the values of a node attribute, so that one survives the loss of a rack or zone
 //! (`cluster.routing.allocation.awareness`).
 
 use super::{Said, no, yes};

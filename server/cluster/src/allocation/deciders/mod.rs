@@ -1,8 +1,10 @@
 //! The allocation deciders, one per file, each with its verdict and the explanation that `_cluster/allocation/explain` shows.
 //!
-//! *What it is*: the list [`DECIDERS`], and the ways to ask it. · *Types to know*: [`Decision`], [`Subject`], [`Landscape`]. ·
-//! **Invariants**: pure; each decider answers for itself, and the most severe answer counts; names and sentences are OpenSearch's. · *How
-//! it fails*: it does not. · *How it is tested*: a table for each decider.
+//! - *What it is*: the list [`DECIDERS`], and the functions that evaluate it.
+//! - *Types to know*: [`Decision`], [`Subject`], [`Landscape`].
+//! - **Invariants**: deciders are pure and independent, and the most severe verdict wins. Names and explanations match OpenSearch's.
+//! - *How it fails*: it does not.
+//! - *How it is tested*: a table of cases for each decider.
 
 mod awareness;
 mod disk_threshold;
@@ -26,11 +28,11 @@ use crate::state::IndexMetadata;
 /// The verdict of a decider, from the mildest to the most severe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
-    /// It may.
+    /// Allowed.
     Yes,
-    /// It may later.
+    /// Allowed later.
     Throttle,
-    /// It may not.
+    /// Not allowed.
     No,
 }
 
@@ -83,7 +85,7 @@ struct Decider {
 /// The part of a decider that checks whether allocated copies can remain.
 #[derive(Clone, Copy)]
 struct Remain {
-    /// Whether it may stay there.
+    /// Whether the copy may stay on the node.
     judge: for<'a> fn(&'a Landscape, &'a Subject<'a>, &'a NodeView) -> Said<'a>,
     /// Whether any setting could force copies of an index to move. Usually none does, and no copy is checked.
     minds: fn(&Landscape, &IndexMetadata) -> bool,
