@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures a cluster of three Tandem nodes on this machine: how fast an index is made, and what the loss of a node costs.
+# Benchmarks a cluster of three Tandem nodes on this machine: index creation time, and the cost of losing a node.
 #
 #   scripts/bench-cluster.sh --tandem PATH [--rival URL,URL,URL --rival-restart COMMAND] [--only PART,…] [--rounds N]
 #
@@ -8,10 +8,10 @@
 #       --rival-restart 'start-node {node}'
 #   scripts/bench-cluster.sh --tandem target/dist/tandem --only calm --minutes 10
 #
-# The parts are start, create_index, failover, rejoin and bulk; calm only runs when it is named: every processor is kept busy, and no
-# node may be taken for gone. Another cluster of the same API, on this machine, takes part when the URLs of its nodes are given. Its
-# nodes are killed and stopped like ours; COMMAND starts one again on its data, {node} being its place in the list, from 0, and may
-# return before it answers. Without a command the other cluster only takes part in what kills nothing. More options: --help.
+# The parts are start, create_index, failover, rejoin and bulk. The part calm runs only when it is named: it keeps every processor busy and
+# checks that no node is removed from the cluster. --rival adds another cluster with the same API on this machine, whose nodes are killed
+# and paused like Tandem's. COMMAND restarts one of them on its data and may return before the node responds; {node} is the node's position
+# in the list, from 0. Without a command, the other cluster skips the parts that kill nodes. More options: --help.
 set -euo pipefail
 if [[ $# -eq 0 ]]; then
   sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2

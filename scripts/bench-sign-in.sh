@@ -4,9 +4,9 @@
 #   scripts/bench-sign-in.sh BINARY [REQUESTS [ROUNDS]]
 #
 # Three nodes get the same document over 8 open connections: one without security, one with passwords over HTTP, one with passwords over
-# HTTPS. Each round sends each at least REQUESTS (200000) and divides the node's user and system time by their number. The result is the
-# median of ROUNDS (5). The user has a role on an index pattern, so the figure includes the check of its permission. Last, one client's
-# 99th percentile is measured alone and while 200 connections guess its password. Needs wrk.
+# HTTPS. Each round sends every node at least REQUESTS (200000) requests and divides the node's user and system time by their number. The
+# result is the median of ROUNDS (5). The user has a role on an index pattern, so the figure includes the permission check. Last, one
+# client's 99th percentile is measured alone and while 200 connections guess its password. Needs wrk.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 source "$root/scripts/lib.sh"

@@ -40,7 +40,7 @@ class Failure(Exception):
 
 
 class Connection:
-    """One kept connection to a server."""
+    """A persistent connection to a server."""
 
     def __init__(self, url):
         self.url = url.rstrip("/")
@@ -62,7 +62,7 @@ class Connection:
 
 
 class Process:
-    """What the kernel knows of a running process."""
+    """The kernel's statistics for a running process."""
 
     def __init__(self, pid):
         self.pid = pid
@@ -78,7 +78,7 @@ class Process:
         raise Failure(f"process {self.pid} has no memory")
 
     def wait_until_quiet(self):
-        """Until a whole second passes with less than a twentieth of a core, so that postponed work is counted as well."""
+        """Waits for a whole second with less than 5% of a core in use, so that background work is counted too."""
         deadline = time.monotonic() + QUIET_LIMIT_SECONDS
         before = self.cpu_seconds()
         while time.monotonic() < deadline:
@@ -91,7 +91,7 @@ class Process:
 
 
     def wait_until_quiet_for(self, seconds):
-        """Until no thread has run for so long."""
+        """Waits until no thread has run for the given time."""
         deadline = time.monotonic() + QUIET_LIMIT_SECONDS
         before = bench_shard.cpu_nanoseconds(self)
         while time.monotonic() < deadline:
@@ -103,7 +103,7 @@ class Process:
 
 
 def free_port():
-    """A port that nobody uses, below those that connections get when they go out: one of them could take it before its server does."""
+    """Returns a free port below the ephemeral range, so that no outgoing connection takes it before the server does."""
     while True:
         port = random.randrange(10_000, 30_000)
         with socket.socket() as listener, contextlib.suppress(OSError):
@@ -112,7 +112,7 @@ def free_port():
 
 
 class Node(contextlib.AbstractContextManager):
-    """A Tandem of our own, from its start to its end."""
+    """A Tandem node that this script starts and stops."""
 
     def __init__(self, binary, folder, name):
         self.data = pathlib.Path(folder) / name
@@ -310,7 +310,7 @@ def measure_vectors(options, folder, table):
 
 
 def fill(url, create, path, limit, index=INDEX, parameters=""):
-    """Makes the index anew, from one client, so that all servers have the documents in the same order."""
+    """Recreates and fills the index from one client, so that all servers have the documents in the same order."""
     connection = Connection(url)
     connection.call("DELETE", f"/{index}", fine=(200, 404))
     connection.call("PUT", f"/{index}", create)
@@ -322,7 +322,7 @@ def fill(url, create, path, limit, index=INDEX, parameters=""):
 
 
 def bodies_of(path, limit):
-    """Bulk bodies of a corpus, one after the other, so that a large one needs no memory."""
+    """Yields the bulk bodies of a corpus one at a time, so that a large corpus need not fit in memory."""
     with open(path, "rb") as source:
         lines = []
         for number, line in enumerate(source):
@@ -354,7 +354,7 @@ def read_bodies(path, limit):
 
 
 def common_index_body(servers, path):
-    """The body that creates the index on all servers: the one next to the corpus, with plain keywords for what one of them does not know."""
+    """Returns the index definition next to the corpus. If a server rejects it, the less common field types become keywords."""
     beside = path.with_name(f"{path.stem}.index.json")
     body = json.loads(beside.read_text()) if beside.exists() else {"settings": {"number_of_shards": 1, "number_of_replicas": 0}}
     refused = [refusal for _, url, _ in servers if (refusal := try_create(url, body))]
@@ -382,7 +382,7 @@ def try_create(url, body):
 
 
 def index_all(url, process, create, bodies, documents):
-    """Documents per second of the clock, and per second of the server's processor time until it is quiet again."""
+    """Returns documents per second of wall time, and per second of the server's processor time until it is idle again."""
     control = Connection(url)
     control.call("DELETE", f"/{INDEX}", fine=(200, 404))
     control.call("PUT", f"/{INDEX}", create)
@@ -434,7 +434,7 @@ def index_all(url, process, create, bodies, documents):
 
 
 def read_options(parser, known):
-    """The options of a benchmark and the parts that it is to measure, each of which must be known."""
+    """Parses the options of a benchmark and validates the names of its parts."""
     options = parser.parse_args()
     parts = options.only.split(",")
     if unknown := [part for part in parts if part not in known]:
@@ -444,7 +444,7 @@ def read_options(parser, known):
 
 
 def measure_all(parts, measure):
-    """Measures one part after the other, shows what was found, and returns 1 when a part failed."""
+    """Measures each part, prints the results, and returns 1 if a part failed."""
     table, status = Table(), 0
     try:
         with tempfile.TemporaryDirectory(prefix="tandem-bench-") as folder:
@@ -457,7 +457,7 @@ def measure_all(parts, measure):
                     print(f"  {part} failed: {problem}")
                     status = 1
     finally:
-        # Also for whoever ends it early.
+        # Print the results even if the run is interrupted.
         table.print()
     return status
 

@@ -8,10 +8,10 @@
 #
 # The parts are start, idle, size, bulk, search, features, vectors (needs numpy and hnswlib), and what single operations cost:
 # refresh, fields, idle_indices, writers, get, replay.
-# DIR holds httplogs.ndjson and packages.ndjson, plain documents one a line, each with NAME.index.json (the body that
-# creates its index) next to it if there is one, and NAME.queries.ndjson with searches, {"name": …, "body": …} a line. Another server of the same API takes part in the bulk indexing when its URL is
-# given, and its processor time and memory are read when its process id is. Tandem runs on free ports of the loopback interface
-# with data under the temporary directory, and is gone at the end. More options: --help.
+# DIR holds httplogs.ndjson and packages.ndjson, with one document per line. Next to each are an optional NAME.index.json (the body that
+# creates its index) and NAME.queries.ndjson, with one search per line as {"name": …, "body": …}. --rival adds another server with the same
+# API to the bulk indexing; with --rival-pid, its processor time and memory are read too. Tandem runs on free loopback ports with its data
+# in the temporary directory, and is removed at the end. More options: --help.
 set -euo pipefail
 if [[ $# -eq 0 ]]; then
   sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2

@@ -20,7 +20,7 @@ PARTS = ["start", "create_index", "failover", "rejoin", "bulk"]
 NAMED_ONLY = ["calm"]
 NODES = 3
 GREEN_LIMIT_SECONDS = 180
-# One write after the other from each writer: together a thousand a second.
+# Each writer sends one write at a time. Together they send 1,000 per second.
 WRITERS = 8
 WRITES_PER_SECOND = 1_000
 WRITE_LIMIT_SECONDS = 60
@@ -35,7 +35,7 @@ BULK_SIZE = 2_000
 
 
 class Member:
-    """A node: where it answers, and how its process is reached."""
+    """A node: its address and its process."""
 
     def __init__(self, url):
         self.url = url.rstrip("/")
@@ -91,7 +91,7 @@ class OwnMember(Member):
 
 
 class OtherMember(Member):
-    """A node that somebody else has started; its process is the one that listens at its port."""
+    """An externally started node. Its process is found by its listening port."""
 
     def __init__(self, url, number, restart):
         super().__init__(url)
@@ -132,7 +132,7 @@ class Cluster:
         self.name, self.members = name, members
 
     def wait_for_green(self, since=None):
-        """Until every node is there and every copy serves; how long that took."""
+        """Waits until every node has joined and every copy is started. Returns the time taken."""
         since = since or time.monotonic()
         last = "no answer"
         while time.monotonic() - since < GREEN_LIMIT_SECONDS:
@@ -170,7 +170,7 @@ MAPPING = {"properties": {"n": {"type": "long"}, "text": {"type": "text"}}}
 
 
 class OwnCluster(Cluster):
-    """Three nodes of our own, from their start to their end."""
+    """Three Tandem nodes that this script starts and stops."""
 
     def __init__(self, options, folder, name, nodes=NODES, settings=()):
         self.folder = pathlib.Path(folder)
@@ -202,7 +202,7 @@ class OwnCluster(Cluster):
 
 
 def clusters(options, own):
-    """Ours, and the other one when it was given."""
+    """Returns the Tandem cluster, and the rival cluster if one was given."""
     return [own, *([options.other] if options.other else [])]
 
 
@@ -222,7 +222,7 @@ BOTH = ("tandem", "rival")
 
 
 def measure_start(options, folder, table):
-    """Three processes at once, until each says that all is green: on empty disks, and on their data."""
+    """Measures the time until three nodes started together all report green, with empty disks and with existing data."""
     first, again = [], []
     for number in range(options.rounds):
         with OwnCluster(options, folder, f"start-{number}") as cluster:
@@ -236,7 +236,7 @@ def measure_start(options, folder, table):
 
 
 def measure_create_index(options, folder, table):
-    """What a client waits for a new index, while the cluster has more and more of them."""
+    """Measures the latency of index creation as the number of indices grows."""
     with OwnCluster(options, folder, "create") as own:
         figures = {}
         for cluster in clusters(options, own):
@@ -257,7 +257,7 @@ def measure_create_index(options, folder, table):
 
 
 def fill(cluster, first, last):
-    """Indices of one shard with one replica."""
+    """Creates indices with one shard and one replica."""
 
     def create(number):
         cluster.members[number % NODES].call("PUT", f"/fill-{number}", {"settings": {"number_of_shards": 1, "number_of_replicas": 1}})
@@ -276,7 +276,7 @@ def create_indices(cluster, count):
         seconds.append(time.monotonic() - began)
         if not answer["shards_acknowledged"]:
             raise Failure(f"{cluster.name}: {answer}")
-        # The replica of one index is not in the way of the next.
+        # Wait for the replica, so that its recovery does not slow down the next creation.
         connection.call("GET", f"/_cluster/health/new-{number}?wait_for_status=green&timeout=30s")
     connections[0].call("DELETE", "/new-*")
     return seconds
@@ -320,11 +320,11 @@ def measure_failover(options, folder, table):
 
 
 def strike(cluster, victim, number):
-    """One fault under load: latencies before, the gap, latencies with the fault."""
+    """Injects one fault under load. Returns the latencies before it, the longest gap, and the latencies during it."""
     cluster.wait_for_green()
     cluster.create("w")
     hit = victim(cluster)
-    # Clients of a node that is gone go to another one; here they are there from the beginning.
+    # Real clients would move off a failed node; these use only the other nodes from the start.
     load = Load([member for member in cluster.members if member is not hit])
     load.run(HEALTHY_SECONDS)
     struck = time.monotonic()
@@ -334,7 +334,7 @@ def strike(cluster, victim, number):
     load.stop()
     hit.start() if number == signal.SIGKILL else hit.signal(signal.SIGCONT)
     acknowledged = load.acknowledged()
-    # A cluster that takes nothing any more is silent until what was on its way is answered, or at least until the end of the fault.
+    # If writes never resume during the fault, the gap ends at the first later acknowledgement, or else at the end of the fault.
     moments = [at for at, _ in acknowledged if at < over] + [next((at for at, _ in acknowledged if at >= over), over)]
     gap = max(after - before for before, after in zip(moments, moments[1:]) if after > struck)
     healthy = [seconds for at, seconds in acknowledged if at <= struck]
@@ -344,7 +344,7 @@ def strike(cluster, victim, number):
 
 
 class Load:
-    """A thousand writes a second, each of one document, by writers that wait for each answer."""
+    """Sends 1,000 single-document writes per second, from writers that wait for each response."""
 
     def __init__(self, members, index="w"):
         self.index, self.over, self.refusals = index, threading.Event(), 0
@@ -379,7 +379,7 @@ class Load:
                 found.append((now, now - began))
             else:
                 self.refusals += 1
-            # Whoever was held up does not make up for it.
+            # A delayed writer does not catch up with a burst.
             due = max(due + pause, now - pause)
             self.over.wait(max(0.0, due - now))
 
@@ -393,7 +393,7 @@ class Load:
 
 
 def read_answer(stream):
-    """The status of an answer, after all of it was read."""
+    """Reads a whole response and returns its status."""
     received = b""
     while b"\r\n\r\n" not in received:
         part = stream.recv(65536)
@@ -409,7 +409,7 @@ def read_answer(stream):
 
 
 def measure_rejoin(options, folder, table):
-    """A node that was away under load: what it is sent when it is back, and how long it takes."""
+    """Measures the data transferred to a node that was down under load, and its recovery time."""
     figures = {}
     with OwnCluster(options, folder, "rejoin") as own:
         for cluster in clusters(options, own):
@@ -486,7 +486,7 @@ def index_all(cluster, bodies, replicas):
 
 
 def measure_calm(options, folder, table):
-    """Every processor is busy with other processes and a bulk load: nobody may be taken for gone."""
+    """Saturates all processors with other processes and a bulk load. No node may be removed from the cluster."""
     bodies = [bulk_body(first) for first in range(0, BULK_DOCUMENTS, BULK_SIZE)]
     with OwnCluster(options, folder, "calm") as cluster:
         cluster.create("b", shards=3)
@@ -546,7 +546,7 @@ def main():
     urls = options.rival.split(",") if options.rival else []
     options.other = Cluster("rival", [OtherMember(url, number, options.rival_restart) for number, url in enumerate(urls)]) if urls else None
 
-    # Whoever is asked to end takes the nodes along.
+    # Exit normally on SIGTERM, so that the nodes are stopped too.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     return measure_all(parts, lambda part, folder, table: globals()[f"measure_{part}"](options, folder, table))
 

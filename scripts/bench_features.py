@@ -1,4 +1,4 @@
-"""The part `features` of scripts/bench.sh: the heavy search features, each beside the rival."""
+"""The part `features` of scripts/bench.sh: the expensive search features, each compared with the rival server."""
 import json
 import random
 import re

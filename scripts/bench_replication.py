@@ -17,14 +17,14 @@ PARTS = ["pickup", "lag", "leader", "many", "pause", "bootstrap", "failback"]
 SHARES = [0.25, 0.5, 0.8]
 WRITERS = 2
 BULK_SIZE = 1_000
-# Of the bulks whose way to the follower is timed, at every rate and at none.
+# The size of the bulks whose replication lag is timed, with or without a rate limit.
 TIMED_BULK_SIZE = 250
 SATURATION_SECONDS = 20
 PAUSE_SECONDS = 60
 INDICES = 50
 PICKUPS = 20
 LAG_LIMIT_SECONDS = 60
-# Between two looks at the follower.
+# The interval at which the follower is polled.
 LOOK_SECONDS = 0.001
 MAPPING = {
     "properties": {
@@ -56,7 +56,7 @@ class Pair(contextlib.ExitStack):
         self.source.call("PUT", f"/{index}", {"settings": settings, "mappings": MAPPING})
 
     def follow(self, index):
-        """Begins to follow; how long it takes until the follower says that it does."""
+        """Starts following, and returns the time until the follower reports SYNCING."""
         began = time.monotonic()
         self.target.call("PUT", f"/_plugins/_replication/{index}/_start", {"leader_alias": "leader", "leader_index": index})
         return self.wait_until_syncing(index) - began
@@ -77,7 +77,7 @@ def has(connection, index, marker):
 
 
 def wait(what, condition, limit):
-    """Until the condition holds; the moment at which that was seen."""
+    """Waits until the condition holds, and returns the time at which it did."""
     deadline = time.monotonic() + limit
     while not condition():
         if time.monotonic() > deadline:
@@ -90,7 +90,7 @@ def wait(what, condition, limit):
 
 
 def documents(count, seed):
-    """So many lines of a web server's log for a bulk, without ids."""
+    """Returns web server log lines for a bulk, without ids."""
     chance, lines = random.Random(seed), []
     for _ in range(count):
         document = {
@@ -108,9 +108,9 @@ WORDS = "english french images history teams venues news competition tickets nav
 
 
 class Load:
-    """Writers that send bulks into some indices in turn: at an even rate of documents a second, or as fast as they are answered.
+    """Writers that send bulks to several indices in turn, at a fixed rate of documents per second or as fast as possible.
 
-    The last document of each bulk has an id of its own, and `acknowledged` holds (index, id, moment) of each.
+    The last document of each bulk has an explicit id. `acknowledged` holds (index, id, time) for each of these.
     """
 
     def __init__(self, url, indices, rate=None, size=BULK_SIZE):
@@ -143,7 +143,7 @@ class Load:
             self.problems.append(problem)
 
     def stop(self):
-        """Ends it; how many documents were written, and how many in a second."""
+        """Stops the writers. Returns the number of documents written and the rate per second."""
         self.over.set()
         for thread in self.threads:
             thread.join()
@@ -153,12 +153,12 @@ class Load:
         return sum(self.sent), sum(self.sent) / seconds
 
     def wait_until_level(self, pair):
-        """Until the follower has the last document of each writer in each index; the moment of that."""
+        """Waits until the follower has each writer's last document in each index, and returns that time."""
         return max(pair.wait_until_has(index, marker) for (index, _), marker in self.last.items())
 
 
 def fill(url, index, count):
-    """Writes about so many documents; what wrote them."""
+    """Writes approximately the given number of documents, and returns the Load."""
     load = Load(url, [index])
     while sum(load.sent) < count and not load.problems:
         time.sleep(0.01)
@@ -167,28 +167,31 @@ def fill(url, index, count):
 
 
 def size_of(connection, index):
-    """Bytes of its primaries."""
+    """Returns the size of the index's primaries in bytes."""
     return connection.call("GET", f"/{index}/_stats/store")["_all"]["primaries"]["store"]["size_in_bytes"]
 
 
 def kept(connection, index, markers):
-    """Which of these documents the follower has: all up to the first that it lacks, because it has them in their order."""
+    """Returns the documents that the follower has. Stops at the first missing one, because they arrive in order."""
     return itertools.takewhile(lambda marker: has(connection, index, marker), markers)
 
 
 def shown(connection, index, markers):
-    """Which of these documents a search on the follower finds."""
+    """Returns the documents that a search on the follower finds."""
     body = {"size": len(markers), "_source": False, "query": {"ids": {"values": markers}}}
     return [hit["_id"] for hit in connection.call("POST", f"/{index}/_search", body)["hits"]["hits"]]
 
 
-# A search costs the follower more than a look at a document, and what it is to find takes longer. What is found counts as found then.
+# Searches are polled less often than gets: they cost the follower more, and their lag is longer. A document counts as visible when a poll
+# finds it.
 PAUSE_OF_LOOKS = {kept: LOOK_SECONDS, shown: 0.02}
 
 
 def lags(pair, indices, rate, seconds, looks=(kept, shown), limit=LAG_LIMIT_SECONDS):
-    """For each look, how long after the leader's answer the last document of each bulk was seen; the rate at which documents were
-    written; and the one at which they were written and seen. Fails when one is not seen within `limit` seconds."""
+    """Returns the lags for each function in `looks`, the write rate, and the rate including the time until all writes were seen.
+
+    A lag is the time from the leader's response to a bulk until its last document is seen. Fails if one exceeds `limit` seconds.
+    """
     load = Load(pair.leader.url, indices, rate, TIMED_BULK_SIZE)
     queues, found, problems = [queue.SimpleQueue() for _ in looks], [[] for _ in looks], []
 
@@ -233,9 +236,9 @@ def lags(pair, indices, rate, seconds, looks=(kept, shown), limit=LAG_LIMIT_SECO
 
 
 def saturation(pair, seconds=SATURATION_SECONDS):
-    """The rate of documents that the pair keeps up with when nothing holds the writers back: until searches find the last one.
+    """Returns the pair's document rate with unthrottled writers, timed until a search on the follower finds the last document.
 
-    The longer it is held, the more of the work of merging is in it. The follower may fall behind by as much as it likes meanwhile.
+    A longer run includes more merge work. The follower may lag by any amount meanwhile.
     """
     pair.create("full")
     pair.follow("full")
@@ -246,7 +249,7 @@ def saturation(pair, seconds=SATURATION_SECONDS):
 
 
 def measure_pickup(options, folder, table):
-    """An empty index, followed by order and by rule."""
+    """Measures the time to start following an empty index, by request and by auto-follow rule."""
     with Pair(options, folder, "pickup") as pair:
         ordered, ruled = [], []
         for number in range(PICKUPS):
@@ -262,7 +265,7 @@ def measure_pickup(options, folder, table):
 
 
 def measure_lag(options, folder, table):
-    """How far behind the follower is at shares of what a pair can do, each with a pair of its own: the one before leaves much to merge."""
+    """Measures the lag at fractions of the saturation rate. Each uses a new pair, because the previous one leaves merges pending."""
     if not (full := options.full_rate):
         with Pair(options, folder, "full") as pair:
             full = saturation(pair, options.seconds)
@@ -279,7 +282,7 @@ def measure_lag(options, folder, table):
 
 
 def measure_leader(options, folder, table):
-    """What a follower costs its leader."""
+    """Measures the cost of a follower for its leader."""
     figures = {False: [], True: []}
     with Pair(options, folder, "leader") as pair:
         for number in range(options.rounds + 1):
@@ -309,7 +312,7 @@ def measure_leader(options, folder, table):
 
 
 def measure_many(options, folder, table):
-    """The same rate into one index and into many."""
+    """Compares the same write rate into one index and into many."""
     with Pair(options, folder, "many") as pair:
         rate, processes = saturation(pair) * SHARES[0], (pair.leader.process, pair.follower.process)
         for count in (1, INDICES):
@@ -325,7 +328,7 @@ def measure_many(options, folder, table):
 
 
 def measure_pause(options, folder, table):
-    """What was written during a pause comes as fast as it was written."""
+    """Compares the catch-up rate after a pause with the write rate during it."""
     with Pair(options, folder, "pause") as pair:
         pair.create("p")
         pair.follow("p")
@@ -341,7 +344,7 @@ def measure_pause(options, folder, table):
 
 
 def measure_bootstrap(options, folder, table):
-    """An index that is there is copied."""
+    """Measures the bootstrap of an existing index."""
     rates, size = [], 0
     with Pair(options, folder, "bootstrap") as pair:
         pair.create("b")
@@ -357,7 +360,7 @@ def measure_bootstrap(options, folder, table):
 
 
 def measure_failback(options, folder, table):
-    """The old leader returns to an index that was built by following it, has taken over, merged, and changed by a hundredth."""
+    """Measures the old leader's delta resync after its follower was promoted, force-merged and given 1% new documents."""
     with Pair(options, folder, "failback") as pair:
         pair.create("f")
         pair.follow("f")
@@ -393,9 +396,9 @@ def main():
     parser.add_argument("--rounds", type=int, default=3, help="counted rounds of leader and bootstrap (3)")
     parser.add_argument("--documents", type=int, default=10_000_000, help="what bootstrap and failback begin with (10000000)")
     options, parts = read_options(parser, PARTS)
-    # The threads that look are to see at once what has come.
+    # Switch threads often, so that the polling threads see responses promptly.
     sys.setswitchinterval(0.0002)
-    # Whoever is asked to end takes the nodes along.
+    # Exit normally on SIGTERM, so that the nodes are stopped too.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     return measure_all(parts, lambda part, folder, table: globals()[f"measure_{part}"](options, folder, table))
 

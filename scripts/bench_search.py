@@ -1,4 +1,4 @@
-"""The part `search` of scripts/bench.sh: how long searches take, and how many a second of processor time answers."""
+"""The part `search` of scripts/bench.sh: search latency, and searches per second of processor time."""
 import json
 import math
 import os
@@ -13,7 +13,7 @@ CLIENTS = 16
 # A run is long enough for this many requests: the one that is cut off at its end costs CPU time and is not counted.
 REQUESTS_MIN = 8
 
-# Sends the bodies of a file in turn, and tells what it saw as JSON.
+# A wrk script that sends the bodies of a file in turn and prints its statistics as JSON.
 SCRIPT = """
 local bodies, at = {}, 0
 for line in io.lines(os.getenv("BODIES")) do bodies[#bodies + 1] = line end
@@ -30,7 +30,7 @@ end
 
 
 def queries_of(path):
-    """The queries beside a corpus, one a line: a name and a body."""
+    """Reads the queries next to a corpus. Each line has a name and a body."""
     beside = path.with_name(f"{path.stem}.queries.ndjson")
     return [json.loads(line) for line in beside.read_text().splitlines()] if beside.exists() else []
 
@@ -61,18 +61,18 @@ class Load:
 
 
 def answer_of(connection, index, body):
-    """What two servers must agree on."""
+    """Returns the part of a response that two servers must agree on."""
     found = connection.call("POST", f"/{index}/_search?request_cache=false", body)
     return found["hits"]["total"], [hit["_id"] for hit in found["hits"]["hits"]]
 
 
 def refusal_of(connection, index, body):
-    """Why the server does not take this search, if it does not."""
+    """Returns the error if the server rejects this search."""
     return connection.call("POST", f"/{index}/_search?request_cache=false", body, fine=(200, 400)).get("error", {}).get("reason")
 
 
 def run_length(connection, index, body):
-    """Whole seconds in which the server answers this search REQUESTS_MIN times."""
+    """Returns the whole seconds that the server needs to answer this search REQUESTS_MIN times."""
     began = time.monotonic()
     answer_of(connection, index, body)
     return math.ceil((time.monotonic() - began) * REQUESTS_MIN)

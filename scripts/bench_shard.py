@@ -1,4 +1,4 @@
-"""What single operations of a shard cost: the parts of scripts/bench.py that look at one node alone."""
+"""The parts of scripts/bench.py that measure the cost of single shard operations on one node."""
 import json
 import pathlib
 import statistics
@@ -21,7 +21,7 @@ BULK_DOCUMENTS = 5_000
 
 
 def cpu_nanoseconds(process):
-    """Processor time of all threads that live, finer than clock ticks."""
+    """Returns the processor time of all live threads, with finer resolution than clock ticks."""
     total = 0
     for task in pathlib.Path(f"/proc/{process.pid}/task").iterdir():
         try:
@@ -74,7 +74,7 @@ def measure_refresh(node, connection, table, failure):
     connection.call("POST", "/r/_forcemerge?max_num_segments=1")
     number = REFRESH_BASE_DOCUMENTS
     for documents in (1, 1_000):
-        # One refresh takes less than a tick of the clock that counts processor time; many of them do not.
+        # One refresh takes less than a tick of the processor clock, so many are summed.
         spent = 0.0
         for _ in range(REFRESHES):
             send_bulk(connection, "r", bulk_body(range(number, number + documents), log_line), failure)
@@ -111,7 +111,7 @@ def measure_fields(node, connection, table, failure):
 
 
 def measure_idle_indices(node, connection, table, failure):
-    """Memory with 50 indices that have documents and nothing to do."""
+    """Memory with 50 idle, non-empty indices."""
     before = node.process.resident_bytes()
     for index in range(IDLE_INDICES):
         create(connection, f"idle-{index}")
@@ -124,7 +124,7 @@ def measure_idle_indices(node, connection, table, failure):
 
 
 def count_requests(url, connect, clients, seconds, request):
-    """How many times the clients together have done `request(connection, client, number)` in so many seconds."""
+    """Returns how many times all clients together called `request(connection, client, number)` in the given seconds."""
     until, counts, problems = time.monotonic() + seconds, [0] * clients, []
 
     def work(client):
@@ -147,7 +147,7 @@ def count_requests(url, connect, clients, seconds, request):
 
 
 def measure_writers(node, connection, table, failure):
-    """Single documents per second with one writer and with many; the client takes its share of the same cores."""
+    """Single-document writes per second with one writer and with many. The client runs on the same cores."""
     create(connection, "w")
 
     def write(mine, _, number):

@@ -17,7 +17,7 @@ from bench_replication import Pair, documents, wait
 PARTS = ["latency", "clients", "bulk"]
 MODES = ["asynchronous", "synchronous"]
 ROUND_TRIPS_MS = [0, 10, 60]
-# Enough for a hundred writes a second at the longest distance, and few enough to leave the processors idle.
+# Enough for 100 writes per second at the highest latency, and few enough to leave the processors idle.
 LATENCY_CLIENTS = 8
 LATENCY_PAUSE_SECONDS = 0.02
 CLIENTS = 64
@@ -103,7 +103,7 @@ def request(path, body, kind):
 
 
 def is_whole(received):
-    """Whether a response has arrived in full. Fails unless all was written, and with every follower that counts."""
+    """Whether a response has arrived in full. Fails unless every write succeeded, including on the required followers."""
     head, ends, body = received.partition(b"\r\n\r\n")
     if not ends or len(body) < int(head.lower().partition(b"content-length:")[2].split()[0]):
         return False
@@ -113,7 +113,7 @@ def is_whole(received):
 
 
 def load(port, message, clients, seconds, pause=0.0):
-    """So many clients send `message` again and again, `pause` seconds after each response. Returns how long each request took.
+    """Each client sends `message` repeatedly, `pause` seconds after each response. Returns the latency of each request.
 
     One thread serves them all, so that the load takes little of the processors.
     """
@@ -144,7 +144,7 @@ def load(port, message, clients, seconds, pause=0.0):
 
 
 def throughput(pair, options, table, label, message_for, clients, size):
-    """Both modes in turn. The first round warms up."""
+    """Measures both modes in turn. The first round is a warm-up."""
     rates, costs = {mode: [] for mode in MODES}, {mode: [] for mode in MODES}
     for number in range(options.rounds + 1):
         for mode in MODES if number % 2 else MODES[::-1]:
@@ -201,7 +201,7 @@ def main():
     parser.add_argument("--seconds", type=float, default=5, help="how long each load runs (5)")
     parser.add_argument("--rounds", type=int, default=3, help="counted rounds of clients and bulk (3)")
     options, parts = read_options(parser, PARTS)
-    # Whoever is asked to end takes the nodes along.
+    # Exit normally on SIGTERM, so that the nodes are stopped too.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     return measure_all(parts, lambda part, folder, table: globals()[f"measure_{part}"](options, folder, table))
 

@@ -1,4 +1,4 @@
-"""The part `vectors` of scripts/bench.sh: recall and time of the knn query, beside hnswlib in this process."""
+"""The part `vectors` of scripts/bench.sh: recall and latency of the knn query, compared with hnswlib in this process."""
 import json
 import time
 
@@ -61,7 +61,7 @@ def measure(count, process, connect, table, failure):
     rival = hnswlib.Index("l2", DIMENSION)
     rival.init_index(count, M, EF_CONSTRUCTION)
     rival_build = timed(lambda: rival.add_items(vectors), time.process_time)
-    # Only now, because the node closes an idle connection.
+    # Connect only now, because the node closes an idle connection.
     connection = connect()
     load(connection, vectors, failure)
     build = timed(lambda: connection.call("POST", f"/{INDEX}/_forcemerge?max_num_segments=1"), process.cpu_seconds)

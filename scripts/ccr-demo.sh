@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Two clusters, one index, from the connection to the failover and back: every request and its answer, as Dev Tools show them.
+# Replicates one index between two clusters, fails over and fails back. Prints every request and response in Dev Tools format.
 #
 #   scripts/ccr-demo.sh                                             builds Tandem, starts both clusters here, removes them
 #   scripts/ccr-demo.sh --leader URL --follower URL --seed HOST:PORT --back-seed HOST:PORT     uses clusters that run
@@ -7,7 +7,7 @@
 #
 # --seed is the leader's gRPC address as the follower reaches it; --back-seed is the follower's as the leader reaches it.
 # Its own clusters take free ports, unless $LEADER_HTTP, $LEADER_TRANSPORT, $FOLLOWER_HTTP and $FOLLOWER_TRANSPORT name others.
-# $TANDEM names a binary to use instead of building one. Ends with 0 only when every answer was what it must be.
+# $TANDEM names a binary to use instead of building one. Exits with 0 only if every response was as expected.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
@@ -35,7 +35,7 @@ finish() {
 }
 trap finish EXIT
 
-# start_node NAME HTTP TRANSPORT: leaves the addresses that this very process has bound in $url and $transport.
+# start_node NAME HTTP TRANSPORT: sets $url and $transport to the addresses that the new process has bound.
 start_node() {
   local log=$work/$1.log
   : > "$log"

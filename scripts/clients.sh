@@ -1,14 +1,13 @@
 #!/usr/bin/env bash
-# Walks the official Python and JavaScript clients of OpenSearch, the DSL packages and elasticdump through running servers.
+# Tests the official Python and JavaScript clients of OpenSearch, the DSL packages and elasticdump against running servers.
 #
 #   scripts/clients.sh LEADER_URL [FOLLOWER_URL LEADER_SEED]
 #   scripts/clients.sh --secured BINARY
 #
 #   scripts/clients.sh http://127.0.0.1:9200 http://127.0.0.1:9210 127.0.0.1:9300
 #
-# LEADER_SEED is the transport address of the leader, as the follower must be told it. Without the follower the checks of
-# replication are skipped, and said to be. The clients are installed once, into target/clients. Exit status: 0 all passed,
-# 1 some failed, 2 nothing could be run.
+# LEADER_SEED is the leader's transport address as the follower reaches it. Without a follower, the replication checks are reported as
+# skipped. The clients are installed once, into target/clients. Exit status: 0 all passed, 1 some failed, 2 nothing could be run.
 #
 # With --secured it starts a node with security, and signs the clients in with passwords and with certificates. rsyslog is among them if
 # it is installed, with its module omelasticsearch.

@@ -3,8 +3,8 @@
 #
 #   scripts/compare-features.sh URL-A URL-B [--seed N] [--count 300] [--only highlight,suggest]
 #
-# Both servers get the same indices, searches-*; whatever has these names there is deleted. Exit status: 0 no differences but the
-# allowed ones, 1 others. More options: --help.
+# Both servers get the same indices, searches-*; existing indices with these names are deleted. Exit status: 0 only allowed differences, 1
+# other differences. More options: --help.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh

@@ -3,12 +3,12 @@
 
     scripts/compare-scores.py URL_A URL_B [--queries 240] [--seed 1] [--index scores-cities] [--keep]
 
-Loads the cities of cluster-tests/data into an index of one shard on both servers, merges it to one segment where the server
+Loads the cities of cluster-tests/data into a one-shard index on both servers, merges it to one segment where the server
 can, and sends the same generated queries to both: full text with one to four words and both operators, terms on keyword and
-text, ranges, ids, exists, and bool queries that combine them, with boosts. Compared are the number of hits, the ten best
-scores (within 1e-4) and the ids; documents with equal scores may change places, and where the tenth place is shared, each
-side must give the other's document the same score. Nothing but the index named is touched; it is deleted at the end unless
---keep is given. Exit status: 0 all equal, 1 something differs, 2 could not be compared.
+text, ranges, ids, exists, and bool queries that combine them, with boosts. It compares the number of hits, the ten best
+scores (within 1e-4) and the ids. Documents with equal scores may change places. On a tie for tenth place, each server must
+give the other's document the same score. Only the named index is touched, and it is deleted at the end unless --keep is
+given. Exit status: 0 all equal, 1 something differs, 2 could not be compared.
 """
 import argparse
 import collections
@@ -88,7 +88,7 @@ class Server:
 
 
 class Words:
-    """Words of one field of the sample, from common to rare, so that queries meet every kind of frequency."""
+    """The words of one field of the sample, from common to rare, so that queries cover all frequencies."""
 
     def __init__(self, texts):
         counts = collections.Counter()
@@ -110,7 +110,7 @@ class Words:
 
 
 def generate(documents, count, seed):
-    """Pairs of a kind and a query, the kinds in turn."""
+    """Generates (kind, query) pairs, cycling through the kinds."""
     rng = random.Random(seed)
     words = {
         "name": Words([document["name"] for document in documents]),
@@ -129,7 +129,7 @@ def generate(documents, count, seed):
         return {"term": {field: rng.choice(words[field].plain)}}
 
     def near(count, **options):
-        """Words of one document, so that more than one of them is found together."""
+        """Picks words from one document, so that several of them match together."""
         texts = []
         while len(texts) < count:
             document = rng.choice(documents)
@@ -183,7 +183,7 @@ def equal(one, other):
 
 
 def difference(a, b, index, query):
-    """What differs between the two answers, in words, or None."""
+    """Describes the difference between the two responses, or returns None."""
     left, right = a.search(index, query), b.search(index, query)
     if "hits" not in left or "hits" not in right:
         if left.get("status") == right.get("status") and left.get("error") is not None:

@@ -6,10 +6,10 @@
 #   scripts/compare-searches.sh http://127.0.0.1:9200 http://127.0.0.1:9400
 #   scripts/compare-searches.sh http://127.0.0.1:9400 http://127.0.0.1:9400     # the server against itself: it must agree
 #
-# Both servers get the same indices, searches-*, with the same documents by the same bulk requests; whatever has these names there is
-# deleted before and after. Requests and documents depend on the seed alone. What counts as a difference is said in
-# compare_searches_answers.py. Each difference is reduced to the smallest request that still shows it, and those with one cause are one
-# line with their number. Exit status: 0 no differences but the allowed ones, 1 others, 2 could not be compared. More options: --help.
+# Both servers get the same indices, searches-*, through the same bulk requests. Indices with these names are deleted before and after.
+# Requests and documents depend only on the seed. compare_searches_answers.py defines what counts as a difference. Each difference is
+# reduced to the smallest request that still shows it. Differences with the same cause are reported on one line, with their count. Exit
+# status: 0 only allowed differences, 1 other differences, 2 could not be compared. More options: --help.
 set -euo pipefail
 if [[ $# -eq 0 ]]; then
   sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2

@@ -21,7 +21,7 @@ PAGES_MAX = 40
 REPEATS = 2
 ANSWER_LENGTH = 600
 
-# Differences that are meant to be: what they are called, what the request has, and why they may be.
+# Intended differences, each as (kind of difference, text in the request, reason).
 ALLOWED = [
     ("", "auto_date_histogram",
      "where small intervals become large ones, OpenSearch adds up what it found in each, and counts a document of two twice"),
@@ -63,14 +63,14 @@ ALLOWED = [
     ("^avg(_bucket)?: value_as_string", '"(wide|unsigned_long)"', "the digits beyond the fifteenth differ"),
     (r"B answers 500|array_index_out_of_bounds|B \(.*(index_out_of_bounds|null_pointer|unsupported_operation)", "", "OpenSearch fails"),
 ]
-# What depends on how many documents an index has. Deleted ones count until a merge has removed them, and the two servers merge at different
-# times. So this is compared in indices from which nothing was deleted.
+# The differences that depend on index statistics. Deleted documents count until a merge removes them, and the two servers merge at
+# different times. So these are compared only in indices without deletions.
 BY_STATISTICS = re.compile("score|^significant|_bucket: keys")
 STATISTICS = re.compile('"_score"|"min_doc_count": 0|"significant')
 
 
 class Requests:
-    """One request after the other: the index, the body, and whether all pages are asked for."""
+    """Generates requests, each as the index, the body, and whether to fetch all pages."""
 
     def __init__(self, rng, documents, parts):
         values = Values(rng, documents)
@@ -101,7 +101,7 @@ class Requests:
 
 
 def next_page(body, answer, walk):
-    """The request for what comes after an answer, or None."""
+    """Returns the request for the next page, or None."""
     if walk and answer["hits"]["hits"] and "sort" in answer["hits"]["hits"][-1]:
         return {**body, "search_after": answer["hits"]["hits"][-1]["sort"]}
     for name, aggregation in body.get("aggs", {}).items():
@@ -112,7 +112,7 @@ def next_page(body, answer, walk):
 
 
 class Pair:
-    """Both servers, asked at the same time."""
+    """Queries both servers concurrently."""
 
     def __init__(self, servers):
         self.servers = servers
@@ -127,7 +127,7 @@ class Pair:
         return differences(body, *self.ask(target, body))
 
     def is_unsteady(self, target, body, a, b):
-        """Whether B, asked again, agrees with what A said: some of OpenSearch's answers depend on which shard is first."""
+        """Whether B agrees with A when asked again. Some OpenSearch responses depend on which shard answers first."""
         again = [self.ask(target, body) for _ in range(REPEATS)]
         return any(not differences(body, a, later) or self.is_one and not differences(body, later, b) for _, later in again)
 
@@ -158,7 +158,7 @@ def compare(pair, requests, count, causes, has_deletions):
 
 
 def report(causes, show):
-    """A line for each cause, the most frequent first, with what both servers say. Whether there are any that are not allowed."""
+    """Prints a line per cause, most frequent first, with both servers' values. Returns whether any difference is not allowed."""
     refused = []
     for cause in causes.by_count():
         body = json.dumps(cause.body)

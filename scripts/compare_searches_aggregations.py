@@ -1,7 +1,7 @@
 """Generated aggregations of every kind of OpenSearch 3.1 that needs no script, for the indices of compare_searches_data.py.
 
-They are named after their kinds, with a number behind. What a kind can be asked of, and where it may stand, is known here, so that few
-requests are refused.
+Each is named after its kind, followed by a number. The generator knows which fields and parents each kind allows, so few requests are
+rejected.
 """
 from compare_searches_buckets import Buckets
 from compare_searches_queries import NUMBERS, POINTS
@@ -23,7 +23,7 @@ class Aggregations(Buckets):
         }
 
     def any(self, depth=3):
-        """One or two aggregations, with others in them up to a depth."""
+        """Returns one or two aggregations, with sub-aggregations up to a depth."""
         made = {}
         for _ in range(self.rng.choice([1, 1, 1, 2])):
             if depth == 1 or self.rng.random() < 0.25:
@@ -88,7 +88,7 @@ class Aggregations(Buckets):
             self.add_sibling(made, next(iter(outer)), inner)
 
     def filling(self, kind):
-        """How often there is something in the buckets of a kind."""
+        """Returns the probability that the buckets of this kind get sub-aggregations."""
         if "sampler" in kind:
             return 1
         return 0 if kind == "significant_text" else 0.9 if kind in self.single or kind == "reverse_nested" else 0.55
@@ -102,10 +102,10 @@ class Aggregations(Buckets):
             inner.update(metric)
             body["order"] = {path: self.rng.choice(["asc", "desc"])}
 
-    # ---- made from buckets --------------------------------------------------------------------------
+    # ---- pipeline aggregations ----------------------------------------------------------------------
 
     def add_parents(self, kind, body, inner):
-        """Aggregations within a bucket that look at the buckets before it."""
+        """Adds parent pipeline aggregations, which read the preceding buckets."""
         if kind in ("histogram", "date_histogram") and self.rng.random() < 0.3:
             if body.get("min_doc_count", 0) > 0:
                 body["min_doc_count"] = 0
@@ -135,7 +135,7 @@ class Aggregations(Buckets):
             inner.update(self.named("bucket_sort", options))
 
     def add_sibling(self, made, name, inner):
-        """An aggregation beside others that looks at all of their buckets."""
+        """Adds a sibling pipeline aggregation, which reads all buckets of another aggregation."""
         numbers = [inner_name for inner_name in inner if inner_name.rpartition("_")[0] in ("avg", "sum", "min", "max", "value_count", "cardinality")]
         options = {"buckets_path": f"{name}>{self.rng.choice(numbers or ['_count'])}"}
         if self.rng.random() < 0.2:

@@ -1,16 +1,16 @@
 """What counts as a difference between two answers to one search.
 
-Status and type of errors, the number of failed shards, totals with their relation, ids and their order, sort values and aggregations
-must be equal; numbers to a billionth, scores to a ten-thousandth. Beyond that:
+The status and type of errors, the number of failed shards, totals with their relation, ids and their order, sort values and aggregations
+must be equal. The tolerance is 1e-9 for numbers and 1e-4 for scores. In addition:
 
-- Equal documents: OpenSearch orders them by shard and then by their place in the index, which is the order in which they were written as
-  long as nothing was merged. The indices have fewer segments than a merge would take, so this order is compared as well, as a
-  difference of its own. Documents may only change places when their scores differ by no more than rounding.
-- Terms whose error bound is not 0: buckets may be missing and their numbers differ within that bound.
-- `cardinality` beyond its precision threshold: 15 in 100. Percentiles and the median absolute deviation: 5 in 100 of the largest value.
-  Percentile ranks: 2 points.
-- Sorted by `_doc`, only the total.
-- `took`, and the words of errors, are not compared.
+- Ties: OpenSearch breaks them by shard and then by doc id, which is the write order as long as nothing was merged. The indices have too
+  few segments to trigger a merge, so this order is compared too, as a separate kind of difference. Documents may swap places only if
+  their scores differ by no more than rounding.
+- Terms with a non-zero error bound: buckets may be missing, and their counts may differ within that bound.
+- `cardinality` beyond its precision threshold may differ by 15%, percentiles and the median absolute deviation by 5% of the largest
+  value, and percentile ranks by 2 points.
+- With a sort by `_doc`, only the total is compared.
+- `took` and error messages are not compared.
 """
 import collections
 import json
@@ -25,7 +25,7 @@ RANK_POINTS = 2
 PRECISION_THRESHOLD = 3_000
 NOT_AN_AGGREGATION = ("aggs", "aggregations", "meta")
 
-# What differs, in words that are equal for equal causes, and what the two servers say.
+# The kind of difference, which is the same text for the same cause, and the values from the two servers.
 Difference = collections.namedtuple("Difference", "kind a b")
 
 
@@ -44,7 +44,7 @@ def close(one, other, tolerance=NUMBER_TOLERANCE):
 
 
 def differences(body, a, b):
-    """Of two answers, each a status and what was answered."""
+    """Returns the differences between two responses, each a (status, body) pair."""
     if a[0] != 200 or b[0] != 200:
         if said(a) == said(b):
             return []
@@ -68,7 +68,7 @@ def said(answer):
 
 
 def why(answer, other):
-    """The reason without its values, where only one of the two servers has one."""
+    """Returns the error reason with its values removed, if only one of the two servers failed."""
     if answer[0] == 200 or other[0] != 200:
         return ""
     error = answer[1]["error"]
@@ -93,17 +93,17 @@ def compare_hits(sort, a, b):
 
 
 def compare_page(sort, a, b):
-    """The hits of one page. By score unless there is a sort."""
+    """Compares the hits of one page. They are ordered by score unless there is a sort."""
     sort = sort if isinstance(sort, list) else [sort or "_score"]
     if any(is_place(key) for key in sort):
-        # The places of documents in an index are the server's own affair.
+        # Doc ids are internal to each server.
         return []
     if len(a) != len(b):
         return [Difference("hits: how many on the page", len(a), len(b))]
     scores = [key == "_score" or isinstance(key, dict) and "_score" in key for key in sort]
     keys = [[hit.get("sort", [hit.get("_score")]) for hit in hits] for hits in (a, b)]
     if any(is_place(key) for key in sort):
-        # The places of documents in an index are the server's own affair.
+        # Doc ids are internal to each server.
         return []
     ids = [[(hit["_index"], hit["_id"]) for hit in hits] for hits in (a, b)]
     for place, (one, other) in enumerate(zip(*keys)):
@@ -128,7 +128,7 @@ def is_place(key):
 
 
 def are_equal(ids, keys, place, one, other):
-    """Whether two documents at the same place are equal for both servers, not only nearly so."""
+    """Whether two documents at the same position tie exactly on both servers."""
     if keys[0][place] != keys[1][place]:
         return False
     return all(one not in ids[side] or other not in ids[side] or keys[side][ids[side].index(one)] == keys[side][ids[side].index(other)] for side in (0, 1))
@@ -178,7 +178,7 @@ def compare_aggregation(kind, aggregation, a, b):
 
 
 def compare_parts(kind, inner, a, b):
-    """What an answer or a bucket says beside its buckets and aggregations."""
+    """Compares the fields of a response or bucket other than its buckets and aggregations."""
     parts = [{key: value for key, value in answer.items() if key not in inner and key != "buckets"} for answer in (a, b)]
     for key in {**parts[0], **parts[1]}:
         if key not in parts[0] or key not in parts[1]:
@@ -211,7 +211,7 @@ def compare_buckets(kind, inner, a, b):
 
 
 def compare_within(kind, inner, bound, a, b):
-    """Numbers of documents that may be too low by a bound; -1 is a bound that nobody knows."""
+    """Compares document counts that may be too low by up to `bound`; -1 means that the bound is unknown."""
     sides = [{json.dumps(bucket["key"]): bucket for bucket in buckets} for buckets in (a, b)]
     fewest = [min((bucket["doc_count"] for bucket in buckets), default=0) for buckets in (a, b)]
     for key in {**sides[0], **sides[1]}:
@@ -221,7 +221,7 @@ def compare_within(kind, inner, bound, a, b):
             if found:
                 return found
             continue
-        # What one side lacks has no more documents than the last that it has, but for the bound.
+        # A bucket that one side lacks has at most the count of that side's last bucket, plus the bound.
         counts = one["doc_count"] if one else fewest[0], other["doc_count"] if other else fewest[1]
         too_many = abs(counts[0] - counts[1]) if one and other else (counts[1] - counts[0]) * (1 if other else -1)
         if bound > 0 and too_many > bound:

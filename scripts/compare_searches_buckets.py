@@ -1,10 +1,10 @@
-"""Generated aggregations that make buckets, without what is in the buckets, for the indices of compare_searches_data.py."""
+"""Generated bucket aggregations, without sub-aggregations, for the indices of compare_searches_data.py."""
 import math
 
 from compare_searches_data import DAY_MILLIS, WORDS, iso
 from compare_searches_queries import ADDRESSES, DATES, KEYWORDS, NESTED, NUMBERS, POINTS, ZONES
 
-# Fields of which a histogram has a bearable number of buckets.
+# Fields whose histograms have a manageable number of buckets.
 NARROW = ["long", "longs", "short", "byte", "double", "doubles", "float", "half_float", "scaled_float", "object.long", "number"]
 NESTED_NARROW = ["nested.long", "nested.double"]
 DATE_FORMATS = ["yyyy-MM-dd", "yyyy-MM-dd'T'HH:mm:ssXXX", "epoch_millis", "strict_date", "dd.MM.yy HH:mm", "epoch_second"]
@@ -16,7 +16,7 @@ class Buckets:
         self.values = values
         self.queries = queries
         self.path = None
-        # With the chance of each. Of the first group every bucket is one of many, which others can be made from.
+        # The multi-bucket and single-bucket kinds, each with its weight. Pipeline aggregations can read the multi-bucket ones.
         self.several = {
             "terms": (self.terms, 8), "date_histogram": (self.date_histogram, 6), "histogram": (self.histogram, 5), "range": (self.range, 2),
             "date_range": (self.date_range, 2), "filters": (self.filters, 2), "multi_terms": (self.multi_terms, 2), "ip_range": (self.ip_range, 1),
@@ -78,7 +78,7 @@ class Buckets:
         return body
 
     def selection(self, field):
-        """Which terms have buckets."""
+        """Generates the options that select which terms get buckets."""
         if self.rng.random() < 0.3:
             partitions = self.rng.randint(2, 4)
             return {"include": {"partition": self.rng.randrange(partitions), "num_partitions": partitions}}
@@ -160,7 +160,7 @@ class Buckets:
         return body
 
     def ranges(self, values, options):
-        """From nothing to something, from something to something, from something on; some of them with a name."""
+        """Generates ranges with no lower bound, with both bounds and with no upper bound. Some have a key."""
         low, high = sorted(values, key=lambda value: (isinstance(value, str), value))
         ranges = self.rng.sample([{"to": low}, {"from": low, "to": high}, {"from": high}, {"key": "all"}, {"from": low, "key": "rest"}], self.rng.randint(1, 4))
         if self.rng.random() < 0.2:
@@ -189,7 +189,7 @@ class Buckets:
         options = {"field": self.rng.choice(POINTS), "origin": self.values.of("geo_point"), "unit": self.rng.choice(["km", "mi", "m"])}
         scale = 1000 if options["unit"] == "m" else 1
         body = self.ranges([100 * scale, 400 * scale], options)
-        # OpenSearch counts too few in ranges that are not in their order.
+        # OpenSearch undercounts if the ranges are not sorted.
         body["ranges"].sort(key=lambda part: (part.get("from", 0), part.get("to", math.inf)))
         return body
 
@@ -204,7 +204,7 @@ class Buckets:
         return {"path": "nested.inner" if self.path or self.rng.random() < 0.2 else "nested"}
 
     def composite(self):
-        """Answers name the key after which the next page begins, and all pages are asked for."""
+        """Each response has the key after which the next page begins. All pages are fetched."""
         sources = []
         for number in range(self.rng.randint(1, 3)):
             kind = self.rng.choice(["terms", "terms", "histogram", "date_histogram", "geotile_grid"])

@@ -1,4 +1,4 @@
-"""Finds the smallest request that still shows a difference, and puts differences with one cause together."""
+"""Finds the smallest request that still shows a difference, and groups differences by cause."""
 import json
 import re
 
@@ -6,11 +6,11 @@ from compare_searches_data import PROPERTIES
 from compare_searches_queries import NESTED
 
 PROBES_MAX = 250
-# A cause that was found this often is no longer looked for in requests that may have it.
+# Once a cause has been found this often, requests that match it are attributed to it without shrinking.
 SURE = 3
 NAMED = re.compile(r"[a-z_]+_\d+$")
 FIELDS = {*PROPERTIES, "text.raw", "object.keyword", "object.long", "missing", *NESTED, *(field for kinds in NESTED.values() for fields in kinds.values() for field in fields)}
-# Names of fields that are names of options, too.
+# Field names that are also option names.
 AMBIGUOUS = {"missing", "nested", "boolean", "number", "text"}
 CLAUSES = ("must", "filter", "should", "must_not", "queries", "query")
 
@@ -25,7 +25,7 @@ def clauses_of(query):
 
 
 def smaller(value, key=None):
-    """Everything that the value is with one part less, the largest parts first."""
+    """Yields every variant of the value with one part removed, the largest parts first."""
     if isinstance(value, dict):
         if key in CLAUSES:
             yield from clauses_of(value)
@@ -68,7 +68,7 @@ def shrink(body, still_differs):
 
 
 def words_of(value, into=None):
-    """The words of the search language that a request uses, and the fields."""
+    """Returns the query DSL keywords and the fields that a request uses."""
     words, fields = into = into or (set(), set())
     if isinstance(value, dict):
         for name, inner in value.items():
@@ -101,7 +101,7 @@ class Causes:
         self.all = {}
 
     def add(self, difference, target, body, differences_of):
-        """Counts a difference; `differences_of` says what differs for another body."""
+        """Counts a difference. `differences_of` returns the differences for another request body."""
         words, fields = words_of(body)
         for cause in self.all.values():
             if cause.difference.kind == difference.kind and cause.found >= SURE and cause.words <= words and (not cause.fields or cause.fields & fields):

@@ -1,8 +1,7 @@
 """The indices that scripts/compare-searches.sh searches: documents of every kind of field, in several segments and shards.
 
-Fields are named after their types, in the plural where a document has several values, so that a request says by itself what it is
-about. Everything depends on the seed alone, and both servers get the same bulk requests, so that documents have the same sequence
-numbers, routing and places in the index.
+Fields are named after their types, in the plural if they are multi-valued, so that requests are self-explanatory. Everything depends only
+on the seed, and both servers get the same bulk requests, so documents have the same sequence numbers, routing and doc ids.
 """
 import datetime
 import json
@@ -22,7 +21,7 @@ DAY_MILLIS = 86_400_000
 
 KEYWORD, LONG, DATE = {"type": "keyword"}, {"type": "long"}, {"type": "date"}
 PROPERTIES = {
-    # The only field in which no two documents are alike.
+    # The only field whose values are unique.
     "number": LONG,
     "keyword": KEYWORD, "keywords": KEYWORD, "names": KEYWORD,
     "lowercase": {"type": "keyword", "normalizer": "lowercase"},
@@ -38,11 +37,11 @@ PROPERTIES = {
         "keyword": KEYWORD, "long": LONG, "double": {"type": "double"}, "date": DATE, "text": {"type": "text"},
         "inner": {"type": "nested", "properties": {"keyword": KEYWORD, "long": LONG}}}},
 }
-# What the oldest index knew: fewer fields, and one that has grown since.
+# The mapping of the oldest index: fewer fields, and one that was extended later.
 OLD_PROPERTIES = {name: PROPERTIES[name] for name in ("number", "keyword", "keywords", "text", "date", "boolean", "double", "integer")}
 OLD_PROPERTIES["long"] = {"type": "integer"}
 
-# Index, shards, properties, documents of each refresh. Fewer segments than a merge would take.
+# (index, shards, properties, documents per refresh). There are too few segments to trigger a merge.
 INDICES = [
     (ONE, 1, PROPERTIES, [150, 60, 90, 30]),
     (MANY, 3, PROPERTIES, [300, 200, 100, 40]),
@@ -53,7 +52,7 @@ INDICES = [
 
 
 class Documents:
-    """Makes documents, one after the other."""
+    """Generates documents."""
 
     def __init__(self, rng):
         self.rng = rng
@@ -95,7 +94,7 @@ class Documents:
         return " ".join(WORDS[min(int(self.rng.paretovariate(0.6)) - 1, len(WORDS) - 1)] for _ in range(count))
 
     def date(self):
-        """Some years around several changes of the clock; as text or as a number."""
+        """Returns a date, as text or a number, within a few years that span several daylight saving changes."""
         millis = self.rng.randint(17_500, 19_400) * DAY_MILLIS + self.rng.choice([0, 3_600_000, 5_400_000, self.rng.randint(0, DAY_MILLIS)])
         return millis if self.rng.random() < 0.2 else iso(millis)
 
@@ -117,8 +116,8 @@ class Documents:
         self.number += 1
         made = {"number": self.number}
         for name, maker in self.makers.items():
-            # OpenSearch fails now and then to sort by moments where one is missing, and a diversified sampler puts documents without a
-            # value into the group of some value.
+            # Two fields are never missing. OpenSearch sometimes fails to sort by `date_nanos` if a value is missing, and a diversified
+            # sampler puts documents without a value into the group of an arbitrary value.
             if name in properties and (self.rng.random() < 0.82 or name in ("date_nanos", "keyword")):
                 made[name] = maker()
         return made
@@ -129,7 +128,7 @@ def iso(millis):
 
 
 def batches(rng, documents, properties, sizes, has_deletions):
-    """The bulk requests of one index, a refresh after each. Later ones may also replace, change and delete what earlier ones made."""
+    """Generates the bulk requests of one index, each followed by a refresh. Later ones may replace, update and delete earlier documents."""
     ids = []
     for size in sizes:
         lines = []
@@ -150,7 +149,7 @@ def batches(rng, documents, properties, sizes, has_deletions):
 
 
 def load(servers, rng, has_deletions):
-    """Makes the indices on all servers and gives back the documents, from which requests take their values."""
+    """Creates the indices on all servers and returns the documents, from which requests take their values."""
     documents = Documents(rng)
     known = []
     remove(servers)
@@ -175,7 +174,7 @@ def load(servers, rng, has_deletions):
 
 
 def remove(servers):
-    """One by one: a wildcard may be forbidden."""
+    """Deletes the indices one by one, because wildcards may be forbidden."""
     for name, *_ in INDICES:
         for server in servers:
             server.call("DELETE", f"/{name}", fine=(200, 404))

@@ -1,7 +1,7 @@
 """Generated queries of every kind that Tandem knows, for the indices of compare_searches_data.py.
 
-Values come from the documents, so that most queries find something. Some ask for what an index does not have, and are refused by its
-shards: how, is compared as well.
+Values come from the documents, so most queries have hits. Some queries ask for something that an index lacks and fail on its shards.
+These failures are compared too.
 """
 from compare_searches_data import WORDS, iso
 
@@ -17,7 +17,7 @@ ZONES = ["Europe/Berlin", "America/New_York", "+05:30", "-03:00", "Asia/Kathmand
 
 
 class Values:
-    """Values of fields as documents have them."""
+    """Samples field values from the documents."""
 
     def __init__(self, rng, documents):
         self.rng = rng
@@ -44,7 +44,7 @@ class Values:
         return [self.of(field) for _ in range(count)]
 
     def words(self, field, count):
-        """Words that stand together in a document, a few of them exchanged."""
+        """Returns consecutive words from a document, with a few of them changed."""
         words = self.of(field).split()[:count]
         return " ".join(word if self.rng.random() < 0.85 else self.rng.choice(WORDS) for word in words)
 
@@ -64,7 +64,7 @@ class Queries:
         self.path = None
 
     def any(self, depth=3):
-        """A query, with others in it up to a depth. Within a nested object it is about that object."""
+        """Returns a query with subqueries up to a depth. Inside a nested query, it uses the fields of the nested object."""
         names = list(self.joining) * 3 + list(self.plain) if depth > 1 else list(self.plain)
         if self.path:
             names = ["match_all", "term", "terms", "range", "exists", "match", "match_phrase", "prefix", "wildcard"] + ["bool"] * 2 * (depth > 1)
@@ -75,7 +75,7 @@ class Queries:
         return {name: body}
 
     def light(self):
-        """A filter that leaves a good part of the documents."""
+        """Returns a filter that matches a large share of the documents."""
         return self.rng.choice([
             {"match_all": {}}, {"term": {"boolean": self.rng.random() < 0.5}}, {"range": {"long": {"gte": self.rng.randint(-20, 50)}}},
             {"terms": {"keyword": self.rng.sample(WORDS[:8], 4)}}, {"match": {"text": WORDS[0]}}, {"exists": {"field": "double"}}])

@@ -12,7 +12,7 @@ class Sorts:
         self.queries = queries
 
     def any(self):
-        """One to three keys; often the last is one in which no two documents are alike."""
+        """Returns one to three sort keys. The last is often a unique field."""
         keys = [self.key() for _ in range(self.rng.choice([1, 1, 2, 2, 3]))]
         if self.rng.random() < 0.3:
             keys[-1] = {"number": {"order": self.rng.choice(["asc", "desc"])}}
@@ -59,7 +59,7 @@ class Sorts:
         return {field: body}
 
     def page(self, sort):
-        """Which of the hits, and how exactly they are counted."""
+        """Generates the page of hits to return, and how exactly the total is counted."""
         body = {"size": self.rng.choice([0, 1, 3, 10, 10, 25, 100])}
         if self.rng.random() < 0.35:
             body["from"] = self.rng.choice([1, 5, 10, 50, 600])

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# The containers as a user runs them: builds the image, starts both clusters, runs the demo and the failover runbook against them,
-# removes everything. $STATIC_TANDEM names a binary to use instead of building one.
-# That takes long, so one check in three does it; see scripts/share.sh.
-# Starts a container engine when none runs and there is one to start (as root); without an engine it says so and ends with 0.
+# Tests the containers as a user runs them: builds the image, starts both clusters, runs the demo and the failover runbook against them,
+# and removes everything. $STATIC_TANDEM names a binary to use instead of building one.
+# This is slow, so only one check in three runs it; see scripts/share.sh.
+# As root, starts an installed container engine if none is running. Without an engine it prints a notice and exits with 0.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -43,7 +43,7 @@ else
   cargo test --quiet --workspace --locked --no-run
   STATIC_TANDEM=${CARGO_TARGET_DIR:-target}/debug/tandem scripts/image.sh
 fi
-# The binary itself must work; an engine that cannot run it is not ours to mend.
+# The binary itself must work. An engine that cannot run it is not a failure of this project.
 dist/tandem --version
 docker run --rm tandem:latest --version || skip "the container engine here cannot run containers"
 scripts/container-check.sh

@@ -53,7 +53,7 @@ finish() {
 }
 trap finish EXIT
 
-# A killed node is missed by its closed connections. One that is only slow, on a busy machine, is to stay in its cluster.
+# A killed node is detected by its closed connections. A node that is only slow on a busy machine must stay in its cluster.
 patient=(-E cluster.fault_detection.follower_check.timeout=20s -E cluster.fault_detection.leader_check.timeout=20s)
 
 # lane NUMBER FILE...: runs test files one after the other, against a demo of their own.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# One container of the image that scripts/image.sh has built, in the ways that docs/containers.md describes.
+# Tests a single container of the image from scripts/image.sh, in each way that docs/containers.md describes.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
@@ -35,7 +35,7 @@ publish old
 runs_as 1000
 write 200
 
-# What the one-shot service of docker-compose.yml does with such a volume: it stays open until somebody turns security on.
+# The one-shot service of docker-compose.yml leaves such a volume unsecured until the user turns security on.
 init() { remove; docker run --rm -v "$name-old:/data" tandem:latest certs init --used "$1" > /dev/null 2>&1; }
 init open
 start -v "$name-old:/data" tandem:latest -E http.host=0.0.0.0
@@ -44,7 +44,7 @@ init secure
 start -v "$name-old:/data" tandem:latest -E http.host=0.0.0.0
 docker exec "$name" /tandem req GET /kept/_doc/1 --url https://127.0.0.1:9200 --quiet
 
-# The documented line.
+# The command from the documentation.
 start -p 127.0.0.1::9200 -v "$name-secured:/data" tandem:latest -E http.host=0.0.0.0
 url=http://$(docker port "$name" 9200)
 write 400

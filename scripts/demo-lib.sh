@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # How the demos send requests, show them and check the answers.
 
-# The binary whose `req` sends them, and the names of the clusters by their URLs.
+# The binary whose `req` command sends the requests, and the cluster names by URL.
 tandem=${TANDEM:-}
 declare -A cluster_at
 # For each secured cluster, by its URL: a folder with its authority and its password, laid out as a node's data.
@@ -20,7 +20,7 @@ compose() {
 # at URL COMMAND...: runs a command of the binary against that cluster.
 at() { "$tandem" "${@:2}" --url "$1" ${secrets_at[$1]:+--data "${secrets_at[$1]}"}; }
 
-# reach_compose SERVICE PORT FOLDER: leaves the URL of a node of docker-compose.yml in $url, and its secrets, if it has any, in the folder.
+# reach_compose SERVICE PORT FOLDER: sets $url to a node of docker-compose.yml, and copies its secrets, if any, into the folder.
 reach_compose() {
   local id
   id=$(compose ps -q "$1")
@@ -43,10 +43,10 @@ pair() {
   at "$1" remote add "$2" "$4" --code "$code" || fail "the clusters were not paired"
 }
 
-# send URL METHOD PATH [BODY]: leaves the answer in $answer and its status in $status.
+# send URL METHOD PATH [BODY]: sets $answer and $status from the response.
 send() {
   local whole
-  # A refusal is often the expected answer; `must` judges it.
+  # An error is often the expected response; `must` checks it.
   whole=$(at "$1" req "$2" "$3" --with-status --body "${4:-}" 2>/dev/null || true)
   [[ -n $whole ]] || whole=$'none\n'"no answer from $1"
   status=${whole%%$'\n'*}
@@ -62,7 +62,7 @@ show() {
 
 ask() { send "$@"; show "$@"; }
 
-# must STATUS [TEXT...]: the last answer had this status and holds these texts.
+# must STATUS [TEXT...]: asserts that the last response had this status and contains these texts.
 must() {
   [[ $status == "$1" ]] || fail "status $status instead of $1: $answer"
   shift
@@ -70,7 +70,7 @@ must() {
   for text in "$@"; do [[ $answer == *"$text"* ]] || fail "[$text] is not in: $answer"; done
 }
 
-# until_holds SECONDS URL PATH TEXT: asks quietly until the answer holds the text, then shows it.
+# until_holds SECONDS URL PATH TEXT: polls silently until the response contains the text, then shows it.
 until_holds() {
   local end=$((SECONDS + $1))
   while send "$2" GET "$3"; [[ $answer != *"$4"* ]]; do

@@ -4,9 +4,9 @@
 #   scripts/dev-cluster.sh start [--binary FILE] [--folder DIR] [--leader-only] [--port PORT|free]
 #   scripts/dev-cluster.sh stop  [--folder DIR]
 #
-# Leader: REST at 127.0.0.1:9200 to 9202; follower: 9210 to 9212; transport ports are 100 higher. --port moves them all, `free` to
-# wherever there is room; a port that is in use is refused. The data, the logs and the first port (in the file `port`) are under the
-# folder, which is target/dev-cluster unless another is named. A start goes on with what is there and leaves running nodes alone.
+# Leader: REST at 127.0.0.1:9200 to 9202; follower: 9210 to 9212; transport ports are 100 higher. --port shifts all ports, and `free` picks
+# an unused block; a port that is in use is refused. The data, the logs and the first port (in the file `port`) are under the folder, by
+# default target/dev-cluster. A start reuses existing data and leaves running nodes alone.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh

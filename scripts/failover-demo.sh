@@ -3,10 +3,10 @@
 #
 #   scripts/failover-demo.sh [--binary FILE] [--compose | --groups]
 #
-# Starts the clusters with scripts/dev-cluster.sh on free ports and in a folder of its own, and removes them. With --compose it uses
-# the running clusters of docker-compose.yml, which must be empty, and kills and starts the leader's containers. Every answer is checked;
-# ends with 0 only when each was what it must be. With --groups it plays the page's three cases with replication groups instead: a wrong
-# deletion is undone, a region is lost and nothing acknowledged is, and a region dies and applications go on within 10 s.
+# Starts the clusters with scripts/dev-cluster.sh on free ports and in a separate folder, and removes them. With --compose it uses the
+# running clusters of docker-compose.yml, which must be empty, and kills and starts the leader's containers. Exits with 0 only if every
+# response was as expected. With --groups it runs the page's three cases with replication groups instead: an accidental deletion is undone,
+# a region is lost without losing an acknowledged write, and a region dies and applications resume within 10 s.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh

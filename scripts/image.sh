@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Builds the container image `tandem:latest` (or $1): nothing in it but one static binary and an empty data directory.
+# Builds the container image `tandem:latest` (or $1), which holds only a static binary and an empty data directory.
 #
 # It is for this machine's architecture, and is made by a container engine's `docker build`.
 # $STATIC_TANDEM names a static binary to use instead of building one; $TANDEM_PROFILE another Cargo profile than dist.
-# A binary that is not static works too: its shared libraries join it in the image.
+# A dynamically linked binary works too: its shared libraries are copied into the image.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh

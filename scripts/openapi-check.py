@@ -24,20 +24,20 @@ LEFT_OUT = {
     r"(PUT|POST) /_snapshot/\{repository\}": "a repository may be a URL or an S3 endpoint",
     r"\w+ /_(plugins|opendistro)/_security/.*": "LDAP and OIDC settings name servers",
 }
-# A generated request that has one of these is not sent. Without a remote cluster, replication requests have nowhere to connect to.
+# A generated request that contains one of these is not sent. Without a remote cluster, replication requests have nowhere to connect to.
 NOT_SENT = {
     r"POST /_reindex": (r"remote", "reindex from remote calls `source.remote.host`"),
     r"PUT /_cluster/settings": (r"remote|seeds|proxy|host|url|endpoint", "these settings name other clusters and servers"),
 }
 
-# OpenSearch answers these mistakes with 500, and the scenarios hold Tandem to the same answers. They are counted, and shown at the end.
+# OpenSearch answers these invalid requests with 500, and the scenarios require the same of Tandem. They are counted and shown at the end.
 AS_OPENSEARCH = {
     "resize of a source that is not ready": r"illegal_state_exception.*must block write operations",
     "restore that cannot begin": r"snapshot_restore_exception.*(snapshot does not exist|cannot restore index)",
 }
 
-# A wait that times out is a 503 or 504 in OpenSearch too. So that none does, no timeout is too short for a healthy node, and nothing waits
-# for what cannot happen on one node without followers. The invalid values stay.
+# A wait that times out is a 503 or 504, as in OpenSearch. To avoid that, timeouts are pinned to values that a healthy node meets, and no
+# request waits for a state that one node without followers cannot reach. Invalid values are still generated.
 PINNED = {
     "timeout": ["20s", "1m", "soon", "1.5s", "-2s"],
     "cluster_manager_timeout": ["20s", "soon"],
@@ -132,7 +132,7 @@ def pin(case, line, takes):
     query = case.query = dict(case.query or {})
     for name in PINNED.keys() & query.keys():
         query[name] = PINNED[name][zlib.crc32(repr(query[name]).encode()) % len(PINNED[name])]
-    # It would carry a body past `may_send`.
+    # The `source` parameter would let a body bypass `may_send`.
     query.pop("source", None)
     if re.fullmatch(IMPATIENT, line) and "timeout" in takes:
         query["timeout"] = "100ms"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs three tools of operators, unchanged from their registries, against a node of its own, and checks what they did:
+# Runs three operator tools, unchanged from their registries, against a throwaway node, and checks their results:
 # curator-opensearch, prometheus-elasticsearch-exporter and opensearch-benchmark.
 #
 #   scripts/operator-tools.sh BINARY [PORT]

@@ -1,7 +1,7 @@
 """Runs the power_cut example on a loop-mounted ext4, and cuts its power with the shutdown ioctl of the file system.
 
-The file system stops at once, without writing its journal out: what was not synced is gone. Then it is mounted again, which
-replays the journal, and the next life of the shard checks what the lives before have acknowledged.
+The file system stops at once without flushing its journal, so unsynced writes are lost. It is then mounted again, which replays the
+journal, and the next run of the shard checks the writes that earlier runs acknowledged.
 """
 
 import fcntl, os, random, select, struct, subprocess, sys, tempfile, time
@@ -19,7 +19,7 @@ def run(*command):
 
 
 class Volume:
-    """A file system of its own, unmounted and removed at the end."""
+    """A temporary file system, unmounted and removed at the end."""
 
     def __init__(self, folder):
         self.image, self.mount = os.path.join(folder, "image"), os.path.join(folder, "mount")
@@ -47,7 +47,7 @@ class Volume:
 
 
 def life(binary, volume, acknowledged, highest, chance):
-    """One life of the shard, from its start to the cut; takes in what it acknowledges. Returns how often it did."""
+    """Runs the shard from its start until the power cut, and records its acknowledgements. Returns their number."""
     child = subprocess.Popen([binary, volume.mount], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     os.set_blocking(child.stdout.fileno(), False)
     text, cut_at, count, started = b"", None, 0, time.monotonic()
@@ -78,9 +78,8 @@ def life(binary, volume, acknowledged, highest, chance):
                         raise SystemExit(f"WRONG: {line.decode()}")
                 else:
                     writer, number = words[0], int(words[1])
-                    # What is said after the cut does not count: a machine without power says nothing, and a sync that was
-                    # under way in that moment may come back as if it had worked. But all that was said may be there: the cut
-                    # takes a moment, in which batches may have ended.
+                    # Acknowledgements after the cut do not count: a machine without power sends none, and a sync in progress may falsely
+                    # report success. But those writes may still be on disk, because batches can complete while the cut takes effect.
                     highest[writer] = max(number, highest.get(writer, 0))
                     if not cut:
                         acknowledged[writer] = number

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Cuts the power of a file system under a writing shard, again and again, and checks what was acknowledged each time.
+# Repeatedly cuts the power of a file system while a shard writes to it, and checks the acknowledged writes each time.
 # Needs root, loop devices and mkfs.ext4; says so where it cannot run. Usage: scripts/power-cuts.sh [cuts [seed]]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

@@ -83,7 +83,7 @@ def line(n):
 
 
 def parsed(n):
-    """What the pipeline makes of a line."""
+    """Returns the document that the pipeline produces from a line."""
     _, moment, address, text = line(n).split(" ", 3)
     return {"n": n, "@timestamp": moment.replace("Z", ".000Z"), "client": {"ip": address}, "text": text}
 
@@ -178,7 +178,7 @@ def check_shippers():
 
 
 class Balancer:
-    """The address that a shipper knows. It passes a connection to the first node that takes it."""
+    """A load balancer for the shippers. It passes each connection to the first node that accepts it."""
 
     def __init__(self):
         self.listener = socket.create_server(("127.0.0.1", 0))
@@ -225,7 +225,7 @@ def stop_node(name, how):
 
 
 def check_failover():
-    """Two shippers write all the time: one is moved to the follower in order, the other after the leader has been lost."""
+    """Two shippers write continuously. One moves to the follower in a planned failover, the other after the leader is lost."""
     names = ["planned", "abrupt"]
     call(FOLLOWER[0], "PUT", "/_ingest/pipeline/lines", PIPELINE)
     call(FOLLOWER[0], "PUT", "/_cluster/settings", {"persistent": {"cluster.remote.east.seeds": [f"127.0.0.1:{port + 100}" for port in LEADER]}})

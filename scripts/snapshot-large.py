@@ -133,7 +133,7 @@ def run(cluster, megabytes):
     seconds = time.monotonic() - began
     print(f"restore into a new cluster: {total:.0f} MB in {seconds:.1f} s, {total / seconds:.0f} MB/s")
     after = [documents(cluster, shard) for shard in range(SHARDS)]
-    # Each shard must be a prefix of what it was, and hold every write that was acknowledged before the snapshot was requested.
+    # Each restored shard must be a prefix of the original, and hold every write that was acknowledged before the snapshot was requested.
     expected = [original[: len(restored)] for original, restored in zip(before, after)]
     digests = [hashlib.sha256(repr(shards).encode()).hexdigest() for shards in (expected, after)]
     lost = set(range(required)) - {int(document[1]) for shard in after for document in shard}

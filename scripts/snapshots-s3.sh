@@ -6,8 +6,8 @@
 #   scripts/snapshots-s3.sh
 #   TANDEM_ROUNDS=full scripts/snapshots-s3.sh snapshots::faults
 #
-# MOTO_PORT is the server's port (25900). MOTO_VENV is a virtual environment that has moto or gets it (target/moto). TEST_PROGRAM is a test
-# program to run in place of `cargo test`.
+# MOTO_PORT is the server's port (25900). MOTO_VENV is the virtual environment for moto, which is installed if missing (target/moto).
+# TEST_PROGRAM is a test program to run in place of `cargo test`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh

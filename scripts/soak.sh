@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Faults without end against what is shipped: a cluster of three processes under load, one fault after the other, and
-# everything that was acknowledged is looked for after each. The figures come at the end.
+# Soak test of the release binary: injects one fault after another into a cluster of three processes under load, and checks
+# every acknowledged write after each fault. Prints statistics at the end.
 #
 #   scripts/soak.sh [--minutes N] [--seed N] [--faults KillAll,Wipe,...]
 #   scripts/soak.sh --replication [--minutes N] [--seed N]    two clusters of three, one of which follows the other

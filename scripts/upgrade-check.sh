@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds an earlier release from the repository's history and tests this one beside it: a rolling upgrade, a mixed cluster, and
+# Builds an earlier release from the repository's history and tests the current one against it: a rolling upgrade, a mixed cluster, and
 # replication in both directions.
 #
 #   scripts/upgrade-check.sh [COMMIT]      without a commit: one of each earlier data format

@@ -9,6 +9,6 @@ A module of this package defines:
                      optional: sends a request that is not one search, and returns what is to be compared
     ALLOWED          optional: (pattern for the path in the answer, pattern for the request, reason) of differences that are meant to be
 
-Answers must be equal but for times, node ids, the last digits of floats and the order of hits with equal scores. Errors must have the
-same status and root cause type.
+Responses must be equal except for times, node ids, the last digits of floats and the order of hits with equal scores. Errors must have
+the same status and root cause type.
 """

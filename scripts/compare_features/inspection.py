@@ -1,4 +1,5 @@
-"""_explain, _validate/query, _termvectors, _field_caps, _rank_eval, _msearch and search templates. Of an explanation only the score counts."""
+"""_explain, _validate/query, _termvectors, _field_caps, _rank_eval, _msearch and search templates. Explanations are compared only by
+score."""
 import base64
 import json
 
