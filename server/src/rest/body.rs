@@ -97,7 +97,8 @@ pub(crate) async fn read(headers: &HeaderMap, raw: Bytes, params: &Params, bytes
         }
         Some(other) => return Err(Error::illegal_argument(format!("Content-Encoding header [{other}] is not supported"))),
     };
-    let json = if format == Format::Json { plain } else { transform(plain, permit, move |plain, permit| format.to_json(plain, permit)).await? };
+    let json =
+        if format == Format::Json { plain } else { transform(plain, permit, move |plain, permit| format.to_json(plain, permit)).await? };
     Ok(Read::Body(json))
 }
 
@@ -131,7 +132,11 @@ fn has_zlib_header(raw: &[u8]) -> bool {
 }
 
 /// Runs `work` on a body: inline if the body is small, otherwise on the blocking pool.
-async fn transform(body: Bytes, permit: &mut Permit, work: impl FnOnce(Bytes, &mut Permit) -> Result<Bytes> + Send + 'static) -> Result<Bytes> {
+async fn transform(
+    body: Bytes,
+    permit: &mut Permit,
+    work: impl FnOnce(Bytes, &mut Permit) -> Result<Bytes> + Send + 'static,
+) -> Result<Bytes> {
     if body.len() < ON_POOL_FROM_BYTES {
         return work(body, permit);
     }

@@ -210,7 +210,8 @@ impl<'a> Execution<'a> {
             Some(failure.tag.as_deref().into()),
             failure.pipeline.as_deref().map(Value::from),
         ];
-        let outer: Vec<Option<Value>> = FAILURE_KEYS.iter().zip(values).map(|(key, value)| swap_ingest_entry(document, key, value)).collect();
+        let outer: Vec<Option<Value>> =
+            FAILURE_KEYS.iter().zip(values).map(|(key, value)| swap_ingest_entry(document, key, value)).collect();
         let outcome = self.all(handlers, document);
         for (key, value) in FAILURE_KEYS.iter().zip(outer) {
             swap_ingest_entry(document, key, value);

@@ -137,7 +137,9 @@ impl Stop {
             return Ok(ExitCode::SUCCESS);
         }
         let mut outcomes = Outcomes::default();
-        outcomes.call(api, "POST", "_stop", &with_same_body(&super::names(&followers), &json!({})), "follows no more and takes writes").await;
+        outcomes
+            .call(api, "POST", "_stop", &with_same_body(&super::names(&followers), &json!({})), "follows no more and takes writes")
+            .await;
         Ok(outcomes.print(output))
     }
 }

@@ -39,8 +39,9 @@ pub(super) fn check(body: &Value, fields: &[(&str, Shape)], mandatory: &[&str]) 
     if !unknown.is_empty() || !missing.is_empty() {
         return Err(invalid(&[("invalid_keys", unknown.as_slice()), ("missing_mandatory_keys", missing.as_slice())]));
     }
-    let wrong =
-        fields.iter().filter_map(|(name, shape)| Some(((*name).to_owned(), json!(format!("{} expected", shape.type_mismatch(&body[*name])?)))));
+    let wrong = fields
+        .iter()
+        .filter_map(|(name, shape)| Some(((*name).to_owned(), json!(format!("{} expected", shape.type_mismatch(&body[*name])?)))));
     let wrong: Vec<(String, Value)> = wrong.collect();
     if !wrong.is_empty() {
         return Err(Refusal::Body("Wrong datatype".into(), wrong));

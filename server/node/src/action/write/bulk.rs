@@ -115,7 +115,12 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
         let routed = route_item(&state, &missing, write, condition);
         match routed.and_then(|routed| permissions.check_restrictions(&routed.0, &routed.2.action).map(|()| routed)) {
             Ok((index, shard, item)) => {
-                items.push(BulkItemResponse { action, index: index.name.clone(), id: Some(item.id.clone()), outcome: Err(missing_outcome()) });
+                items.push(BulkItemResponse {
+                    action,
+                    index: index.name.clone(),
+                    id: Some(item.id.clone()),
+                    outcome: Err(missing_outcome()),
+                });
                 let group = groups.entry((index.name.clone(), shard)).or_insert_with(|| ShardBulk {
                     pipes_updates: origin == Origin::Single,
                     first_operation_id: ids::operation_id(),

@@ -62,7 +62,8 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
     let mut command = ResumeGroup { group: name.to_owned(), epoch: group.epoch, resumed: Vec::new(), replaced: Vec::new() };
     let mut anew = Vec::new();
     for some in going_on.chunks(AT_ONCE) {
-        let planned = futures::future::try_join_all(some.iter().map(|member| plan_resume(services, context, &state, member, force))).await?;
+        let planned =
+            futures::future::try_join_all(some.iter().map(|member| plan_resume(services, context, &state, member, force))).await?;
         for (member, resume) in some.iter().zip(planned) {
             match resume {
                 Some(resume) => command.resumed.push(resume),
